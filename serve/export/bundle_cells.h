@@ -8,14 +8,15 @@
 #include "data/feature/schema.h"
 #include "data/raw/join/raw_join.h"
 
-/* Like raw_join_create(), but `missing` and `stand_ins` of the spec are not used. is_plain[spec.n]
- * marks the columns that something reads by the side table's `missing`, and not by that of a feature
- * of the schema. NULL marks all. */
+/* Reads a side table like raw_join_create(), but gives each null cell a text that counts as missing. `missing` and
+ * `stand_ins` of the spec are not used. is_plain[spec.n] marks the columns that something reads with the side
+ * table's own `missing` setting, and not with a feature's. NULL marks all. */
 enum status bundle_cells_read(const struct schema *schema, struct raw_join_spec spec, const bool *is_plain,
                               struct bad_rows *bad, struct raw_join **out, struct error *err) MUST_USE;
 
-/* Whether a column of a table from bundle_cells_read() has nulls, and no text is missing for all its readers. The
- * bundle then has the empty text there, which some feature takes for a value. */
+/* Whether a bundle loses the nulls in a column of a table from bundle_cells_read(), because no text counts as
+ * missing for all features and expressions that read it. The bundle then has the empty text there, which some
+ * feature takes for a value. */
 bool bundle_cells_lose_nulls(const struct schema *schema, const struct raw_join_spec *spec, const bool *is_plain,
                              const struct raw_join *table, size_t column);
 

@@ -8,14 +8,14 @@
 #include "serve/export/packed_write.h"
 #include "serve/export/table_write.h"
 
-/* The named arrays of a checkpoint that go into a bundle. Arrays of the state that serving does not need are left
- * out. */
+/* The named arrays of a checkpoint that go into a bundle: the run's state, such as statistics, and the dense
+ * tensors. State that serving does not need is left out. */
 struct dense_arrays {
     const struct named_array *state, *tensors;
     size_t n_state, n_tensors;
 };
 
-/* What a file holds of one of data.joins. */
+/* What a bundle file holds of one side table in data.joins. */
 struct side_contents {
     size_t join;
     const struct side_table *table; /* the side table's rows, or NULL */
@@ -27,19 +27,19 @@ struct side_contents {
 struct catalogue_contents {
     size_t n, n_columns; /* 0 columns: there is no catalogue */
     uint32_t *counts;    /* [n] the number of each item's rows */
-    float *lately;       /* [n] the weight of its latest rows; NULL if the checkpoint has none */
+    float *lately;       /* [n] each item's recent popularity; NULL if the checkpoint has none */
     uint64_t *offsets;   /* [n * n_columns + 1] where each cell begins in `bytes` */
-    uint32_t *places;    /* [n] each row's place if only changed rows are stored; else NULL */
-    uint64_t *erased;    /* [n_erased] */
+    uint32_t *places;    /* [n] each row's index in the whole catalogue, if only changed rows are stored; else NULL */
+    uint64_t *erased;    /* [n_erased] hashes that mark erased items */
     size_t n_erased;
     struct buffer bytes;
-    struct json_t *member; /* the catalogue's member of the header */
+    struct json_t *member; /* the catalogue's entry in the bundle's JSON header */
     struct arena arena;
 };
 
 struct contents {
     const char *head; /* members of the header as JSON, without braces */
-    bool shares;      /* the file is a part, or needs other files */
+    bool shares;      /* the file is shared by published versions, or needs other files */
     struct dense_arrays dense;
     const struct side_contents *sides; /* [n_sides] */
     size_t n_sides;

@@ -12,9 +12,10 @@ struct erased_side {
     const struct erased_ids *ids;
     const struct values_cfg *values;
     const struct join_cfg *cfg;
-    const struct side_table *files; /* as raw_join_table() gives it; only a key of several columns needs it */
+    const struct side_table *files; /* the side table from raw_join_table(); only a key of several columns needs it */
 };
-/* A side_key_leaves (side_layers.h) whose argument is a struct erased_side. */
+/* Returns NaN if this key of a side table has no erased id, and else the time up to which its rows are left out. It
+ * is a side_key_leaves (side_layers.h) whose argument is a struct erased_side. */
 double erased_side_until(const void *erased_side, uint64_t key);
 
 #endif

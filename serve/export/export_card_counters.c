@@ -66,7 +66,8 @@ static void put_counter(struct buffer *b, const struct counter_cfg *c)
         buffer_puts(b, " | never |\n");
 }
 
-/* Writes a table of the counters with states in the bundle, or of the others. Nothing is written if there is none. */
+/* Writes a table of the counters whose states the bundle has or, without with_states, of those whose states it
+ * lacks. Nothing is written if there is none. */
 static void put_table(struct buffer *b, const struct export *e, const struct mtps_model *m, bool with_states,
                       const char *introduction)
 {
@@ -83,7 +84,8 @@ static void put_table(struct buffer *b, const struct export *e, const struct mtp
     }
 }
 
-/* Lists the columns that the counters read in these roles, without those that the bundle provides. */
+/* Lists the columns that the counters read in the ways that the bits of `roles` select, without those that the
+ * bundle provides. */
 static void put_columns(struct buffer *b, const struct export *e, unsigned roles)
 {
     const struct export_counters *c = &e->counters;

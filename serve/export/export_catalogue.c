@@ -71,7 +71,7 @@ void export_close_catalogue(struct export *e)
     e->catalogue = (struct catalogue_contents){0};
 }
 
-/* Fills which[*n] with the columns that are copied, and names them for the header. */
+/* Fills which[*n] with the catalogue's columns that the bundle gets, and names them for its header. */
 static void choose_columns(struct export *e, const struct catalogue *from, size_t *which, size_t *n)
 {
     size_t n_all;
@@ -84,7 +84,8 @@ static void choose_columns(struct export *e, const struct catalogue *from, size_
     }
 }
 
-/* Copies the marks of erased items, if the bundle takes its items from the side table, which may still list them. */
+/* Copies the hashes of erased items into the bundle if it takes its items from a side table, which may still list
+ * them. */
 static void copy_erased(struct export *e, const struct catalogue *from)
 {
     struct catalogue_contents *c = &e->catalogue;
@@ -123,8 +124,8 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     return mem_error(err, "the catalogue", c->bytes.n);
 }
 
-/* Whether the bundle gets this part of the catalogue from catalogue_rest(). Such a part cannot be divided, so one
- * with a row after --counters-before is left out whole. */
+/* Whether the bundle's catalogue also gets this set of rows that were not learnt, such as validation or test rows
+ * (catalogue_rest()). The set cannot be divided, so one with a row after --counters-before is left out whole. */
 static bool takes_rest(const struct export *e, const struct catalogue *from, enum rest_kind kind)
 {
     const struct catalogue *rest = catalogue_rest(from, kind);

@@ -25,7 +25,8 @@
 
 /* The most counters: those of data.counters, and the one that retrieve.seen may add. */
 enum { MOST_COUNTERS = 256 + 1 };
-/* States of so many bytes are packed. Fewer are quickly sorted into tables that need no decoding. */
+/* From this size on, counter states are written in the packed form, as a checkpoint encodes them. Smaller ones are
+ * quickly sorted into tables that need no decoding. */
 enum { PACKED_BYTES = 32 << 20 };
 
 static const char *option_name(const struct export *e)
@@ -46,10 +47,11 @@ static int owner_in_training(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (!strcmp(e->columns.names[i], name)) return e->columns.owner[i];
-    return COLUMN_OF_COUNTER; /* the seen items, of a job that an earlier release has begun */
+    return COLUMN_OF_COUNTER; /* the counter of seen items, in a job that an earlier release has begun */
 }
 
-/* The filter of a request may read a counter of the item, even if the model does not. */
+/* Whether the filter of a request to recommend may read this counter, even if the model does not. That holds for a
+ * computed counter whose `of` has only the item's columns. */
 static bool filters_may_read(const struct export *e, const struct counter_cfg *c)
 {
     for (size_t k = 0; k < c->of.n; k++)
@@ -143,8 +145,8 @@ static bool differs_from_column(const struct export *e, const char *counter)
     return differs;
 }
 
-/* Names in the header the counters with differs_from_column() that training has computed. For the others, the files
- * had a column. */
+/* Names in the bundle's header the counters that training has computed itself, and whose values a file's column
+ * would spell or read differently (differs_from_column()). Counters that the files had as a column are left out. */
 static void put_computed(const struct export *e, struct header_members *h)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -262,7 +264,7 @@ static void warn_of_rows_ahead(const struct export *e, double usual_end)
          text, "");
 }
 
-/* The rows that some counters are to take in, after the snapshots in data->counter_past. */
+/* The data rows that some counters are to count, on top of their saved states in data->counter_past. */
 struct counted_rows {
     const struct data_cfg *data;
     const struct source_cfg *sources[3];
@@ -271,11 +273,11 @@ struct counted_rows {
     double before;
     size_t which[MOST_COUNTERS], n;
     bool packs;
-    const struct packing_team *team; /* the workers that help with packing, or NULL */
+    const struct packing_team *team; /* the workers that help to encode the counters' states, or NULL */
 };
 
-/* Chooses the sources that the counters take in. Evaluation files that go on from the training files are the newest
- * part of the same log. */
+/* Chooses the data files that the counters count. Evaluation files that go on from the training files are included,
+ * as the newest part of the same log. */
 static enum status choose_rows(const struct export *e, const struct data_cfg *data, struct counted_rows *r,
                                struct error *err)
 {
@@ -291,8 +293,8 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
-/* Whether the states are written in the packed form. Groups that are known only by their keys cannot be, since they
- * lack the names by which packed ones are found. */
+/* Whether the counters' states are written in the packed form (serve/infer/packed_states.h). That is impossible if
+ * groups are known only by their keys, since packed groups are found by the values of their `of`. */
 static bool are_packed(const struct export *e, struct text snapshots, const struct mtps_model *like)
 {
     uint64_t bytes = 0;
@@ -323,8 +325,9 @@ static enum status list_priors(const struct counter_keeper *k, struct file_listi
     return ST_OK;
 }
 
-/* Computes the packed states. A checkpoint's blocks cannot simply be copied: they have marks, more pending events
- * than a server should fold in each request, and counters that the model does not read. */
+/* Computes the counters' states in the packed form (serve/infer/packed_states.h). A checkpoint's states cannot
+ * simply be copied. They have fingerprints of rows, more pending events than a server should add up in each request,
+ * and counters that the model does not read. */
 static enum status count_packed(struct finished_counts_states spec, const struct packing_team *team,
                                 struct file_listing *l, struct snapshot_times *times, struct error *err)
 {
@@ -360,8 +363,8 @@ static enum status count_rows(const struct export *e, const struct counted_rows 
         r->packs ? count_packed(spec, r->team, &listing, times, err) : finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < r->n; i++) out->until = fmax(out->until, times[i].latest);
-    /* A request without a time comes just after `until`. One wrong time must not make every counter fade
-     * for it, and every gap pass. */
+    /* A request without a time is read just after `until`, the end of the counted log. So one row with a time far
+     * ahead must not set it: every counter would fade, and every session would have ended. */
     if (!isnan(usual_end)) out->until = fmin(out->until, usual_end);
     warn_of_rows_ahead(e, usual_end);
     return ST_OK;
@@ -397,7 +400,8 @@ static void drop_lost_sources(const struct export *e, struct counted_rows *r)
     r->n_sources = n_kept;
 }
 
-/* Moves the counters that have a snapshot to `stored`, which does not read the training files. */
+/* Moves the counters that have saved states in `snapshots` from `rows` to `stored`, whose counters do not read the
+ * training files again. */
 static void choose_stored(struct text snapshots, struct counted_rows *rows, struct counted_rows *stored)
 {
     size_t n = rows->n;
@@ -410,7 +414,8 @@ static void choose_stored(struct text snapshots, struct counted_rows *rows, stru
     for (size_t i = 1; i < rows->n_sources; i++) stored->sources[stored->n_sources++] = rows->sources[i];
 }
 
-/* Lists the states that a hot start has brought. A followed job takes them in only with its first counted pass. */
+/* Lists the counter states that a hot start has brought from the earlier run. A followed job adopts them only with
+ * the first pass that it counts. */
 static enum status inherited_states(struct export *e, struct state_lists *out, struct error *err)
 {
     struct data_cfg *data = &e->settings->data;
@@ -435,8 +440,9 @@ static enum status states_of_job(struct export *e, struct stored_joins saved, st
     return has_counted ? st : inherited_states(e, out, err);
 }
 
-/* A snapshot cannot give up rows. It takes in further ones as a hot start does, which is not exact for
- * all late rows. So while the training files are all there, it only stands in for them. */
+/* Collects the counters' states, from the checkpoint or by counting the files again. Saved states cannot give up
+ * rows, and add further ones as a hot start does, which is not exact for all late rows. So if there are further rows
+ * and all training files are still there, the files are preferred. */
 static enum status states_of_run(struct export *e, const struct mtps_model *like, struct state_lists *out,
                                  struct error *err)
 {
@@ -460,7 +466,7 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     if (newer.files.n) stored.sources[stored.n_sources++] = &newer;
     bool takes_all = isinf(rows.before) && !rows.where.text;
     bool has_further = newer.files.n || rows.n_sources > 1;
-    /* A default export must not need the database behind a command. */
+    /* A default export must not need the database that data.command reads. */
     const bool runs_command = source_is_command(&data->train) && !e->spec->recounts_early_rows;
     bool prefers_files = runs_command || (has_further && own.n && !own.n_lost);
     prefers_files &= !e->spec->skips_newer_files;

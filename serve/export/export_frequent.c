@@ -6,18 +6,19 @@
 
 enum {
     ROWS_PER_FREQUENT_ROW = 8, /* at most one in so many rows is copied */
-    LEAST_LEAD = 3,            /* the least ratio of their mean count to the others', or no copy */
+    LEAST_LEAD = 3,            /* copy only if the copied rows' mean count is so many times that of the others */
     LEVEL_BITS = 4,
     LEVELS = 64 << LEVEL_BITS
 };
 
-/* The rows whose counts are about equal. */
+/* A bin of a histogram: the embedding rows whose counts in training are about equal. */
 struct count_level {
     uint64_t n_rows, least_count;
     double sum;
 };
 
-/* Returns the level of a count. Each count below 32 has a level of its own, and each doubling above has 16. */
+/* Returns the histogram bin for a row's count. Each count below 32 has a bin of its own, and each doubling above has
+ * 16. */
 static size_t level_of(uint64_t count)
 {
     size_t shift = 0;
@@ -48,7 +49,7 @@ static enum status read_levels(const struct export *e, size_t table, struct coun
     return st;
 }
 
-/* Takes whole levels from the top, as long as they fit. */
+/* Adds up whole histogram bins from the highest counts down, as long as their rows stay within most_rows. */
 static struct count_level top_levels(const struct count_level *levels, uint64_t most_rows)
 {
     struct count_level top = {0};
@@ -79,7 +80,8 @@ enum status export_choose_frequent(struct export *e, struct error *err)
     e->frequent = mem_zeroed(e->kinds->n + 1, sizeof *e->frequent);
     e->frequent_count = mem_zeroed(e->kinds->n + 1, sizeof *e->frequent_count);
     if (!e->frequent || !e->frequent_count) return mem_error(err, "tables", e->kinds->n);
-    /* A delta has few of the rows, and projected bundles and ONNX graphs are not scored from these rows. */
+    /* No frequent rows are copied for a delta, which has few of the rows, or for projected bundles and ONNX graphs,
+     * which would not read the copy. */
     if (e->base || e->spec->project || e->spec->onnx) return ST_OK;
     for (size_t t = 0; t < e->kinds->n; t++)
         if (table_write_is_large(e->shape.type, e->shape.dim[t], e->kept[t])) TRY(choose_rows(e, t, err));

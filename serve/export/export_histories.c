@@ -1,5 +1,5 @@
-/* The states of lists without times. They are the model's histories, whatever kind of run has
- * made it. */
+/* Exports the list counters that have no times, such as a user's history. Their states are the histories stored with
+ * the model, whatever kind of run has made it. */
 #include "common/config/seen.h"
 #include "data/prepared/retrieval/histories.h"
 #include "serve/export/export_impl.h"

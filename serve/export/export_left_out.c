@@ -1,11 +1,12 @@
-/* The inputs that requests must send, because the user has left their side tables or states out of the bundle. */
+/* The inputs that requests must send, because the user has left their side tables or counter states out of the
+ * bundle. */
 #include <stdio.h>
 #include <string.h>
 
 #include "serve/export/export_impl.h"
 
-/* Whether the model reads a column of e->columns whose side table or states the export leaves out. A feed's items
- * always have their tables. */
+/* Whether the model reads a column of e->columns whose side table or counter states the export leaves out. The side
+ * tables of a retrieval model's items are never left out. */
 static bool is_left_out(const struct export *e, size_t column)
 {
     const int owner = e->columns.owner[column];

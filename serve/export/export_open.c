@@ -1,4 +1,4 @@
-/* A checkpoint as an open model, by way of a bundle that lives only as long as that model. */
+/* Opens a checkpoint for scoring, by exporting a temporary bundle that lives only as long as the open model. */
 #include <limits.h>
 
 #include "common/base/os/file.h"
@@ -7,8 +7,9 @@
 #include "serve/export/export_impl.h"
 #include "serve/infer/damage.h"
 
-/* Makes lookups read large tables of vectors from the file. Recommending reads every row, so a mapping would make
- * the whole table resident, beside the servers' copy. The file has just been written, so its pieces need no check. */
+/* Makes lookups read large tables of vectors from the file, not through its mapping. Recommending reads every row,
+ * so a mapping would make the whole table resident, beside the parameter servers' copy. The file has just been
+ * written, so its checksums need no check. */
 static void leave_vectors_in_file(struct mtps_model *m)
 {
     for (size_t t = 0; t < m->kinds->n; t++) {
@@ -49,7 +50,8 @@ static enum status open_with(const struct export_opening *spec, const char *cons
     return st == ST_OK ? removed : st;
 }
 
-/* Passes on the caller's `keep_seen` and `candidates`, which may shape the lists otherwise than the checkpoint's do. */
+/* Opens a checkpoint to evaluate its lists. It passes on the caller's `keep_seen` and `candidates`, which may differ
+ * from the checkpoint's settings. */
 enum status export_open_for_tests(const struct export_opening *spec, struct mtps_model **out, struct error *err)
 {
     const struct retrieve_cfg *r = spec->settings->retrieve;

@@ -1,4 +1,4 @@
-/* Tells the table of rules what an export has (common/config/rules/). */
+/* Checks an export's options against the table of what does not go together (common/config/rules/). */
 #include "serve/export/export_impl.h"
 
 #include <string.h>
@@ -46,7 +46,8 @@ enum status export_check_rules(const struct export_spec *spec, bool is_published
     TRY(rules_check(RULES_EXPORTING, s, &facts, err));
     if (!spec->onnx) return ST_OK;
     if (g) TRY(check_onnx_names(s, g, err));
-    /* Only the compiler of named scores finds TRAIT_TEXT_SCORE. */
+    /* A named score that reads texts cannot go into ONNX (TRAIT_TEXT_SCORE), and only compiling the scores finds
+     * one. */
     struct ranking *ranking;
     TRY(ranking_create_numeric(s, &ranking, err));
     ranking_destroy(ranking);

@@ -1,5 +1,6 @@
-/* The members of a bundle's header, while the parts of an export add them. Each function takes over the references
- * that it is given. A value is NULL if memory was short or its text is not UTF-8, which members_print() then reports. */
+/* Builds the members of a bundle's JSON header, as the steps of an export add them. Each function takes over the
+ * references that it is given. A value is NULL if memory was short or its text is not UTF-8, which members_print()
+ * then reports. */
 #ifndef MTPS_SERVE_EXPORT_MEMBERS_H
 #define MTPS_SERVE_EXPORT_MEMBERS_H
 
@@ -21,10 +22,12 @@ void members_append(struct header_members *h, json_t *list, json_t *item);
 void members_add(struct header_members *h, const char *key, json_t *item);
 
 json_t *members_count(uint64_t n);
-/* Gives [name, owner]. The owner is a side table, or negative for the main rows. */
+/* Returns the JSON pair [name, owner] for a column. `owner` is the index of the side table that has the column, or
+ * negative for the main rows. */
 json_t *members_column(const char *name, int owner);
 
-/* Gives the members without braces (mem_free), and releases them. */
+/* Prints the header's members as JSON without the outer braces, and releases them. The caller frees *out with
+ * mem_free(). */
 enum status members_print(struct header_members *h, char **out, struct error *err) MUST_USE;
 
 #endif

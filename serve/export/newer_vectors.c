@@ -1,5 +1,5 @@
-/* Finds the vectors that have changed. The checkpoint's rows are reduced to sketches, with which the files are then
- * compared. */
+/* Finds the vectors that have changed in side tables since a checkpoint. The checkpoint's rows are reduced to short
+ * summaries (struct vector_sketch), with which the files are then compared. */
 #include "serve/export/newer_vectors.h"
 
 #include <stdio.h>

@@ -15,9 +15,10 @@
 #define WHAT "the states of counters"
 
 enum { WRITTEN_BYTES = 512 << 10, MOST_LAYERS = 64 };
-/* The limits of a *wave*, in which threads read blocks together. More threads would only wait for the writing. */
+/* Limits on the blocks of counter states that threads read together (a *wave*) before these are written. More
+ * threads would only wait for the writing. */
 enum { MOST_THREADS = 8, WAVE_BLOCKS = 64, WAVE_BYTES_OF_THREAD = 1 << 20 };
-enum { LARGE_BYTES = 1 << 20 }; /* of groups; a mapped family so large is checked as it is used */
+enum { LARGE_BYTES = 1 << 20 }; /* counter states of this size are verified as they are used, if the file is mapped */
 
 struct packed_source {
     struct arena arena;
@@ -27,7 +28,7 @@ struct packed_source {
     struct snapshot_block *blocks;
     size_t n_blocks;
     struct state_files files;
-    const struct packed_family *base; /* the base version's family, or NULL */
+    const struct packed_family *base; /* the same counters in the delta's base version, or NULL */
     size_t threads;                   /* the number of threads, as parallel_for() takes it */
     /* The sizes of what is written. The number of groups only sizes the directory, and may be too low. */
     uint64_t n_groups, n_states, bytes;
@@ -55,7 +56,8 @@ static enum status add_family(struct packed_source **list, const struct counter_
     return ST_OK;
 }
 
-/* Relies on the keeper listing the counters of a family one after another. */
+/* Adds a node for each family of counters (those with the same `of` and `time`). It relies on `keeper` listing a
+ * family's counters one after another. */
 enum status packed_source_add(struct packed_source **list, const struct data_cfg *data,
                               const struct counter_keeper *keeper, struct error *err)
 {
@@ -97,8 +99,8 @@ uint64_t packed_source_states(const struct packed_source *list)
 struct layer_walk {
     size_t n, n_name;
     struct text rest[MOST_LAYERS];
-    struct coded_group heads[MOST_LAYERS]; /* each layer's next group; without bytes at its end */
-    struct coded_group group;              /* the current group; without bytes at the end */
+    struct coded_group heads[MOST_LAYERS]; /* the next counter group in each file of a chain; empty at the file's end */
+    struct coded_group group;              /* the current counter group; empty at the end */
 };
 
 static void advance_layer(struct layer_walk *w, size_t i)
@@ -106,7 +108,8 @@ static void advance_layer(struct layer_walk *w, size_t i)
     if (!group_code_next(&w->rest[i], w->n_name, &w->heads[i])) w->heads[i] = (struct coded_group){0};
 }
 
-/* Moves on to the next group of all layers, which comes from the newest layer that has it. */
+/* Moves on to the next counter group in the merged files of a chain. The group comes from the newest file that has
+ * it. */
 static void walk_on(struct layer_walk *w)
 {
     w->group = (struct coded_group){0};
@@ -139,7 +142,8 @@ struct visit {
     struct buffer block, removal;
 };
 
-/* Gives a group without states for each one of the base before `next`, which is NULL at the end. */
+/* Emits an empty group, which marks a removal, for each counter group of the delta's base whose hash comes before
+ * `next`. `next` is NULL at the end. */
 static enum status visit_removed(struct visit *v, const struct coded_group *next, struct error *err)
 {
     const struct coded_group *old = &v->base.group;
@@ -206,7 +210,8 @@ enum status packed_source_subtract(struct packed_source *list, const struct mtps
 
 struct comparison {
     const struct packed_source *family;
-    const struct counter_states **theirs; /* [family->n] the states to compare with; each may be NULL */
+    const struct counter_states *
+        *theirs; /* [family->n] the model's states of each counter, to compare with; each may be NULL */
     struct state_finder finder;
     struct group_decoder decoder;
     uint64_t *words;
@@ -230,8 +235,8 @@ static enum status compare_group(void *comparison, const struct coded_group *g, 
     return ST_OK;
 }
 
-/* Compares one family's states with a model's. They are looked up as a server does, so the model may have divided
- * the counters into other families. */
+/* Compares the states of one family of counters (those with the same `of` and `time`) with a model's. They are
+ * looked up as a server does, so the model may have divided the counters into other families. */
 static enum status compare_family(struct comparison *c, const struct mtps_model *m, struct error *err)
 {
     struct layer_walk w;
@@ -273,7 +278,7 @@ static const char *section_name(const struct packed_source *f, const char *part,
     return name;
 }
 
-/* Chooses the size of the directory, so that an entry has two to four groups. */
+/* Chooses the size of the hash directory, so that each entry covers two to four counter groups. */
 static unsigned directory_bits(const struct packed_source *f)
 {
     return lookup_bits(f->n_groups / 2);
@@ -297,10 +302,10 @@ struct family_output {
     const struct packed_source *family;
     struct bundle_writer *file;
     unsigned bits;
-    uint64_t n_entries, bytes; /* entries and bytes written for this family of counters so far */
+    uint64_t n_entries, bytes; /* directory entries and bytes written so far for the current counters */
     struct buffer directory, groups;
     struct phase phase;
-    uint64_t n_written; /* bytes of all families */
+    uint64_t n_written; /* bytes written for all counters */
 };
 
 static enum status flush_section(const struct family_output *o, const char *part, struct buffer *b, struct error *err)
@@ -334,12 +339,12 @@ static enum status write_group(void *output, const struct coded_group *g, struct
     return o->groups.n < WRITTEN_BYTES ? ST_OK : flush(o, err);
 }
 
-/* A block that a thread has read. Without a base, the blocks are written as they are, and only the directory needs
- * their groups. */
+/* A block of encoded counter groups that a thread has read. Unless a delta is written, blocks are copied as they
+ * are, and their groups are only needed to build the hash directory. */
 struct read_block {
     struct buffer groups;
     uint64_t first_entry;
-    struct buffer starts; /* where the entries after first_entry begin in the block */
+    struct buffer starts; /* the offsets in the block at which the directory entries after first_entry begin */
 };
 
 struct wave {

@@ -1,5 +1,6 @@
-/* Packed states on their way into a bundle (serve/infer/packed_states.h). They are snapshots without marks, whose
- * blocks are copied in the order of their positions. One thread at a time uses them. */
+/* Writes the states of counters into a bundle in the packed form (serve/infer/packed_states.h). They are encoded as
+ * in a checkpoint, but without the fingerprints of rows, and their blocks are copied in the order of their groups'
+ * hashes. One thread at a time uses them. */
 #ifndef MTPS_SERVE_EXPORT_PACKED_WRITE_H
 #define MTPS_SERVE_EXPORT_PACKED_WRITE_H
 
@@ -9,19 +10,22 @@
 struct counter_keeper;
 struct mtps_model;
 
-/* A list of the families of counters whose packed states are to be written. NULL is the empty one. */
+/* The counter states that are to be written in the packed form, as a list with a node for each family (counters with
+ * the same `of` and `time`). NULL is the empty list. */
 struct packed_source;
-/* Adds the families of a keeper's result. `data` is borrowed. Destroy the list also after a failure. */
+/* Adds the counter states that counting a log has left in `keeper`. `data` is borrowed. Destroy the list also after
+ * a failure. */
 enum status packed_source_add(struct packed_source **list, const struct data_cfg *data,
                               const struct counter_keeper *keeper, struct error *err) MUST_USE;
 void packed_source_destroy(struct packed_source *list);
 
-/* The number of states that will be written. */
+/* Returns the number of counter states that will be written. */
 uint64_t packed_source_states(const struct packed_source *list);
-/* Leaves only the groups that differ from those of `base`, which must stay open. */
+/* Makes the list a delta: it leaves only the counter groups whose states differ from those in `base`, which must
+ * stay open. */
 enum status packed_source_subtract(struct packed_source *list, const struct mtps_model *base,
                                    struct error *err) MUST_USE;
-/* Counts the states that differ in a model, or that only one side has. */
+/* Counts the counter states that differ between the list and the model m, or that only one of them has. */
 enum status packed_source_compare(const struct packed_source *list, const struct mtps_model *m, uint64_t *n_different,
                                   struct error *err) MUST_USE;
 

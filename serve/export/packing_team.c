@@ -25,7 +25,7 @@ static bool is_shared(const struct packing_team *p)
     return p && team_size(p->team) > 1 && p->data->n_counters;
 }
 
-/* Packs the states with all members. Collective. The leader's keeper gets the result. */
+/* Computes and encodes the counters' states with all workers. Collective. The leader gets the result in spec.keeper. */
 static enum status pack_together(const struct packing_team *p, struct finished_counts_states spec, const char *folder,
                                  struct snapshot_times *times, struct error *err)
 {
@@ -61,8 +61,9 @@ static enum status follow_order(const struct packing_team *p, struct unpacker or
     return pack_together(p, spec, folder, NULL, err);
 }
 
-/* Follows the leader's orders until an empty one comes. Only a lost member ends that early, because the leader learns
- * of every other failure, and decides what follows. */
+/* The loop of a helping worker: it carries out the leader's requests to encode counter states until an empty one
+ * comes. Only a lost worker ends that early, because the leader learns of every other failure, and decides what
+ * follows. */
 static enum status help(const struct packing_team *p, struct error *err)
 {
     struct buffer order = {0};
@@ -97,8 +98,8 @@ static enum status give_order(const struct packing_team *p, const struct finishe
     return st;
 }
 
-/* Orders the members to pack into a temporary folder, and takes part. The folder has a name that the next start
- * sweeps away. Its files stay open, so it can go at once. */
+/* Asks all workers to write their counter states into a temporary folder, and takes part. The folder is named so
+ * that the job's next start deletes it. Its files stay open, so it can be deleted at once. */
 static enum status lead_packing(const struct packing_team *p, const struct finished_counts_states *spec,
                                 struct snapshot_times *times, struct error *err)
 {

@@ -7,18 +7,20 @@
 
 struct packing_team {
     const struct team *team;     /* the processes that share the packing; NULL: one process */
-    size_t threads;              /* this member's threads, as in struct raw_assignment */
-    const struct data_cfg *data; /* it names the same files at all members */
-    const char *run_dir;         /* the run directory, which all members share */
+    size_t threads;              /* this worker's threads, as in struct raw_assignment */
+    const struct data_cfg *data; /* it names the same files at all workers */
+    const char *run_dir;         /* the run directory, which all workers share */
 };
 
 typedef enum status packing_work(void *arg, struct error *err);
-/* Collective. The leader calls `work`, which uses the team only through packing_team_pack(), and returns its outcome.
- * The other members help until it ends, and fail only if a member is lost. */
+/* Runs `work` at the leader, while the other workers stand by to help it encode the counters' states. Collective.
+ * `work` uses the team only through packing_team_pack(), and the leader returns its outcome. The others fail only if
+ * a worker is lost. */
 enum status packing_team_lead(const struct packing_team *p, packing_work *work, void *arg, struct error *err) MUST_USE;
 
-/* Runs finished_counts_final_states() into a keeper for a bundle. `p` is NULL outside the work of
- * packing_team_lead(). If another member cannot read or write its files, the leader packs alone. */
+/* Computes the counters' states for a bundle by finished_counts_final_states(), with all workers of `p`. `p` is NULL
+ * outside the work of packing_team_lead(). If another worker cannot read or write its files, the leader does it
+ * alone. */
 enum status packing_team_pack(const struct packing_team *p, const struct finished_counts_states *spec,
                               struct snapshot_times *times, struct error *err) MUST_USE;
 

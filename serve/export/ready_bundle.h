@@ -5,9 +5,9 @@
 
 #include "serve/export/export.h"
 
-/* Makes `file`, which has no base or parts, the highest version of the local folder, unless it is that already.
- * ST_CANTCREATE if the folder serves another name, since a finished file cannot inherit one. It gives only the path
- * and the version in *out. */
+/* Makes the bundle `file`, which has no base or parts, the highest version of the local folder, unless it is that
+ * already. ST_CANTCREATE if the folder serves a model of another name, since the name in a finished file cannot be
+ * changed. Only the path and the version are set in *out. */
 enum status ready_bundle_add(const char *file, const char *folder, struct export_result *out,
                              struct error *err) MUST_USE;
 

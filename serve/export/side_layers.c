@@ -9,7 +9,7 @@
 
 #define WHAT "a layer of a side table"
 
-/* A key of a table, with the places of its rows. */
+/* A key of a side table, with the range of its rows. */
 struct table_key {
     const struct side_table *table; /* the key's table; NULL: there is no such key */
     uint64_t hash;

@@ -1,5 +1,5 @@
-/* Collects states in bins, and sorts them. A bin has its states in the order of their arrival, each after a struct
- * listed_state. Only pointers to them are sorted, for one bin at a time. */
+/* Collects the states of counters in bins, and sorts them. A bin has its states in the order of their arrival, each
+ * after a struct listed_state. Only pointers to them are sorted, for one bin at a time. */
 #include "serve/export/state_lists.h"
 
 #include <assert.h>
@@ -74,7 +74,7 @@ struct sorted_state {
     const struct listed_state *listed;
 };
 
-/* The states of one bin in sorted order, valid until the lists change. */
+/* The counter states of one bin in sorted order, valid until the lists change. */
 struct sorted_bin {
     struct sorted_state *v;
     size_t n, capacity;
@@ -119,7 +119,8 @@ static enum status sort_bin(const struct state_lists *l, size_t bin, struct sort
 
 /* ---- against a base ---- */
 
-/* Whether a layer's state is not empty, and no newer layer has its key. So each group of the base is found once. */
+/* Whether the counter state at index `place` of one file in the base's chain counts: it is not empty, and no newer
+ * file has its key. So each group of the base is found once. */
 static bool is_current(const struct counter_states *base, const struct counter_states *layer, size_t place)
 {
     uint64_t key = layer->keys.keys[place];
@@ -133,7 +134,7 @@ struct subtraction {
     size_t counter, bin;
     const struct counter_states *base;
     struct sorted_bin sorted;
-    struct buffer kept; /* the bin's new bytes */
+    struct buffer kept; /* the states that stay in the current bin */
     struct state_size size;
 };
 
@@ -144,7 +145,7 @@ static void keep(struct subtraction *s, const struct listed_state *state)
     s->size.bytes += state->bytes;
 }
 
-/* The place of a layer's first key that is in this bin or a later one. */
+/* Returns the index of the first key in one file of the base's chain that falls into this bin or a later one. */
 static size_t first_place(const struct subtraction *s, const struct counter_states *layer, size_t bin)
 {
     size_t low = 0;
@@ -158,7 +159,8 @@ static size_t first_place(const struct subtraction *s, const struct counter_stat
     return low;
 }
 
-/* Keeps an empty state for each group that the layer has and the bin lacks. */
+/* Adds an empty state, which marks a removal, for each counter group that this file of the base has and the current
+ * bin lacks. */
 static void keep_removals(struct subtraction *s, const struct counter_states *layer)
 {
     const struct sorted_bin *b = &s->sorted;

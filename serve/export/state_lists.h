@@ -10,12 +10,12 @@
 #include "serve/infer/counter_states.h"
 
 struct state_lists {
-    size_t n;           /* counters, in the order of the model's row_shape */
-    struct spool spool; /* each counter has 2^bits bins, in the order of the bundle */
+    size_t n;           /* the number of counters; they are in the order of row_shape.counters */
+    struct spool spool; /* the states, in 2^bits bins for each counter, in the order of the bundle */
     unsigned bits;
     struct state_size *sizes;     /* [n] */
     double until;                 /* the time of the latest row that the states have taken in */
-    struct packed_source *packed; /* the groups that are not in the lists */
+    struct packed_source *packed; /* the counter groups that are written in the packed form instead */
 };
 
 /* Makes an empty list for each counter. Close the result also after a failure. A zeroed struct is closed already. */
@@ -25,15 +25,17 @@ enum status state_lists_open(size_t n_counters, struct state_lists *out, struct 
 void state_lists_limit(struct state_lists *l, uint64_t memory, const char *dir);
 void state_lists_close(struct state_lists *l);
 
-/* Adds the state of a group. A key may be added once. An empty state says that the group has none any more. */
+/* Adds a counter's state for the group with this key. A key may be added once. An empty state says that the group
+ * has none any more. */
 enum status state_lists_add(struct state_lists *l, size_t counter, uint64_t key, struct text state,
                             struct error *err) MUST_USE;
-/* Turns a counter's list of all its groups into the list of its differences from `base`. */
+/* Reduces a counter's list from the states of all its groups to those that differ from `base`, for a delta. */
 enum status state_lists_subtract(struct state_lists *l, size_t counter, const struct counter_states *base,
                                  struct error *err) MUST_USE;
 uint64_t state_lists_groups(const struct state_lists *l);
 
-/* Returns the source from which a file's states are written. The lists are sorted while it is being written. */
+/* Returns the source from which table_write.h streams these counter states into a file. The lists are sorted during
+ * the writing. */
 struct state_source state_lists_source(struct state_lists *l);
 
 #endif

@@ -18,12 +18,13 @@
 enum {
     DIRECTORY_PIECE = 1 << 12,
     LARGE_BYTES = 4 << 20, /* a table with fewer bytes of keys and rows is read whole in no time */
-    INDEX_SHIFT = 6        /* an entry of an index stands for 64 of a directory */
+    INDEX_SHIFT = 6        /* an entry of the coarse index stands for 64 of the hash directory */
 };
 
-/* The index of a large table, or of its frequent rows. A zeroed struct means that there is none. */
+/* The coarse hash index of a large table, or of its frequent rows, while it is built. A zeroed struct means that
+ * there is none. */
 struct index_output {
-    uint32_t *entries; /* [2^bits + 1] the rows of each entry, counted in the next one */
+    uint32_t *entries; /* [2^bits + 1] the number of rows with hash prefix i, in entry i + 1 */
     unsigned bits;
 };
 
@@ -34,12 +35,12 @@ struct table_output {
     size_t dim;
     uint64_t count;               /* the number of the table's rows */
     uint64_t n_rows, state_bytes; /* written so far */
-    /* The directory is written in pieces. The open piece begins at first_entry, has rows_before
-     * rows before it, and counts the rows of each of its entries. */
+    /* The hash directory is written in pieces. The current piece begins at entry first_entry, has rows_before rows
+     * before it, and counts the rows of each of its entries. */
     uint64_t first_entry;
     uint32_t rows_before, entry_rows[DIRECTORY_PIECE];
     struct index_output index, frequent_index;
-    unsigned char *packed; /* converted rows and their scales, or states and their ends */
+    unsigned char *packed; /* scratch: converted rows and their scales, or counter states and their end offsets */
     float *scales;
     uint64_t *ends;
     size_t max_packed, max_scales, max_ends;
@@ -178,7 +179,7 @@ static enum status write_index(const struct table_output *t, const char *kind, c
                              err);
 }
 
-/* Writes the first n entries of the open piece of the directory, and opens the next piece. */
+/* Writes the first n entries of the hash directory's current piece, and begins the next piece. */
 static enum status write_directory(struct table_output *t, size_t n, struct error *err)
 {
     uint32_t starts[DIRECTORY_PIECE], rows = t->rows_before;
@@ -192,7 +193,7 @@ static enum status write_directory(struct table_output *t, size_t n, struct erro
     return put(t, "directory", starts, n * sizeof *starts, err);
 }
 
-/* Writes the pieces of the directory that end before this entry. */
+/* Writes the pieces of the hash directory that end before this entry. */
 static inline enum status reach_entry(struct table_output *t, uint64_t entry, struct error *err)
 {
     while (entry >= t->first_entry + DIRECTORY_PIECE) TRY(write_directory(t, DIRECTORY_PIECE, err));

@@ -8,7 +8,7 @@
 #include "common/config/settings.h"
 #include "serve/export/bundle_write.h"
 
-/* The tables of a model. */
+/* Describes the embedding tables and the counters that a bundle stores. */
 struct row_shape {
     size_t n_tables;
     const char *const *name; /* [n_tables] */
@@ -18,16 +18,17 @@ struct row_shape {
     const struct counter_cfg *const *counters; /* [n_counters] */
 };
 
-/* Consecutive rows of a table, in the order of their mixed hash. */
+/* Consecutive rows of an embedding table, in the order of hash_mix(key). */
 struct row_piece {
     size_t n;
     const uint64_t *keys;
-    const uint8_t *removed; /* marks the removed keys, if the source has_removed */
-    const void *rows;       /* [n, dim] of the shape's type */
+    const uint8_t *removed; /* marks the removed keys, if table_source.has_removed is set */
+    const void *rows;       /* [n, dim] numbers of the type row_shape.type */
     const float *scales;    /* the scale of each row, with SECTION_I8 */
 };
 
-/* Consecutive groups of a counter, in the order of their mixed hash. An empty state hides older ones. */
+/* The states of consecutive groups of a counter, in the order of hash_mix(key). An empty state hides the group's
+ * state in older files. */
 struct state_piece {
     size_t n;
     const uint64_t *keys;
@@ -38,10 +39,10 @@ struct table_output;
 enum status table_write_rows(struct table_output *t, const struct row_piece *piece, struct error *err) MUST_USE;
 /* Writes a piece of f32 rows, which are converted to the table's type. ST_DATA if a weight is not finite. */
 enum status table_write_floats(struct table_output *t, const struct row_piece *piece, struct error *err) MUST_USE;
-/* Writes copies of the frequent rows of a large table, in the order of their mixed hash (table_source.frequent). */
+/* Writes a second copy of the frequent rows of a large table, in the order of hash_mix(key) (table_source.frequent). */
 enum status table_write_frequent(struct table_output *t, const struct row_piece *piece, struct error *err) MUST_USE;
 enum status table_write_states(struct table_output *t, const struct state_piece *piece, struct error *err) MUST_USE;
-/* Whether a table of this size gets what lookups on disk need (serve/infer/paged.h). */
+/* Whether a table of this size is written with the index that lets it be searched on disk (serve/infer/paged.h). */
 bool table_write_is_large(enum section_type type, size_t dim, uint64_t n_rows);
 /* The number of rows that are still to be written. */
 uint64_t table_write_left(const struct table_output *t);
@@ -61,11 +62,11 @@ struct state_source {
 struct table_source {
     const struct row_shape *shape;
     const uint64_t *counts; /* [n_tables] the number of each table's rows */
-    bool has_removed;       /* rows can hide those of older parts */
+    bool has_removed;       /* a row can mark its key as removed from older files */
     row_feed *feed;
     void *arg;
     struct state_source states; /* gives the counters' states, if the shape has counters */
-    const uint64_t *frequent;   /* [n_tables] rows that are written twice; NULL: none */
+    const uint64_t *frequent;   /* [n_tables] the number of frequent rows, which are written twice; NULL: none */
 };
 enum status table_write_plan(const struct table_source *s, struct bundle_plan *plan, struct error *err) MUST_USE;
 enum status table_write_all(const struct table_source *s, struct bundle_writer *file, struct error *err) MUST_USE;

@@ -100,8 +100,8 @@ static void report(struct bucket_watch *w, enum status st, const struct error *w
     if (w->item) atomic_store(&w->item->fetch_fails, st != ST_OK);
 }
 
-/* Removes damaged files from the cache, which the next update fetches again. Files are verified when they arrive, so
- * damage in an open version has happened on this disk. */
+/* Removes damaged files from the local cache, which the next poll fetches again. Files are verified when they
+ * arrive, so damage in an open version has happened on this disk. */
 static void remove_damaged_copies(struct bucket_watch *w)
 {
     struct error why;
@@ -135,7 +135,8 @@ static void *watch(void *arg)
     struct pollfd request = {w->requests, POLLIN, 0};
     eventfd_t count;
     remote_set_patience((struct remote_patience){PATIENCE_S, &w->stop});
-    /* The first update could not tell whether its versions can be opened. */
+    /* The fetch at the start could not tell whether its versions can be opened. If the newest cannot, the cache is
+     * marked as out of date. */
     if (!is_open(w, w->cache.newest)) w->cache.state = 0;
     models_give_way_to_requests();
     for (bool is_due = w->spec.poll_s || !w->cache.state; !atomic_load(&w->stop); is_due = true) {
@@ -229,7 +230,7 @@ static void *update_first(void *arg)
 }
 
 /* Fetches the versions at the start. A server that has some from an earlier start waits only a moment for newer
- * ones, whether the store is down or they are large. The watch then goes on where this has stopped. */
+ * ones, whether the store is down or they are large. The polling thread then goes on where this has stopped. */
 static enum status fetch_first(struct bucket_watch *w, struct error *err)
 {
     struct first_update update = {.watch = w, .err = err};

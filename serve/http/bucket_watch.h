@@ -17,16 +17,15 @@ struct bucket_watch_spec {
 };
 
 struct bucket_watch;
-/* Takes a folder of the cache that no other server uses, and fetches the newest versions. If the
- * folder has a version from an earlier start, this takes at most seconds, and a store that fails is no
- * error. */
+/* Claims a local cache folder that no other server uses, and fetches the newest versions from the object store. If
+ * the folder has a version from an earlier start, this takes at most seconds, and a store that fails is no error. */
 enum status bucket_watch_open(const struct bucket_watch_spec *spec, struct bucket_watch **out,
                               struct error *err) MUST_USE;
 const char *bucket_watch_folder(const struct bucket_watch *w);
 void bucket_watch_close(struct bucket_watch *w); /* NULL is fine */
 
-/* Opens the fetched versions as the item, whose path is the watch's folder, and keeps it up to date.
- * The item may stay without a version. Call it before any other thread looks at the models. */
+/* Serves the fetched versions as the model `item`, whose path is the watch's cache folder, and keeps it up to date.
+ * The model may stay without a version. Call it before any other thread looks at the models. */
 enum status bucket_watch_start(struct bucket_watch *w, struct models *models, struct models_item *item,
                                struct error *err) MUST_USE;
 /* Asks the thread to poll the store now, and to retry versions that could not be used. */

@@ -1,5 +1,5 @@
-/* Writes the readings of the watches for the features and tasks of each model's newest version.
- * A reading that is not known has no series. */
+/* Writes the Prometheus series that compare requests with training, for the features and tasks of each model's
+ * newest version. A value that is not known has no series. */
 #include "serve/http/skew_metrics.h"
 
 #include "serve/infer/loaded.h"

@@ -4,7 +4,8 @@
 enum {
     LEAST_ROWS = 200,
     LEAST_REQUESTS = 16,
-    /* The requests that are needed to judge scores, and shares that training has not recorded. */
+    /* The requests that are needed to judge scores, or a rate (such as that of missing values) which training has
+     * not recorded. */
     MANY_REQUESTS = 50
 };
 
@@ -27,8 +28,8 @@ static bool is_surely_above(double share, double expected, double n)
     return n * divergence >= SURPRISE;
 }
 
-/* Whether a share is surely higher than in training. One that was high there cannot rise by the margin, but it can
- * still reach all rows. A lower share than in training is never a fault. */
+/* Whether a rate, such as that of missing values, is surely higher in requests than in training. One that was high
+ * there cannot rise by the margin, but it can still reach all rows. A lower rate than in training is never a fault. */
 static bool share_has_risen(const struct skew_evidence *e, double margin)
 {
     double served = skew_mean(e->served), training = skew_mean(e->training);
@@ -40,8 +41,9 @@ static bool share_has_risen(const struct skew_evidence *e, double margin)
 
 /* ---- numbers ---- */
 
-/* Whether the numbers seem to have another unit, which moves all logarithms alike. A few users or items may be far
- * from the mean too, so the limit is 3 deviations for the fewest requests, and falls towards 2. */
+/* Whether a feature's numbers seem to have another unit than in training, which moves all their logarithms alike. A
+ * few users or items may be far from the mean too, so the limit is 3 standard deviations for the fewest requests,
+ * and falls towards 2. */
 static bool magnitude_has_moved(const struct skew_evidence *e)
 {
     double distance = fabs(skew_mean(e->served) - skew_mean(e->training));

@@ -1,4 +1,4 @@
-/* Reads the profile of training from a bundle, and measures requests likewise. */
+/* Reads from a bundle the statistics of its training rows, and computes the same statistics for requests. */
 #include "serve/http/skew_sample.h"
 
 #include <stdio.h>
@@ -10,12 +10,12 @@
 #include "serve/infer/scorer.h"
 #include "serve/infer/training_profile.h"
 
-enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* the most that is sampled of one request */
+enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* the most rows and metered work spent on one request */
 
 /* ---- training ---- */
 
-/* Deduces two measures for a bundle without a profile of training. An id was never missing if that value has no
- * embedding row, and the mean probability of a task is about its base rate. */
+/* Deduces two statistics of training for a bundle that stores none. An id was never missing if the missing value has
+ * no embedding row, and the mean probability of a task is about its base rate. */
 static void deduce_training(struct skew_sampler *s)
 {
     const struct mtps_model *m = s->model;
@@ -55,7 +55,7 @@ void skew_sampler_close(struct skew_sampler *s)
 
 /* ---- requests ---- */
 
-/* How a feature depends on a recommended item. Of two uses, the later one wins. */
+/* How a feature depends on a recommended item. If it does so in two ways, the later one in this list counts. */
 enum item_use { NOT_OF_ITEM, OF_ITEM_COLUMN, OF_ITEM_COUNTER };
 
 static enum item_use more_of(enum item_use a, enum item_use b)
@@ -82,8 +82,9 @@ static enum item_use use_of_feature(const struct mtps_model *m, size_t feature)
     return use;
 }
 
-/* Clears the measures of features that depend on recommended items. Those may well be newer or dearer than the
- * log's, and the user has not had them yet. The only fault that they can show is a column that they lack. */
+/* Clears the sampled statistics of features that depend on recommended items. Such items may well be newer or dearer
+ * than those in training, and the user has not had them yet. The only fault that they can show is a column that they
+ * lack. */
 static void forget_items(struct skew_sampler *s)
 {
     for (size_t i = 0; i < s->model->schema->n_features; i++) {

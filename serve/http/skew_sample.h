@@ -19,11 +19,12 @@ struct scored_request {
     size_t scores_per_row;
 };
 
-/* The sampler of one version of a model. `training` never changes; one thread at a time may use the rest. */
+/* Measures samples of the requests to one version of a model, to compare them with training. `training` never
+ * changes; one thread at a time may use the rest. */
 struct skew_sampler {
     const struct mtps_model *model;
     struct skew_profile training;
-    struct skew_profile request; /* the last request, with the weight of all its rows */
+    struct skew_profile request; /* statistics of the last request's sample, weighted to stand for all its rows */
     size_t n_rows, n_values;     /* the rows and values that were read of that request */
     struct mtps_value *row;
     float *durations;

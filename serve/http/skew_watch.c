@@ -15,9 +15,9 @@ enum {
     HALF_LIFE_REQUESTS = 256,
     /* The budget of sampling. Parsing so many values takes a few milliseconds, however busy the server is. */
     VALUES_PER_SECOND = 50000,
-    SAVED_SECONDS = 5, /* of the sampling budget, which a quiet server may use at once */
+    SAVED_SECONDS = 5, /* the seconds of unused sampling budget that a quiet server may spend at once */
     MOST_NAMED = 8,    /* the most features or tasks in one warning */
-    /* The users of lists are checked for being unknown in blocks of this size. */
+    /* The share of unknown users in requests to recommend is checked after every so many. */
     BLOCK_USERS = 100,
     NEARLY_ALL_USERS = 95
 };
@@ -81,7 +81,8 @@ static struct recent *find_recent(const struct skew_watch *w, const struct skew_
     return i == SET_NONE ? NULL : &w->subjects[i].measures[measure];
 }
 
-/* Returns the record of the feature or task with this hash, and adds it if it is new. NULL if memory is short. */
+/* Returns the recent statistics of the feature or task with this hash, and adds them if they are new. NULL if memory
+ * is short. */
 static struct subject *add_subject(struct skew_watch *w, uint64_t hash)
 {
     size_t n = w->hashes.n;
@@ -91,8 +92,8 @@ static struct subject *add_subject(struct skew_watch *w, uint64_t hash)
     return i == SET_NONE ? NULL : &w->subjects[i];
 }
 
-/* Adds the sampled request to the fading sums. A measure fades only with the requests that have it, so a rare
- * feature keeps its evidence. */
+/* Adds the sampled request to the exponentially fading sums of recent requests. A statistic fades only with the
+ * requests that have it, so a rare feature keeps its evidence. */
 static void add_request(struct skew_watch *w, const struct skew_sampler *version)
 {
     const double keep = exp2(-1.0 / HALF_LIFE_REQUESTS);
@@ -216,7 +217,7 @@ static void warn_of(struct skew_watch *w, const struct skew_sampler *version, en
 
 /* ---- requests ---- */
 
-/* Postpones the next sample by what this one has cost. */
+/* Postpones the next sample of a request by the time that n_values parsed values take of the budget. */
 static void pay(struct skew_watch *w, size_t n_values, int64_t now)
 {
     int64_t from = atomic_load(&w->next_sample);
@@ -234,7 +235,7 @@ void skew_watch_request(struct skew_watch *w, struct skew_sampler *version, cons
         add_request(w, version);
         for (int k = 0; k < SKEW_MEASURES; k++) warn_of(w, version, (enum skew_measure)k);
     }
-    /* Keeping and judging the sums of a subject costs about as much as two values. */
+    /* Keeping and judging the sums of a feature or task costs about as much as parsing two values. */
     pay(w, version->n_values + 2 * version->request.n, now);
     pthread_mutex_unlock(&w->lock);
 }

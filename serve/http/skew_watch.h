@@ -25,7 +25,8 @@ void skew_watch_request(struct skew_watch *w, struct skew_sampler *version, cons
 
 /* Notes whether the user of a recommended list was unknown, and warns if nearly all are. */
 void skew_watch_user(struct skew_watch *w, bool is_unknown);
-/* Notes n events that a counter has left out, and logs the first such warning. */
+/* Notes n events of a request that a counter has left out because they lack a value of its `of`, and logs the first
+ * such warning. */
 void skew_watch_events(struct skew_watch *w, size_t n, const char *warning);
 uint64_t skew_watch_incomplete_events(struct skew_watch *w);
 

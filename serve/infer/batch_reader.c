@@ -12,7 +12,7 @@
 struct batch_reader {
     struct names all_names;
     bool *is_vector;   /* [n_wide] the input's numbers are only rounded to float32 */
-    uint64_t *lacking; /* [n_joins] rows of the current table without a match */
+    uint64_t *lacking; /* [n_joins] rows of the caller's data that found no row in each side table */
     char warning[1024];
     struct arena arena;
     /* The current batch. */
@@ -20,7 +20,7 @@ struct batch_reader {
     struct arrow_batch arrow;
     const struct names *names;
     struct arena *memory; /* holds the values */
-    size_t *slots;        /* [n_wide] where each input is in a packed row; NULL unless rows are packed */
+    size_t *slots;        /* [n_wide] each input's index in a row; NULL unless rows hold only the inputs with values */
     size_t last_input;
     size_t row; /* the current row; after a failure, the one at fault */
 };
@@ -122,7 +122,7 @@ static enum status refuse(struct arrow_value v, struct error *err)
                      arrow_is_list(v.column) ? "a list in a list" : "a value of type dict");
 }
 
-/* The parts of a nested value as a list of single values. */
+/* Reads the items or members of a nested Arrow value as a list of single values. */
 static enum status read_flat(struct batch_reader *r, struct arrow_value v, bool is_vector, struct mtps_value *out,
                              struct error *err)
 {
@@ -244,7 +244,8 @@ static enum status put_members(struct batch_reader *r, struct text outer, struct
     return ST_OK;
 }
 
-/* Fills the zeroed values[n, width] from the batch's rows from `first` on. They may be NULL, as in put(). */
+/* Fills the zeroed values[n, width] from the batch's rows from `first` on. If `values` is NULL, it only notes in
+ * r->slots which inputs have a value. */
 static enum status put_rows(struct batch_reader *r, size_t first, size_t n, struct mtps_value *values,
                             struct error *err)
 {

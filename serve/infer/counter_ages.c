@@ -35,8 +35,8 @@ struct age_tally {
     bool ignores_clock;
     double usual_end; /* when the counted log ends (find_usual_end()), or NaN until needed */
     uint64_t n_rows, n_stale;
-    double ages[KEPT_AGES]; /* a ring of the ages of the latest stale rows */
-    bool is_by_clock;       /* the latest stale row had no time */
+    double ages[KEPT_AGES]; /* a ring buffer of the counter's ages for the latest rows that found it stale */
+    bool is_by_clock;       /* the latest row that found the counter stale had no time, so the host's clock was used */
 };
 
 static bool is_same_text(struct text_cfg a, struct text_cfg b)
@@ -60,8 +60,9 @@ static bool scores_read_slower(const struct mtps_model *m, const struct counter_
     return false;
 }
 
-/* Makes a counter's tally, with the age at which it is stale. A network fails on inputs that it has never seen. In a
- * named score, all items fade alike, and a slower count takes over from a faster one. */
+/* Makes a counter's tally, with the age at which it is stale. The limit is strict for a feature, since a network
+ * fails on inputs that it has never seen. It is laxer for a fading counter that only named scores read: all items
+ * fade alike, and a slower counter takes over from a faster one. */
 static struct age_tally tally_for(const struct mtps_model *m, const struct loaded_counter *c)
 {
     struct age_tally t = {.max_age = counter_max_age(c->cfg), .usual_end = NAN};
@@ -88,7 +89,8 @@ void counter_ages_clear(struct counter_ages *a)
 
 /* ---- rows ---- */
 
-/* Gives the sorted times of the latest rows of some groups, and returns their number. */
+/* Samples some groups of a counter, gives the time of each one's latest row in sorted order, and returns their
+ * number. */
 static size_t sample_latest(const struct loaded_counter *c, double times[SAMPLED_GROUPS])
 {
     uint64_t keys[SAMPLED_GROUPS];
@@ -104,8 +106,9 @@ static size_t sample_latest(const struct loaded_counter *c, double times[SAMPLED
     return n;
 }
 
-/* Estimates the end of the log from a counter's newest groups. They tell how long a silence is usual, and `until`
- * must follow on from them. The result is NaN if the groups are too few to outvote a wrong time. */
+/* Estimates when the counted log ends, from the counter's groups with the latest rows. The gaps between those show
+ * how long a pause is usual, and the stored end `until` is believed only if it follows within such a pause. The
+ * result is NaN if the groups are too few to outvote a wrong time. */
 static double end_of_newest(const struct loaded_counter *c, double until)
 {
     enum { LEAST_GROUPS = 3, NEWEST_GROUPS = 64 };
@@ -117,8 +120,8 @@ static double end_of_newest(const struct loaded_counter *c, double until)
     return times_span(times + first, n - first, 2 * HOUR_S).last;
 }
 
-/* Prefers the counters without `where`. One with it may have had no row for long, so it can only show that the log
- * went on. */
+/* Estimates when the counted log ends, preferably from counters without `where`. One with `where` may have had no
+ * row for long, so it only gives a lower bound. */
 double counter_ages_log_end(const struct mtps_model *m)
 {
     double of_all_rows = NAN, of_some_rows = NAN;
@@ -143,8 +146,8 @@ static double find_usual_end(const struct loaded_counter *c, double until)
     return until - end > DAY_S ? end : until;
 }
 
-/* Returns the end of the log from which a row's age is counted. The bundle's latest time is doubted only if the row
- * comes well before it. */
+/* Returns the end of the counted log, from which the counter's age for a row is measured. The stored end `until` is
+ * doubted only if the row comes well before it. */
 static double end_for_row(struct age_tally *t, const struct loaded_counter *c, double until, double row_time)
 {
     if (row_time > until - HOUR_S) return until;
@@ -192,7 +195,7 @@ static bool is_stale(uint64_t n_stale, uint64_t n_rows)
     return n_stale * STALE_ONE_IN >= n_rows;
 }
 
-/* The stale counter with the shortest life, or SIZE_MAX. */
+/* Returns the counter that goes stale soonest among those that were stale, or SIZE_MAX. */
 static size_t find_stalest(const struct counter_ages *a)
 {
     size_t found = SIZE_MAX;

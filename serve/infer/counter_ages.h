@@ -11,7 +11,7 @@
 
 enum { COUNTER_WARNING_SIZE = 640 };
 
-/* The ages that one scorer has met since counter_ages_clear(). */
+/* Tracks how old the bundle's counters were for the rows that one scorer has read since counter_ages_clear(). */
 struct counter_ages {
     const struct mtps_model *model;
     struct age_tally *tallies; /* [history.n_counters] */
@@ -20,21 +20,21 @@ struct counter_ages {
     char warning[COUNTER_WARNING_SIZE];
 };
 
-/* Prepares the tallies in the arena, whose status the caller checks. */
+/* Prepares an empty tally of ages for each counter, in the arena, whose status the caller checks. */
 void counter_ages_init(struct counter_ages *a, const struct mtps_model *m, struct arena *arena);
 void counter_ages_clear(struct counter_ages *a);
 
-/* Notes that n rows have read a counter. Their times[n_clocks] are as in struct row_history. */
+/* Notes how old a counter is for n rows that have read it. Their times[n_clocks] are as in struct row_history. */
 void counter_ages_note_rows(struct counter_ages *a, const struct loaded_counter *c, const double *times, size_t n);
 static inline void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c, const double *times)
 {
     counter_ages_note_rows(a, c, times, 1);
 }
-/* Adds what another scorer of the model has noted. */
+/* Adds the counters' ages that another scorer of the model has noted. */
 void counter_ages_add(struct counter_ages *a, const struct counter_ages *other);
 
-/* NULL, or a line about the counter with the shortest life among those that were stale for more
- * than a few rows. It is valid until the next call. */
+/* Returns a warning that the bundle's counters were too old for more than a few rows, or NULL. It names the one that
+ * goes stale soonest, and is valid until the next call. */
 const char *counter_ages_warning(struct counter_ages *a);
 
 /* The finding of counter_ages_warning() as plain data, for rows that several threads and hosts share. A zeroed
@@ -43,7 +43,7 @@ struct stale_counter {
     uint64_t n_rows, n_stale;
     char warning[COUNTER_WARNING_SIZE];
 };
-/* Describes the counter with the shortest life among those that rows have read. */
+/* Summarises how stale one counter was: of those that rows have read, the one that goes stale soonest. */
 void counter_ages_summarise(const struct counter_ages *a, struct stale_counter *out);
 void counter_ages_merge(struct stale_counter *to, const struct stale_counter *later);
 /* Returns the warning, or NULL unless the counter was stale for more than a few rows. */
@@ -54,13 +54,14 @@ struct age_votes {
     unsigned stale_bits; /* a bit for each request that met stale counters; the latest is lowest */
     unsigned n, n_stale;
 };
-/* Adds the request that `a` has noted, unless it has read no counter that can be stale. */
+/* Adds to `votes` whether the request that `a` has tracked met stale counters. A request that has read no counter
+ * which can be stale is not counted. */
 void counter_ages_vote(const struct counter_ages *a, struct age_votes *votes);
 /* Whether most of the latest requests, and at least three, have met stale counters. */
 bool counter_ages_are_stale(const struct age_votes *votes);
 
-/* The time up to which the bundle has counted its log. It is counters.until, unless the states show that only
- * a few rows lie so far ahead, as from a wrong clock. */
+/* Returns the time up to which the bundle has counted its log. It is counters.until, unless the counters' states
+ * show that only a few rows lie so far ahead, as from a wrong clock. */
 double counter_ages_log_end(const struct mtps_model *m);
 
 #endif

@@ -31,15 +31,15 @@ static bool is_sound(const struct counter_states *layer, size_t place)
     return !state.n || (is_aligned && counter_state_is_valid(layer->cfg, layer->keys.keys[place], state));
 }
 
-/* Keys that no newer layer has, and the places of their answers. */
+/* The keys that were not found in the newer files of a chain, and where their results go. */
 struct open_keys {
     size_t n;
     uint64_t keys[BLOCK], mixed[BLOCK];
     struct text *out[BLOCK];
 };
 
-/* lookup_find_in() with hardly a branch. About half of the pairs of a user and a candidate have a
- * state, so the processor could not predict one. */
+/* Does what lookup_find_in() does, with hardly a branch. About half of the keys for a user and a candidate are
+ * found, so the processor could not predict a branch. */
 static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
 {
     size_t first = k->directory[entry], end = k->directory[entry + 1];
@@ -49,7 +49,8 @@ static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
     return (first + (size_t)__builtin_ctz(equal | 1u << WINDOW)) | -(size_t)!equal;
 }
 
-/* Answers the keys that a layer has, and leaves the others open. Each loop prefetches what the next one reads. */
+/* Finds the counter states for those keys that one file of the chain has, and leaves the others in `open`. Each loop
+ * prefetches what the next one reads. */
 static void search_layer(const struct counter_states *layer, struct open_keys *open)
 {
     const struct lookup_keys k = layer->keys;
@@ -152,8 +153,8 @@ const struct counter_states *counter_states_named(const struct mtps_model *m, co
     return i == SIZE_MAX ? NULL : m->counters.states[i];
 }
 
-/* Finds a counter's layer in a delta's base, or NULL if the base lacks it. Its states are read by the delta's rules,
- * so both must have the same definition. */
+/* Finds a counter's states in a delta's base, or NULL if the base lacks them. They are read with the delta's
+ * settings, so both must define the counter alike. */
 static enum status find_below(const struct mtps_model *m, const struct counter_cfg *cfg,
                               const struct counter_states **out, struct error *err)
 {
@@ -162,7 +163,8 @@ static enum status find_below(const struct mtps_model *m, const struct counter_c
     return error_set(err, ST_DATA, "%s: counter %s differs in this delta's base version", m->bundle->path, cfg->name);
 }
 
-/* Opens all layers of a counter. A published version has one in each part of rows that is no slice. */
+/* Opens a counter's states in all files that have some. In a published version, these are the parts with embedding
+ * rows, except those that hold only a slice of the keys. */
 static enum status open_layers(struct mtps_model *m, size_t counter, bool check, struct error *err)
 {
     const struct counter_cfg *cfg = &m->settings->data.counters[counter];

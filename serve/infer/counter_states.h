@@ -19,14 +19,15 @@
 #include "data/feature/schema.h"
 #include "serve/infer/bundle.h"
 
-/* Members of the header, and the section that says how much of the log the states hold. */
+/* The names of the header's members about counters, and of the section with the time up to which they have counted
+ * the log. */
 #define COUNTERS_MEMBER "counters"
 #define COUNTERS_COLUMNS_MEMBER "counter_columns"
 #define COUNTERS_COMPUTED_MEMBER "computed_counters"
 #define COUNTERS_BEFORE_MEMBER "counters_before"
 #define COUNTERS_UNTIL_SECTION "counters/until"
 
-/* One layer of one counter. */
+/* The states of one counter in one file of a bundle's chain (a *layer*). Newer files override older ones. */
 struct counter_states {
     const struct counter_cfg *cfg;
     struct lookup_keys keys;
@@ -34,24 +35,24 @@ struct counter_states {
     const char *bytes;
     size_t n_bytes;
     bool is_checked;                   /* if false, each state is checked when it is found */
-    const struct counter_states *base; /* the next older layer, or NULL */
-    /* The counter's packed family (packed_states.h), if the newest layer has one. The groups are then there, and the
-     * layers have only the prior. */
+    const struct counter_states *base; /* the counter's states in the next older file, or NULL */
+    /* The packed form of the states (packed_states.h), if the newest file has it. The groups' states are then there,
+     * and this struct has only the counter's prior. */
     const struct packed_family *packed;
-    size_t slot; /* the counter's index in the packed family */
+    size_t slot; /* the counter's index among those in `packed` */
 };
 
 /* The counters of an open model. The arrays are in its arena. */
 struct loaded_counters {
     size_t n; /* counters with states; 0: requests must send the values of all */
-    /* [data.n_counters] the newest layer of each, or NULL for one without states. A bundle with
+    /* [data.n_counters] Each counter's states in the newest file, or NULL for one without states. A bundle with
      * counters has the states of all that scoring reads. */
     struct counter_states **states;
     /* The time of the latest row that the states have taken in, in seconds; -INFINITY if there
      * was none. A later row is in none of them, unless it lay far ahead of the log. */
     double until;
-    /* The columns that the expressions of the bundle's counters read, with their owners. If the bundle has side
-     * tables, it has those of the columns that they own. */
+    /* The columns that the expressions of the bundle's counters read, each with the side table that it comes from,
+     * if any. A bundle with side tables has those that these columns come from. */
     struct raw_columns columns;
 };
 
@@ -59,17 +60,19 @@ struct mtps_model;
 /* Fills m->counters, once the model's parts and its base are open. check: look at every key and
  * every state of the files that no other model has checked. */
 enum status counter_states_load(struct mtps_model *m, bool check, struct error *err) MUST_USE;
-/* Opens one layer: the sections of a counter in one file. ST_DATA names the section. */
+/* Opens the sections with one counter's states in one file. ST_DATA names the section. */
 enum status counter_states_open(const struct bundle *file, const struct counter_cfg *cfg, bool check,
                                 struct counter_states *out, struct error *err) MUST_USE;
 
-/* The newest layer of the counter with this name, or NULL if the model has no states of it. */
+/* Returns the states of the counter with this name, from the newest file on, or NULL if the model has none. */
 const struct counter_states *counter_states_named(const struct mtps_model *m, const char *name);
 
-/* The state at a place of one layer. It is inside the sections even if they were not checked. */
+/* Returns the counter state of the key at index `place` in one file. It lies inside the file's sections even if they
+ * were not checked. */
 struct text counter_states_at(const struct counter_states *layer, size_t place);
-/* The state of a group, which is safe for the functions of data/counters/arithmetic. It is empty if the
- * group has none, or if a file that was opened without its checks has a damaged one. */
+/* Returns the counter's state for the group with this key, which is safe for the functions of
+ * data/counters/arithmetic. It is empty if the group has none, or if a file that was opened without its checks has a
+ * damaged one. */
 struct text counter_states_find(const struct counter_states *s, uint64_t key);
 /* Finds the states of keys[n] as counter_states_find() does, but faster, because it prefetches. */
 void counter_states_find_all(const struct counter_states *s, const uint64_t *keys, size_t n, struct text *out);

@@ -20,8 +20,8 @@ enum { SETTLING_NS = 20 * 1000 * 1000 };
 struct damage_watch {
     struct mapped_file *file;
     pthread_mutex_t checking;
-    _Atomic uint64_t stamp;              /* the file's stamp when its checked bytes were last known to be right */
-    _Atomic uint64_t changed, bad_piece; /* offsets of a change and of a bad piece, or NOWHERE */
+    _Atomic uint64_t stamp; /* a hash of the file's size and time when its verified bytes were last known to be right */
+    _Atomic uint64_t changed, bad_piece; /* offsets of changed bytes and of a failed checksum, or NOWHERE */
 };
 
 enum status damage_watch_open(struct bundle *b, int fd, struct error *err)

@@ -24,17 +24,18 @@ void damage_note_piece(const struct bundle *b, uint64_t offset);
 
 /* ---- for readers ---- */
 
-/* Confirms that the file is not spoilt, or gives ST_IO. If its size or time has changed, all that was checked is
- * checked again, so that a mere `touch` does no harm. */
+/* Confirms that the mapped file is still readable and unchanged, or gives ST_IO. If its size or time has changed,
+ * all checksums verified so far are verified again, so that a mere `touch` does no harm. */
 enum status damage_confirm_file(const struct bundle *b, struct error *err) MUST_USE;
-/* Runs damage_confirm_file() on all files of a model. If none is spoilt, it returns st and leaves *err alone. */
+/* Runs damage_confirm_file() on all files of a model. If all are still readable and unchanged, it returns st and
+ * leaves *err alone. */
 struct mtps_model;
 enum status damage_confirm(const struct mtps_model *m, enum status st, struct error *err) MUST_USE;
 
 /* ---- for a server ---- */
 
-/* The latest places where damage was met. Versions share files, so each new version is tried there
- * before it is served. A zeroed struct is empty. One thread at a time uses it. */
+/* The files and offsets where damage was met most recently. Versions share files, so each new version is tested at
+ * these offsets before it is served. A zeroed struct is empty. One thread at a time uses it. */
 enum { DAMAGE_MOST_PLACES = 64 };
 struct damage_places {
     struct damage_place {
@@ -42,11 +43,12 @@ struct damage_places {
         uint64_t offset;
     } v[DAMAGE_MOST_PLACES];
     size_t n_added;
-    bool is_fresh; /* damage has been collected since the owner last cleared this */
+    bool is_fresh; /* damage has been collected since the caller last cleared this */
 };
-/* Whether a file of the model is spoilt or has a bad piece. Adds the places of the damage to `met`. */
+/* Whether a file of the model has changed, become unreadable or failed a checksum. Adds the offsets of the damage to
+ * `met`. */
 bool damage_collect(const struct mtps_model *m, struct damage_places *met);
-/* ST_IO if the model's files are still damaged at one of these places. */
+/* Returns ST_IO if the model's files are still damaged at one of the offsets in `met`. */
 enum status damage_probe(const struct mtps_model *m, const struct damage_places *met, struct error *err) MUST_USE;
 
 #endif

@@ -7,9 +7,9 @@
 
 _Static_assert((int)CHUNK_ROWS <= (int)TOTALS_ROWS && (int)CHUNK_ROWS <= (int)HISTORY_BATCH, "a chunk is one batch");
 
-enum { COUNTER_STEPS = 40 }; /* the meter's steps for one counter of one row */
+enum { COUNTER_STEPS = 40 }; /* work counted against a request's limit for one counter of one row */
 
-/* An expression of `of`, which several counters may have. */
+/* An expression in the counters' `of`, which several counters may share. */
 struct noted_part {
     const char *text;
     struct counter_part_place place;
@@ -30,7 +30,7 @@ struct noted_clock {
 
 struct deferred_counters {
     const struct mtps_model *model;
-    struct deferred_counter *v; /* the deferred counters; those of a family are neighbours */
+    struct deferred_counter *v; /* the counters; those with the same `of` and `time` are neighbours */
     size_t n;
     struct noted_part *parts;
     size_t n_parts;
@@ -40,7 +40,7 @@ struct deferred_counters {
 
 /* ---- the plan ---- */
 
-/* Requires a counter that is read as a number, since other uses read the value's text. */
+/* Accepts only a counter that is read as a number, since other uses need the value's text. */
 bool deferred_counters_suit(const struct loaded_counter *c)
 {
     return counter_has_totals(c->cfg) && c->clock != SIZE_MAX && c->cfg->of.n > 0 &&
@@ -136,8 +136,8 @@ enum status deferred_counters_note(struct deferred_counters *l, struct row_parse
     return meter_add(&parser->meter, METER_VALUES, l->n * COUNTER_STEPS, err);
 }
 
-/* Computes the times at which the rows read the counters of clock k. The rows of a request mostly have one time, so
- * their ages are noted together. */
+/* Computes the times at which the rows read the counters that use time expression k. The rows of a request mostly
+ * have one time, so the counters' ages are noted for them together. */
 static void read_clock(struct deferred_counters *l, struct row_history *h, size_t k, const bool *is_noted, size_t n)
 {
     struct noted_clock *clock = &l->clocks[k];
@@ -178,13 +178,14 @@ static void compute_from_totals(const struct deferred_counters *l, struct deferr
     counter_totals_values(cfg, &rows, c->values);
 }
 
-/* The counters of one family, with the entries of the rows. */
+/* Counters with the same `of` and `time`, and the cached totals of each row's group. */
 struct family_rows {
     struct deferred_counter *first, *end;
     const struct group_totals *entries[CHUNK_ROWS];
 };
 
-/* Corrects the values of a row for which the totals are not enough. */
+/* Corrects the counter values of a row for which its group's cached totals are not enough: it has no group, is too
+ * early for them, or the request has events for it. */
 static enum status correct_row(const struct deferred_counters *l, const struct family_rows *f, struct row_history *h,
                                size_t row, struct error *err)
 {

@@ -1,6 +1,7 @@
-/* Computes counters of numbers for all rows of a chunk at once. A row only notes its groups and times.
- * The values then follow from cached totals by vector code, and have the bits of row_history_count().
- * A row that is too early for its group's totals, or whose group has events, takes a walk. */
+/* Computes numeric counters for all rows of a chunk at once. While a row is parsed, only the keys of its counter
+ * groups and its times are noted. The values then follow from each group's cached totals by vector code, and have
+ * the bits of row_history_count(). A row that is too early for those totals, or whose group has events in the
+ * request, is computed from the group's full state. */
 #ifndef MTPS_SERVE_INFER_DEFERRED_COUNTERS_H
 #define MTPS_SERVE_INFER_DEFERRED_COUNTERS_H
 
@@ -9,23 +10,27 @@
 
 struct deferred_counters;
 
-/* Whether a counter can be deferred. */
+/* Whether a counter's values can be computed later, for all rows of a chunk at once. */
 bool deferred_counters_suit(const struct loaded_counter *c);
-/* Prepares the counters of the chosen columns[n_columns]. *out lives in the arena. */
+/* Prepares to compute the counters of the chosen columns[n_columns] for whole chunks of rows. *out lives in the
+ * arena. */
 enum status deferred_counters_create(const struct mtps_model *m, const bool *columns, struct arena *arena,
                                      struct deferred_counters **out, struct error *err) MUST_USE;
 
-/* Give the distinct expressions of the counters' `of`, whose values are the parts of the groups' keys. */
+/* Give the number of distinct expressions in the counters' `of`, and the k-th one. Their values are the parts from
+ * which a counter group's key is made. */
 size_t deferred_counters_n_parts(const struct deferred_counters *l);
 struct counter_part_place deferred_counters_part(const struct deferred_counters *l, size_t k);
-/* Fills parts[n_parts] from the row that the parser has just read, with the columns of `of`. */
+/* Fills parts[n_parts] with the values of the counters' `of` expressions, for the row that the parser has just read
+ * with their columns. */
 enum status deferred_counters_read_parts(const struct deferred_counters *l, struct row_parser *parser, uint64_t *parts,
                                          struct error *err) MUST_USE;
 
-/* Notes a row of the chunk, with the parts of its groups' keys and the parser's times. */
+/* Notes a row of the chunk, whose counters are computed later: its values of the counters' `of` in `parts`, and the
+ * parser's times. */
 enum status deferred_counters_note(struct deferred_counters *l, struct row_parser *parser, const uint64_t *parts,
                                    size_t row, struct error *err) MUST_USE;
-/* Computes the first n rows, of which those with is_noted[n] count. */
+/* Computes the counters of the chunk's first n rows. Only the rows with is_noted[n] need values. */
 enum status deferred_counters_compute(struct deferred_counters *l, struct row_history *h, struct totals_cache *cache,
                                       const bool *is_noted, size_t n, struct error *err) MUST_USE;
 /* The values[CHUNK_ROWS] of a chosen column, with NaN for a missing one. */

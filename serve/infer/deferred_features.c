@@ -10,17 +10,17 @@ _Static_assert((int)CHUNK_ROWS <= (int)EXPR_BLOCK_ROWS, "a chunk is one block");
 
 struct deferred_features {
     const struct mtps_model *model;
-    struct row_part whole;        /* all the work, for a row that is computed at once */
-    struct row_part early;        /* what a deferred row computes at once */
+    struct row_part whole;        /* all selected features and columns, for a row of which nothing is deferred */
+    struct row_part early;        /* what is parsed at once of a row whose other features are deferred */
     struct row_part groups, rest; /* `early` in two halves: the deferred counters' `of`, and all else */
-    uint64_t *parts;              /* the parts of the current row's counter keys */
+    uint64_t *parts;              /* the current row's values of the counters' `of` */
     struct feature_column **features;
     size_t n_features;
     struct feature_input *inputs; /* the inputs that each row brings itself */
     size_t n_inputs;
-    bool *is_counted;                   /* [n_columns] the column is a deferred counter */
+    bool *is_counted;                   /* [n_columns] the column is a counter that is computed for the whole chunk */
     struct deferred_counters *counters; /* NULL if no counter is deferred */
-    size_t *sent, n_sent;               /* the deferred counters' places in a wide row */
+    size_t *sent, n_sent;               /* the indexes in a request's row at which it may send the deferred counters */
     bool is_deferred[CHUNK_ROWS];
     struct expr_block *block;
     struct arena arena;
@@ -28,7 +28,7 @@ struct deferred_features {
 
 /* ---- the plan ---- */
 
-/* The work of a part as flags. */
+/* A selection of the features and columns to parse, as flags. */
 struct choice {
     bool *columns, *features;
     bool *reads, *ignored; /* scratch for roles_choose_feature() */
@@ -51,7 +51,8 @@ static enum status open_choice(struct deferred_features *l, const struct row_par
     return ST_OK;
 }
 
-/* Prepares a feature for deferring, or gives NULL. A plain column gains nothing by waiting. */
+/* Prepares to compute a feature for a whole chunk at once, or gives NULL if it stays row by row. A plain column
+ * would gain nothing. */
 static enum status open_feature(const struct deferred_features *l, size_t feature, struct arena *arena,
                                 struct feature_column **out, struct error *err)
 {
@@ -108,7 +109,8 @@ static enum status choose_counters(struct deferred_features *l, const struct cho
     return ST_OK;
 }
 
-/* Takes the deferred features out of the choice. */
+/* Chooses the features that are computed for a whole chunk, and takes them out of the selection `c`, which is parsed
+ * row by row. */
 static enum status choose_features(struct deferred_features *l, struct choice *c, struct error *err)
 {
     const size_t n = l->model->schema->n_features;
@@ -266,7 +268,8 @@ static bool put_off(struct deferred_features *l, struct row_parser *parser, cons
     return ok;
 }
 
-/* Reads a row that fails again in full, so that its first fault is the one that is reported. */
+/* Adds a row to the chunk. A row that fails is read again with nothing deferred, so that its first fault is the one
+ * that is reported. */
 enum status deferred_features_add(struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, const uint64_t *parts, struct chunk *to,
                                   struct error *err)

@@ -11,30 +11,32 @@
 
 struct deferred_features;
 
-/* Prepares to defer features of the rows of a part, or of whole rows if it is NULL. The fields of the columns in
- * is_read[n_columns], which may be NULL, and of those that named scores read are valid after each row. *out is NULL
- * if no feature can be deferred. */
+/* Prepares to compute some features for a whole chunk at once (deferred), and not row by row. `part` selects the
+ * features and columns to parse; NULL selects all. The fields of the columns in is_read[n_columns], which may be
+ * NULL, and of those that named scores read are valid after each row. *out is NULL if no feature can be deferred. */
 enum status deferred_features_create(const struct mtps_model *m, const struct row_part *part, const bool *is_read,
                                      struct deferred_features **out, struct error *err) MUST_USE;
 void deferred_features_destroy(struct deferred_features *l);
-/* Whether a column is a counter that is deferred. `l` may be NULL. */
+/* Whether a column is a counter that is computed for a whole chunk at once. `l` may be NULL. */
 bool deferred_features_count(const struct deferred_features *l, size_t column);
-/* Returns the part that was given at creation, with the columns of `of` of all its counters. */
+/* Returns the features and columns that were selected at creation, with the columns that all their counters read in
+ * `of`. */
 const struct row_part *deferred_features_whole_part(const struct deferred_features *l);
 
-/* Returns the deferred counters, or NULL if there are none. `l` may be NULL. */
+/* Returns the counters that are computed for a whole chunk at once, or NULL if there are none. `l` may be NULL. */
 const struct deferred_counters *deferred_features_counters(const struct deferred_features *l);
-/* Reads only the parts of the deferred counters' keys from a row that keeps its times. False for a bad row. */
+/* Reads only the values of the deferred counters' `of` from a row into `parts`, and leaves the parser's times as
+ * they are. False for a bad row. */
 bool deferred_features_read_parts(const struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, uint64_t *parts) MUST_USE;
 
-/* Adds a row to the chunk, all of whose rows must come through here. `parts` are those of its counters' keys, or
- * NULL to read them. */
+/* Adds a row to the chunk, all of whose rows must come through here. `parts` are its values of the deferred
+ * counters' `of`, or NULL to read them from the row. */
 enum status deferred_features_add(struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, const uint64_t *parts, struct chunk *to,
                                   struct error *err) MUST_USE;
-/* Completes the rows of the chunk, while the parser still has their events. It fails for a malformed
- * state, for lack of memory, or by the meter. */
+/* Computes the deferred features of all rows of the chunk, while the parser still has the request's events. It fails
+ * for a malformed counter state, for lack of memory, or if the request exceeds its limit of work. */
 enum status deferred_features_finish(struct deferred_features *l, struct row_parser *parser, struct totals_cache *cache,
                                      struct chunk *to, struct error *err) MUST_USE;
 

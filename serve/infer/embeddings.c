@@ -1,5 +1,5 @@
-/* Finds the embedding rows of a chunk's keys. They are read in the file where it holds them as floats or projected,
- * and are otherwise unpacked or initialized. */
+/* Finds the embedding rows of a chunk's keys. They are read in the file where it holds them as floats or multiplied
+ * by the first layer (projected), and are otherwise unpacked or initialized. */
 #include <string.h>
 
 #include "common/base/containers/array.h"
@@ -9,7 +9,7 @@
 
 /* ---- rows of tables ---- */
 
-/* Makes room for the rows of a table's slots, and for the pointers to them. */
+/* Makes room for n embedding rows of a table, and for the pointers to them. */
 static bool grow_slots(struct embeddings *e, size_t table, size_t n, size_t dim)
 {
     if (n <= e->max_slots[table]) return true;
@@ -47,7 +47,7 @@ static bool make_room(struct embeddings *e)
     }
     for (size_t t = 0; t < kinds->n; t++)
         if (!grow_slots(e, t, e->n_slots[kinds->source[t]], kinds->dim[t])) return false;
-    /* A feature's keys may be asked of two tables, and of the tasks' own. */
+    /* A feature's keys may be looked up in two tables, and in those of the tasks' own embeddings. */
     return ARRAY_RESERVE(e->places, e->max_places, 2 * occurrences + own) && grow_identity(e, occurrences);
 }
 
@@ -99,8 +99,8 @@ static void request_rows(struct embeddings *e, const bool *is_small)
     }
 }
 
-/* Replaces rows that have tiny values, as older releases have stored them, by flushed copies in `room`. The files
- * may be mapped, and so cannot be changed. */
+/* Replaces embedding rows that have tiny values, as older releases have stored them, by copies in `room` with those
+ * values set to 0. The files may be mapped, and so cannot be changed. */
 static void flush_rows(size_t n, size_t dim, const float **at, float *room)
 {
     if (!tiny_in_rows(n, dim, at)) return;
@@ -141,7 +141,8 @@ static bool is_projected(const struct wanted_rows *w)
     return w->slot == SIZE_MAX;
 }
 
-/* Makes room for the projected rows of unknown ids, and for flushed copies. */
+/* Makes room in e->born for projected rows (multiplied by the first layer) that are made during a look-up: those of
+ * unknown ids, and copies with tiny values set to 0. */
 static bool grow_born(struct embeddings *e)
 {
     size_t n = 0, width = e->model->tables.projected_width;
@@ -158,7 +159,8 @@ static void project_initial_row(struct embeddings *e, size_t feature, const stru
     loaded_project(e->model, feature, e->initial, to);
 }
 
-/* Points a feature's keys at their projected rows. *born is where the next row goes that is made now. */
+/* Points a feature's keys at their projected rows (multiplied by the first layer). *born is the free space for rows
+ * that must be made now, as for unknown ids. */
 static void point_at_projected(struct embeddings *e, const struct lookup_request *r, const struct wanted_rows *w,
                                float **born)
 {
@@ -184,8 +186,8 @@ static void point_at_projected(struct embeddings *e, const struct lookup_request
 
 /* ---- small tables ---- */
 
-/* Points the keys of small tables at their projected rows. Leaves NULL for each key without a row, and returns their
- * number. */
+/* Points the keys of the features with is_small at their precomputed first-layer products (rank/small_tables.h).
+ * Leaves NULL for each key without a row, and returns the number of those. */
 static size_t point_at_small(struct embeddings *e, const bool *is_small)
 {
     const struct schema *schema = e->model->schema;
@@ -206,8 +208,8 @@ static size_t point_at_small(struct embeddings *e, const bool *is_small)
     return n_unknown;
 }
 
-/* Finds the projected rows of small tables, and makes those of unknown ids in e->born. That is free, since a bundle
- * with projected rows has no small tables. */
+/* Finds the precomputed first-layer products of the features with is_small, and computes those of unknown ids in
+ * e->born. That buffer is unused otherwise: a bundle that stores projected rows has no such features. */
 static bool find_small(struct embeddings *e, const bool *is_small)
 {
     const struct schema *schema = e->model->schema;
@@ -233,7 +235,7 @@ static bool find_small(struct embeddings *e, const bool *is_small)
 
 /* ---- the batch ---- */
 
-/* The steps of the look-up that has just found the places of its keys. */
+/* Returns the work to count against the request's limit for the look-up that has just found its keys' rows. */
 static uint64_t count_steps(const struct embeddings *e)
 {
     enum { PLACE_STEPS = 100, PROJECTED_PER_STEP = 64 };

@@ -12,8 +12,8 @@
 /* Which feature a lookup request serves, and where its rows go. */
 struct wanted_rows {
     size_t id, table;    /* the index among the id features, and the model's table */
-    size_t slot;         /* its first key's slot in the table; SIZE_MAX: the rows are projected */
-    const bool *is_sent; /* for each key: its row has brought a vector; NULL: none has */
+    size_t slot;         /* where its keys begin in embeddings.at[table]; SIZE_MAX: it gets projected rows */
+    const bool *is_sent; /* for each key: the request has sent a vector in place of its row; NULL: for none */
 };
 
 struct embeddings {
@@ -24,21 +24,21 @@ struct embeddings {
     struct lookup_request *requests; /* [n_requests <= 2 n_ids] */
     struct wanted_rows *wanted;      /* [n_requests] what each request is for */
     size_t n_requests;
-    size_t *places; /* [max_places] the rows found for the keys of all requests */
+    size_t *places; /* [max_places] the row number found for each key of all lookup requests */
     size_t max_places;
     /* The embedding rows of the tables begin here. */
     float **rows;       /* [kinds->n][max_slots, dim] copies of rows that cannot be read in place */
     const float ***at;  /* [kinds->n][max_slots] a pointer to each embedding row */
-    size_t *n_slots;    /* [n_tables of the schema] occurrences: the same places in all its tables */
+    size_t *n_slots;    /* [n_tables of the schema] occurrences of ids, numbered alike in all model tables for it */
     size_t *max_slots;  /* [kinds->n] */
     uint32_t *identity; /* [max_identity] the indices 0, 1, 2 ..., which map each slot to itself */
     size_t max_identity;
     struct batch_id *batch_ids;
     /* The members for projected embedding rows begin here. */
-    bool is_for_side;                  /* the current look-up takes no projected rows */
+    bool is_for_side;                  /* the current look-up is for a retrieval tower, which takes no projected rows */
     struct infer_projected *projected; /* [kinds->n_inputs] */
     float *initial;                    /* room for the initial row of an unknown id */
-    float *born;                       /* the projected initial rows of unknown ids */
+    float *born;                       /* the initial rows of unknown ids, multiplied by the first layer */
     size_t max_born;
     struct arena arena;
 };
@@ -54,12 +54,12 @@ struct chunk_batch {
     const struct infer_projected *projected;
 };
 enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out, struct error *err) MUST_USE;
-/* Looks up the chunk's rows as embeddings_look_up() does, but the features with is_small[n_features] come as the
- * projected rows of their small tables (rank/small_tables.h). NULL chooses none. */
+/* Looks up the chunk's embedding rows as embeddings_look_up() does. But the features with is_small[n_features] get
+ * rows that are multiplied by the first layer already (rank/small_tables.h). NULL chooses none. */
 enum status embeddings_look_up_small(struct embeddings *e, const bool *is_small, struct chunk_batch *out,
                                      struct error *err) MUST_USE;
-/* Looks up the chunk's rows for the vectors of users or items. A side that runs alone has its own first layer, so it
- * gets the embedding rows themselves, also from a bundle with projected rows. */
+/* Looks up the chunk's embedding rows for the user's or the item's tower. A tower that runs alone has its own first
+ * layer, so it gets the plain rows, even if the bundle also has them multiplied by the model's first layer. */
 enum status embeddings_look_up_for_side(struct embeddings *e, struct chunk_batch *out, struct error *err) MUST_USE;
 
 #endif

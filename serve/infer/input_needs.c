@@ -3,7 +3,7 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/sent_vectors.h"
 
-/* Sets is_read[place] for the values that a request of this kind must bring. */
+/* Sets is_read[i] for each input i that a request of this kind must bring. */
 static enum status find_read(const struct mtps_model *m, enum mtps_request_kind kind, bool *is_read, struct error *err)
 {
     const struct loaded_catalogue *c = &m->catalogue;

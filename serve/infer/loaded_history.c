@@ -1,5 +1,5 @@
-/* Parses the expressions of a bundle's counters and clocks, and decides which counters the events
- * of a request move. */
+/* Parses the expressions of a bundle's counters and times, and decides which counters the events of a request
+ * update. */
 #include "serve/infer/loaded_history.h"
 
 #include <string.h>
@@ -136,7 +136,8 @@ static size_t find_in_any_of(const struct mtps_model *m, const char *name)
     return column;
 }
 
-/* Returns the first `of` that all histories and sessions have, which are a user's, or NULL if they differ in it. */
+/* Returns the first entry of `of` in the counters of histories and sessions, which identifies the user. NULL if they
+ * differ in it. */
 static const char *owner_of_histories(const struct loaded_history *h)
 {
     const char *name = NULL;
@@ -150,9 +151,10 @@ static const char *owner_of_histories(const struct loaded_history *h)
     return name;
 }
 
-/* Finds the user's column, and the counters that events move. One user's events are all the events of that user's
- * groups, but a small part of an item's. So they move the counters whose `of` reads the user, and leave the others
- * as the bundle has them. If nothing tells which column the user is, they move every counter. */
+/* Finds the column that identifies the user, and the counters that a request's events update. A request has one
+ * user's events, which are all that a counter of that user needs, but only a few of an item's. So they update the
+ * counters whose `of` reads the user, and leave the others as the bundle has them. If the user's column is unknown,
+ * they update every counter. */
 static void find_user(struct mtps_model *m)
 {
     struct loaded_history *h = &m->history;

@@ -9,7 +9,7 @@
 #include "serve/infer/counter_states.h"
 #include "serve/infer/include/mtps.h"
 
-/* The member of the header that names all columns of the training rows. */
+/* The member of a bundle's header that names all columns of the training rows. */
 #define HISTORY_COLUMNS_MEMBER "log_columns"
 
 /* An expression that gives the time of a row. Most models have one at most. */
@@ -21,15 +21,15 @@ struct loaded_clock {
 struct loaded_counter {
     const struct counter_cfg *cfg;
     const struct counter_states *states;
-    size_t clock;        /* the index of its clock; SIZE_MAX for a list without times */
+    size_t clock;        /* the index of its time expression in `clocks`; SIZE_MAX for a list without times */
     size_t *of, n_of;    /* the columns that `of` reads */
     enum column_use use; /* how the columns that it fills are read */
-    bool takes_events;   /* a request's events move it */
+    bool takes_events;   /* the events that a request sends update it */
     bool is_feature;     /* it is a feature, or the input of one */
     bool reads_event_log;
     double wait; /* the shortest `wait` of the event logs that it reads */
-    /* Whether nothing in a request changes the counter's value, as long as the first clock is later than the group's
-     * latest row. */
+    /* Whether nothing in a request changes the counter's value, as long as the row's time (by the model's first time
+     * expression) is later than the latest row of the counter's group. */
     bool is_steady;
 };
 
@@ -37,13 +37,13 @@ struct loaded_counter {
 struct loaded_event_log {
     size_t join;
     size_t *columns, n_columns; /* the log's columns, apart from `flag` and `time` */
-    size_t flag, time;          /* the columns of the flag and the time; SIZE_MAX if the log has no flag */
+    size_t flag, time; /* the columns that say whether and when an event happened; SIZE_MAX if the log has no flag */
 };
 
-/* The events of a request are rows with inputs of their own. */
+/* Describes the events that a request may send to update counters. They are rows with inputs of their own. */
 struct loaded_events {
     struct mtps_input *inputs; /* [n] */
-    size_t *places;            /* [n] each input's place in a row of inputs.n_places values */
+    size_t *places;            /* [n] each input's index in a row of inputs.n_places values */
     size_t n;
     bool *columns; /* [columns of the schema] whether events are read for it */
     struct loaded_event_log *logs;
@@ -51,11 +51,11 @@ struct loaded_events {
 };
 
 struct loaded_history {
-    struct loaded_clock *clocks; /* the clocks that give a row's times; dated side tables use the first */
+    struct loaded_clock *clocks; /* the expressions that give a row's times; dated side tables use the first */
     size_t n_clocks;
     bool has_dated_table;
     struct counter_reader *reader;            /* reads `counters`, in their order; NULL if there is none */
-    size_t *reader_columns, n_reader_columns; /* the reader's columns, as places among the schema's */
+    size_t *reader_columns, n_reader_columns; /* the columns that `reader` needs, as indexes among the schema's */
     struct loaded_counter *counters;
     size_t n_counters;
     size_t user; /* the column that identifies the user; SIZE_MAX: it is not known */
@@ -64,12 +64,14 @@ struct loaded_history {
 };
 
 struct mtps_model;
-/* Parses the expressions of clocks and counters, and adds their columns to m->schema. This first step comes before
- * the named scores are loaded. */
+/* Parses the expressions of counters and of the rows' times, and adds their columns to m->schema. This first step of
+ * opening comes before the named scores are loaded. */
 enum status loaded_history_open(struct mtps_model *m, struct error *err) MUST_USE;
-/* Fills events.columns. This second step comes once the schema has all its columns. */
+/* Marks in events.columns what is read of a request's events. This second step of opening comes once the schema has
+ * all its columns. */
 enum status loaded_history_choose_columns(struct mtps_model *m, struct error *err) MUST_USE;
-/* Lists the inputs of events. This third step comes once all columns have their places. */
+/* Lists the inputs of a request's events. This third step of opening comes once all columns have their indexes in a
+ * request's row. */
 enum status loaded_history_list_events(struct mtps_model *m, struct error *err) MUST_USE;
 void loaded_history_close(struct loaded_history *h);
 

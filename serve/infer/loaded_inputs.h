@@ -18,18 +18,19 @@
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
     size_t input;                         /* the input that fills it; SIZE_MAX if the bundle does */
-    size_t sent;                          /* the column's place in a request's row; SIZE_MAX: it is not read */
+    size_t sent;                          /* the column's index in a request's row; SIZE_MAX: it is not read */
     struct mtps_input form;               /* the form of values that the column's readers take */
     const struct loaded_counter *counter; /* the counter that fills it, or NULL */
     struct loaded_join *join;             /* the side table that fills it, or NULL */
     const char *side;                     /* the name of the side table's column */
-    size_t cell;                          /* that column's place in a row of the side table */
-    struct field_form read;               /* how a value becomes its field */
-    /* The kind by which a sent text is searched for an ambiguous number. It is zero where files have settled that. */
+    size_t cell;                          /* that column's index in a row of the side table */
+    struct field_form read;               /* how a request's value is converted for the features */
+    /* The column's kind for refusing a sent text that is an ambiguous number, such as 2.375. It is zero, and nothing
+     * is refused, where a reader of files has settled the spelling. */
     struct column_kind doubted;
     bool trim;
     bool trims_sent;   /* a request's text is trimmed even without `trim`, unlike a side table's cell */
-    bool list;         /* slot data: any number of texts */
+    bool list;         /* the column is from slot data, and may have any number of texts */
     bool is_counted;   /* its values are a counter's numbers, even if they are sent */
     bool vector;       /* only vectors read it */
     bool is_only_sent; /* an optional input that the bundle does not fill (sent_vectors.h) */
@@ -39,43 +40,46 @@ struct loaded_column {
 struct loaded_join {
     size_t index;              /* the side table's index in data.joins */
     size_t n_keys;             /* the number of its key's columns */
-    int owners[JOIN_MAX_KEYS]; /* of the key's columns: -1 the main rows, or an earlier join */
+    int owners[JOIN_MAX_KEYS]; /* where each key column comes from: -1 the main rows, or an earlier join's index */
     bool used;
     struct side_table table;
     const char **names;         /* [table.n_cells] the names of the table's columns */
     struct loaded_column *keys; /* [n_keys] the key's columns; they have no names until the table is used */
-    /* If the table is used: itself, and each table through which its key is found. */
+    /* If the table is used: itself, and each side table that supplies a column of its key, directly or not. */
     const struct loaded_join **chain;
     size_t n_chain;
 };
 
 struct loaded_inputs {
-    /* The cache of loaded_unwraps(): 1 or -1 for each place, once it is known. Any thread may fill it. */
+    /* The cache of loaded_unwraps(): 1 or -1 for each value of a request's row, once it is known. Any thread may
+     * fill it. */
     _Atomic signed char *unwraps;
     struct mtps_input *v; /* [n_places] the inputs, in the order of a request's values */
     size_t n, n_wide;     /* the number of inputs, without and with the optional ones */
     size_t n_places;
     size_t first_time;             /* the inputs from here on are only read for the row's time */
-    bool *is_left_out;             /* [n] the export has left out the input's side table or states */
+    bool *is_left_out;             /* [n] the export has left out the input's side table or counter states */
     struct loaded_column *columns; /* [columns of the schema] */
     size_t *vector_of;         /* [n_features] the column that may replace the feature's embedding row, or SIZE_MAX */
     struct loaded_join *joins; /* [data.n_joins] the side tables; NULL: requests carry their columns */
 };
 
-/* Add to a choice among the schema's columns: those that the chosen counters read in `of`, or those of the clocks. */
+/* Add to the columns marked in `columns` those that the marked counters read in `of`, or those that give a row's
+ * times. */
 struct mtps_model;
 void loaded_choose_groups(const struct mtps_model *m, bool *columns);
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
-/* Sets is_read[place] for the chosen columns, and for the keys that lead to them. */
+/* Sets is_read[i] for each value i of a request's row that the marked columns need: their own, and the keys of their
+ * side tables. */
 void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read);
 
-/* Where the values at one place of a row come from, if the rows are those of files. */
+/* Where the values of one input come from, if the rows are read from files. */
 struct loaded_origin {
     const struct source_cfg *source; /* the source whose reader has delivered the values, or NULL */
-    bool is_counted;                 /* the values were computed from the files */
+    bool is_counted;                 /* the values are a counter that was computed from the files */
 };
-/* Makes the model read its later rows by the keys of these sources, as a run does. Without this call, a row is read
- * by the keys of the training files. origins[n] is for the first n places. No thread may be scoring. */
+/* Makes the model parse all further rows with the settings of these data sources, as a run does. Without this call,
+ * the settings of the training files apply. origins[n] is for the first n inputs. No thread may be scoring. */
 enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *origins, size_t n,
                               struct error *err) MUST_USE;
 /* Declares that later texts come from a reader of files, so that one such as 2.375 is no longer refused as ambiguous.
@@ -85,7 +89,7 @@ void loaded_trust_spelling(struct mtps_model *m);
  * the bundle's side tables, and to the elements of lists of numbers. No thread may be scoring. */
 enum status loaded_set_missing(struct mtps_model *m, const struct data_cfg *data, struct error *err) MUST_USE;
 
-/* Whether a list of at most one value stands for that value at this place of a row. */
+/* Whether a list of at most one value stands for that value, in the input with index `place`. */
 bool loaded_unwraps(const struct mtps_model *m, size_t place);
 
 #endif

@@ -10,14 +10,14 @@
 
 struct loaded_outputs {
     struct mtps_task *tasks; /* [n], at least one */
-    size_t *index;           /* [n] each task's index among all tasks */
+    size_t *index;           /* [n] each output's index among all tasks, including those withheld from callers */
     size_t n;
 };
 
 /* The named scores of an open model. named_load() and named_list() fill the struct (named.h). */
 struct loaded_named {
     struct ranking *ranking;         /* all scores, compiled */
-    struct mtps_named_score *scores; /* [n] the named scores that are not withheld */
+    struct mtps_named_score *scores; /* [n] the named scores that callers get */
     size_t *index;                   /* [n] each score's index among all scores */
     size_t n;
     struct mtps_param *params; /* [ranking.n_params] */
@@ -28,12 +28,12 @@ struct loaded_named {
     size_t n_number_columns;
     size_t first_own_column;        /* no feature reads the schema's columns from this one on */
     struct schema_expr *term_exprs; /* [ranking.n_terms] */
-    /* The scores as ranking_create_numeric() compiles them, with the columns of `ranking`. It is NULL unless each
-     * column is a counter of numbers whose states the bundle has. */
+    /* The named scores compiled for numbers alone (ranking_create_numeric()), with the columns of `ranking`. It is
+     * NULL unless each column is a numeric counter whose states the bundle has. */
     struct ranking *of_counters;
 };
 
-/* Copies the tasks that are not withheld from all[n_rows, n_tasks] to out[n_rows, outputs.n]. */
+/* Copies the scores of the tasks that callers get from all[n_rows, n_tasks] to out[n_rows, outputs.n]. */
 void loaded_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out);
 
 #endif

@@ -4,12 +4,12 @@
 
 #include "serve/infer/loaded.h"
 
-/* Fills *t, whose n_cells is set already, with the table of data.joins[join]. It borrows
- * from the model. With `check`, whatever no other model has checked is read through. */
+/* Fills *t, whose n_cells is set already, with the side table of data.joins[join]. It borrows from the model. With
+ * `check`, the table's contents are validated, except in shared files that another open model has validated. */
 enum status loaded_side_open(const struct mtps_model *m, size_t join, bool check, struct side_table *t,
                              struct error *err) MUST_USE;
 
-/* Fills *t, whose n_cells is set already, with the one layer of data.joins[join] that a file has. */
+/* Fills *t, whose n_cells is set already, with those rows of the side table data.joins[join] that this one file has. */
 enum status loaded_side_layer(const struct bundle *file, size_t join, bool is_dated, struct side_table *t,
                               struct error *err) MUST_USE;
 

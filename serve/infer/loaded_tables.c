@@ -24,12 +24,13 @@ static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
     return ST_OK;
 }
 
-/* The layers of the tables. A published version has one in each part of rows. */
+/* The embedding tables as each file of a model holds them (layers). A published version has a layer in each of its
+ * files of embedding rows. */
 struct layers {
     struct mtps_model *model;
     bool check;
-    size_t n;             /* layers of each table */
-    struct lookup *older; /* [n_tables, n - 1] each table's layers, apart from the newest */
+    size_t n;             /* the number of files that hold rows of each table */
+    struct lookup *older; /* [n_tables, n - 1] each table in each file but the newest */
 };
 
 static struct lookup *layer_of(const struct layers *all, size_t t, size_t i)
@@ -76,7 +77,8 @@ static enum status open_tables(struct mtps_model *m, bool check, struct error *e
     return ST_OK;
 }
 
-/* Rules out models with wide weights, because a projected feature is not looked up. */
+/* Rules out models with a wide part. Its weights need a lookup of their own, which a feature with rows multiplied by
+ * the first layer does not get. */
 bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer, size_t feature)
 {
     return kinds->deep[feature] && !model_tables_have_wide(kinds) && infer_projects(infer, kinds->deep_input[feature]);

@@ -7,21 +7,23 @@
 #include "serve/infer/lookup.h"
 
 struct loaded_tables {
-    struct lookup *v; /* [kinds->n] each table's newest layer, which leads to the older ones */
-    /* `export --project` stores rows times the first layer. A delta never has such rows. */
-    size_t projected_width;  /* floats of a projected row; 0: nothing is projected */
-    const float **projected; /* [n_features]; NULL for a feature that is not projected */
-    /* [n_features] the table of a projected feature, whose lookups read and check the projected rows instead of its
-     * own. */
+    struct lookup *v; /* [kinds->n] each table's rows in the newest file, which link to those in older files */
+    /* `export --project` stores embedding rows multiplied by the first layer (projected rows). A delta never has
+     * such rows. */
+    size_t projected_width;  /* floats of an embedding row multiplied by the first layer; 0: the bundle has none */
+    const float **projected; /* [n_features] each feature's rows multiplied by the first layer, or NULL */
+    /* [n_features] For a feature whose rows are stored multiplied by the first layer, a lookup that reads and checks
+     * those rows instead of the plain ones. */
     struct lookup *of_projected;
-    const float **missing; /* [n_features] the projected initial row of a missing value */
+    const float **missing; /* [n_features] the initial row of a missing value, multiplied by the first layer */
     uint64_t missing_key;
-    /* Whether the network of an older release had tiny weights (common/math/tiny.h). Rows that it has projected then
-     * have tiny values too, and scoring reads flushed copies of them. */
+    /* Whether the network of an older release had tiny weights (common/math/tiny.h). Stored rows that were
+     * multiplied by its first layer then have tiny values too, and scoring reads copies with those set to 0. */
     bool had_tiny_weights;
 };
 
-/* Fills m->tables, once the model's network and its base are open. check: look into the rows, too. */
+/* Fills m->tables, once the model's network and its base are open. With `check`, the embedding rows are validated
+ * too. */
 enum status loaded_tables_open(struct mtps_model *m, bool check, struct error *err) MUST_USE;
 
 /* The following functions take a feature's number in the schema. The model's network numbers its inputs otherwise,
@@ -30,7 +32,8 @@ struct infer;
 struct model_tables;
 /* Whether the feature's embedding rows can be multiplied by the first layer ahead of time. */
 bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer, size_t feature);
-/* Give the embeddings of a feature with loaded_can_project(), and one of their rows times the first layer. */
+/* For a feature with loaded_can_project(): return its embedding table, and multiply one of its rows by the first
+ * layer. */
 const struct lookup *loaded_embeddings(const struct mtps_model *m, size_t feature);
 void loaded_project(const struct mtps_model *m, size_t feature, const float *row, float *out);
 
@@ -38,8 +41,8 @@ void loaded_project(const struct mtps_model *m, size_t feature, const float *row
  * table, and so no unknown id. */
 enum status loaded_find_id(const struct mtps_model *m, size_t feature, uint64_t key, bool *is_unknown,
                            struct error *err) MUST_USE;
-/* Whether a key has no embedding row, as in loaded_find_id(). It reports no damage, and so is for a caller that also
- * scores the id, and learns of damage there. */
+/* Whether a key has no embedding row, as in loaded_find_id(). It does not report a damaged file, and so is for a
+ * caller that also scores the id, and learns of damage there. */
 bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key);
 
 #endif

@@ -1,5 +1,5 @@
-/* Estimates the steps of a model's rows, values and keys. The constants are rounded up from
- * the times of tests/bench/worst_requests.py. */
+/* Estimates the work for a model's rows, values and keys, in steps of about a nanosecond. The constants are rounded
+ * up from the times of tests/bench/worst_requests.py. */
 #include "serve/infer/meter.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "model/ops/op.h"
 
 enum {
-    PRODUCTS_PER_STEP = 24, /* products of two floats, in a product of matrices */
+    PRODUCTS_PER_STEP = 24, /* the multiplications of a matrix product that count as one step of work */
     ROW_STEPS = 300,
     FEATURE_STEPS = 30,
     ITEM_FEATURE_STEPS = 300, /* the work of an item's feature, with its side table cell and embedding row */
@@ -18,7 +18,7 @@ enum {
     EXPRESSION_BYTE_STEPS = 8,
     KEY_STEPS = 30,
     DRAWN_FLOAT_STEPS = 16,
-    /* The steps for each float that attention reads. A block of kind attention has a network of its own, and this is
+    /* The work for each float that attention reads. A block of kind attention has a network of its own, and this is
      * the cost of the usual one. */
     ATTENDED_FLOAT_STEPS = 16
 };
@@ -83,8 +83,8 @@ static void price_pooling_by_attention(struct meter *m, const struct model *mode
     }
 }
 
-/* Adds the cost of sequences to their keys. An item may go through all matrices of the ops, and meet all other
- * items. */
+/* Adds the work of sequence models to the cost of each key of their lists. At worst, an item goes through all
+ * matrices of the ops, and attends to all other items. */
 static void price_sequences(struct meter *m, const struct model *model)
 {
     const struct net *net = &model->net;
@@ -148,7 +148,7 @@ enum status meter_refuse(const struct meter *m, struct error *err)
     return error_hint(err, ST_DATA, "%s, or raise --max-work", parts[most].advice);
 }
 
-/* Returns the steps of reading one field. The ids of a typed list need no splitting. */
+/* Returns the work of reading one field of a row. The ids of a typed list need no splitting. */
 static uint64_t steps_of_field(const struct raw_field *f, const struct column_steps *column)
 {
     uint64_t steps = f->n * TEXT_STEPS;
@@ -181,7 +181,7 @@ enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error 
 enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c, struct error *err)
 {
     uint64_t steps = 0, width = model_layer1_width(c->model->model);
-    /* The embedding row that stands in for an unknown id may also be projected through layer 1. */
+    /* The initial embedding row that an unknown id gets may also have to be multiplied by the first layer. */
     if (m->limit)
         for (size_t i = 0; i < c->model->schema->n_ids; i++)
             steps += (c->ids[i].n - c->ids[i].off[c->n_rows - 1]) *

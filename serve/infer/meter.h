@@ -11,28 +11,28 @@
 
 #include "serve/infer/chunk.h"
 
-/* What steps are spent on. A refusal names the largest part. */
+/* What a request's work is spent on. A refusal names the largest share. */
 enum meter_part { METER_VALUES, METER_MODEL, METER_SEARCH, METER_FILTER, METER_PARTS };
 
-/* The steps of one key of an id feature. */
+/* The work for one key of an id feature, in steps of about a nanosecond. */
 struct key_steps {
     uint64_t in_row;        /* the work of hashing and pooling a key */
     uint64_t per_candidate; /* the work of one candidate's attention to a key */
     uint64_t if_unknown;    /* the work of making an embedding row that the bundle lacks */
 };
 
-/* What the readers of a column do with its texts. */
+/* The work that features and expressions do on the texts of one column. */
 struct column_steps {
     uint32_t per_byte;
-    uint32_t n_splits; /* the number of readers that split the column */
-    char separator;    /* the first byte of the readers' separator */
+    uint32_t n_splits; /* the number of features and expressions that split the column */
+    char separator;    /* the first byte of the separator at which they split it */
 };
 
 struct meter {
     uint64_t limit; /* the most steps of work for a request; 0: nothing is counted */
     uint64_t total, parts[METER_PARTS];
-    /* The following members are the model's costs, in steps. */
-    uint64_t per_row;             /* the steps of the forward pass for one row */
+    /* The following members are the model's costs, in steps of about a nanosecond. */
+    uint64_t per_row;             /* the work of the forward pass for one row */
     struct column_steps *columns; /* [columns of the schema] */
     struct key_steps *keys;       /* [n_ids] */
 };
@@ -40,7 +40,7 @@ struct meter {
 /* Computes the model's costs. The arrays are taken from the arena. */
 enum status meter_open(struct meter *m, const struct mtps_model *model, struct arena *arena,
                        struct error *err) MUST_USE;
-/* Begins a request, or stops counting with a limit of 0. */
+/* Begins counting the work of a request, or stops counting with a limit of 0. */
 void meter_start(struct meter *m, uint64_t limit);
 
 static inline bool meter_is_over(const struct meter *m)
@@ -57,7 +57,7 @@ static inline uint64_t meter_left(const struct meter *m)
 /* Says that the request needs too much work, and what for. It returns ST_DATA. */
 enum status meter_refuse(const struct meter *m, struct error *err);
 
-/* Counts steps where failing is awkward. The next meter_add function notices them. */
+/* Counts work where failing is awkward. The next meter_add function notices if it has exceeded the limit. */
 static inline void meter_note(struct meter *m, enum meter_part part, uint64_t steps)
 {
     if (!m->limit) return;
@@ -65,21 +65,22 @@ static inline void meter_note(struct meter *m, enum meter_part part, uint64_t st
     m->total += steps;
 }
 
-/* Counts steps. Like all meter_add functions, it fails like meter_refuse() once the meter is over its limit. */
+/* Counts a request's work, in steps of about a nanosecond. Like all meter_add functions, it fails like
+ * meter_refuse() once the total is over the limit. */
 static inline MUST_USE enum status meter_add(struct meter *m, enum meter_part part, uint64_t steps, struct error *err)
 {
     meter_note(m, part, steps);
     return meter_is_over(m) ? meter_refuse(m, err) : ST_OK;
 }
 
-/* Counts what features will do with these columns[n] of a row's fields. */
+/* Counts the work that features will do on these columns[n] of a row's fields. */
 enum status meter_add_fields(struct meter *m, const struct raw_field *fields, const size_t *columns, size_t n,
                              struct error *err) MUST_USE;
-/* Counts the keys of the row that is being added to the chunk. */
+/* Counts the work for the keys of the row that is being added to the chunk. */
 enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error *err) MUST_USE;
-/* Counts looking up the keys of the chunk's last row, as if the bundle had none of them. */
+/* Counts the work of looking up the keys of the chunk's last row, as if the bundle had none of them. */
 enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c, struct error *err) MUST_USE;
-/* Counts ranking n candidates that no cache has, for the user who is the chunk's only row. */
+/* Counts the work of ranking n candidates that no cache has, for the user who is the chunk's only row. */
 enum status meter_add_candidates(struct meter *m, const struct chunk *user, size_t n, struct error *err) MUST_USE;
 
 #endif

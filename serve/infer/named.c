@@ -55,7 +55,8 @@ const struct text *named_texts(struct mtps_scorer *s)
 
 /* ---- scores ---- */
 
-/* Moves the tasks of at most CHUNK_ROWS rows to the places that they have in the settings. */
+/* Spreads the task scores of at most CHUNK_ROWS rows from the order of the outputs to that of the settings, which
+ * also has the withheld tasks. */
 static void place_tasks(struct mtps_scorer *s, struct ranking_rows *rows)
 {
     const struct mtps_model *m = s->model;

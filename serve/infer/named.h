@@ -9,10 +9,10 @@
 
 /* Compiles the scores, and adds their columns to m->schema. */
 enum status named_load(struct mtps_model *m, struct error *err) MUST_USE;
-/* Lists the scores that callers see, once the tasks are listed. */
+/* Lists the named scores that callers get, once the tasks are listed. */
 enum status named_list(struct mtps_model *m, struct error *err) MUST_USE;
 
-/* The name of a withheld task that one of ranking.scores reads, or NULL. */
+/* Returns the name of a task that is withheld from callers but read by ranking.scores[score], or NULL. */
 const char *named_withheld_task(const struct mtps_model *m, size_t score);
 
 /* The part of a scorer that named scores use. */
@@ -20,10 +20,10 @@ struct named_work {
     struct ranking_work *work;
     struct text *texts; /* [ranking.n_columns] the current row's cells that the scores read */
     char *digits;       /* [ranking.n_columns, COUNTER_DIGITS] for the texts of counters */
-    double *terms;      /* [CHUNK_ROWS, n_terms] */
+    double *terms;      /* [CHUNK_ROWS, n_terms] the scores' subexpressions that read only a row's columns */
     float *tasks;       /* [CHUNK_ROWS, n_tasks] the tasks' scores, including withheld ones */
     double *exact;      /* [CHUNK_ROWS, n_named] the results of named_compute_exact() */
-    /* The work for named.of_counters, if the model has that. */
+    /* Scratch for computing named scores that read only counters (named.of_counters), if the model has such. */
     struct ranking_work *counted_work;
     double *counts; /* [ranking.n_columns, CHUNK_ROWS] room for the counters' values */
 };
@@ -33,30 +33,31 @@ void named_work_close(struct named_work *w);
 /* ST_USAGE unless all of params[n_params] are finite. NULL is fine. */
 enum status named_check_params(const struct mtps_model *m, const double *params, struct error *err) MUST_USE;
 
-/* The texts of ranking.columns on the row that is in s->parser.fields. */
+/* Returns the texts of the columns that named scores read (ranking.columns), on the row that is in s->parser.fields. */
 const struct text *named_texts(struct mtps_scorer *s);
 
-/* Gives the scores[n, n_named] of at most CHUNK_ROWS rows, which stay in s->named.exact until
- * the next call. rows->tasks begins with the n_outputs tasks that callers see. */
+/* Computes the named scores[n, n_named] of at most CHUNK_ROWS rows as doubles, which stay in s->named.exact until
+ * the next call. rows->tasks begins with the n_outputs tasks that callers get. */
 const double *named_compute_exact(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params);
 /* Runs named_compute_exact(), and writes the scores of row i as floats from out[i * out_stride] on. The tasks may
  * lie between the results. */
 void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params, float *out,
                    size_t out_stride);
 
-/* Fills keys[n] with one of the scores[n, mtps_n_scores] that were computed last, before it was
- * rounded. */
+/* Fills keys[n] with score `by` of each row, for sorting. The scores[n, mtps_n_scores] are those computed last, and
+ * a named score is taken before it was rounded to a float. */
 void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores, size_t n, double *keys);
 
-/* For scores that read only counters (named.of_counters), and so need no texts and terms: give the counter of one of
- * their columns, and tell whether a row, which may be NULL, brings its own value for any. */
+/* For a model whose named scores read no columns but counters (named.of_counters). The first returns the counter of
+ * one of these columns. The second tells whether a row, which may be NULL, sends its own value for any of them. */
 const struct loaded_counter *named_counter(const struct mtps_model *m, size_t column);
 bool named_has_sent_counter(const struct mtps_scorer *s, const struct mtps_value *row);
-/* named_compute() from s->named.counts[n_columns, rows->n] in place of rows->terms. */
+/* Computes named scores as named_compute() does, but from the counters' values in s->named.counts[n_columns,
+ * rows->n] in place of rows->terms. */
 void named_compute_counted(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params, float *out,
                            size_t out_stride);
 
-/* mtps_combine() for scores[n_rows, n_outputs + n_named], whose tasks are filled in. */
+/* Adds the named scores to scores[n_rows, n_outputs + n_named], whose tasks are filled in, as mtps_combine() does. */
 enum mtps_status named_complete(struct mtps_scorer *s, const struct mtps_value *rows, size_t n_rows,
                                 const double *params, float *scores, struct mtps_error *error);
 

@@ -90,7 +90,8 @@ static enum status compile_for_counters(struct mtps_model *m, struct error *err)
     if (!reads_only_counts(m)) return ST_OK;
     enum status st = ranking_create_numeric(m->settings, &r, &ignored);
     if (st != ST_OK) return st == ST_NOMEM ? loaded_no_memory(err) : ST_OK;
-    /* Both compilations list the columns in the order in which the scores name them. */
+    /* The scores were compiled twice, in general and for numbers alone. Both list the columns in the order in which
+     * the scores name them. */
     for (size_t i = 0; i < r->n_columns; i++) assert(!strcmp(r->columns[i], m->named.ranking->columns[i]));
     if (ranking_is_plain_arithmetic(r))
         m->named.of_counters = r;

@@ -39,12 +39,12 @@ static enum status add_input(struct names *n, struct text_set *set, const char *
     return add(set, name, err);
 }
 
-/* Lets requests send the columns of a time, which are then ignored. A bundle does not say whether `event-time` was a
- * column or an expression, so both are taken. */
+/* Lets requests send the columns that a counter's time is read from, which are then ignored. A bundle does not say
+ * whether a text such as `event-time` was a column or an expression, so the names of both readings are accepted. */
 static enum status add_times(struct names *n, const struct text_cfg *time, struct error *err)
 {
     struct expr *e;
-    if (!time->text) return ST_OK; /* a list without times */
+    if (!time->text) return ST_OK; /* a list counter has no time */
     TRY(add(&n->ignored, time->text, err));
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;

@@ -14,14 +14,14 @@
 struct names {
     const struct mtps_model *model;
     size_t n_inputs, n_tasks, n_named;
-    size_t n_wide;                  /* the inputs and the optional inputs */
+    size_t n_wide;                  /* the number of inputs, including the optional ones */
     const struct mtps_input *forms; /* [n_wide] */
     struct text_set inputs;         /* the inputs' names, numbered like `forms` */
     struct text_set outer;          /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
     enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] how much each kind of request needs each input */
-    /* The inputs of the model's events, in the same form; NULL if it takes none. The other columns
-     * of the log are ignored there. */
+    /* The names of the inputs of a request's events; NULL if the model takes no events. Other columns of the log are
+     * ignored in an event. */
     struct names *events;
     bool is_of_events;
 };
@@ -42,8 +42,8 @@ size_t names_find_output(const struct names *n, struct text name); /* returns th
 /* Whether the name is that of a nested object with inputs. As in JSON Lines, the member "b" of an object "a" is the
  * input "a.b". */
 bool names_is_object(const struct names *n, struct text name);
-/* Whether a name that is no input is passed over: the time beside a request's counts, or an input that earlier
- * versions of a job had (serve/publish/served.h). */
+/* Whether a request may send this name although it is no input: a column of the counters' time, or an input that
+ * earlier versions of a job had (serve/publish/served.h). */
 bool names_is_ignored(const struct names *n, struct text name);
 
 /* "NAME: the model has no such input", with the nearest name as a hint; ST_DATA. */

@@ -104,8 +104,8 @@ static struct text groups_near(const struct packed_family *f, uint64_t key)
     return (struct text){f->groups.s + begin, end - begin};
 }
 
-/* Prefetches the directory entries of all keys from disk, and then their groups. A wrong entry only fetches the
- * wrong page. */
+/* Prefetches from disk the hash directory's entries for all keys, and then the counter states that these point to. A
+ * wrong entry only fetches the wrong page. */
 static void start_reading(const struct packed_family *f, const uint64_t *keys, size_t n)
 {
     const bool may_be_evicted = pieces_may_be_evicted();
@@ -120,14 +120,15 @@ static void start_reading(const struct packed_family *f, const uint64_t *keys, s
     }
 }
 
-/* Whether these bytes of the layer's groups may be used. */
+/* Whether these bytes of encoded counter states pass their checksums. */
 static bool are_sound(const struct packed_family *f, struct text groups, struct piece_damage *damage)
 {
     return !f->unchecked_groups || !groups.n ||
            pieces_check_rows(f->unchecked_groups, (size_t)(groups.s - f->groups.s), groups.n, damage);
 }
 
-/* groups_near(), but they are empty if a piece is damaged. */
+/* Returns the encoded counter groups among which the key would be, like groups_near(), but an empty text if a
+ * checksum fails. */
 static struct text sound_groups_near(const struct packed_family *f, uint64_t key, struct piece_damage *damage)
 {
     if (f->unchecked_directory && !pieces_check_rows(f->unchecked_directory, lookup_entry(key, f->bits), 2, damage))
@@ -136,7 +137,7 @@ static struct text sound_groups_near(const struct packed_family *f, uint64_t key
     return are_sound(f, near, damage) ? near : (struct text){0};
 }
 
-/* Prefetches the next part while one is checked, since read-ahead is off for the section. */
+/* Prefetches the next stretch of the section while one is verified, since the kernel's read-ahead is off for it. */
 enum status packed_family_check(const struct packed_family *f, struct error *err)
 {
     enum { PART = 128 << 10 };
@@ -162,14 +163,15 @@ void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys,
     }
 }
 
-/* Keys that are still looked for in one layer, each with the groups that are left to it. */
+/* The keys that are still looked for in one file, each with the encoded counter groups that it has yet to be
+ * compared with. */
 struct open_searches {
     size_t n, index[FINDER_MOST_KEYS];
     struct text rest[FINDER_MOST_KEYS];
 };
 
-/* Searches one layer for the open keys. A group tells where the next one begins, so all searches take one step in
- * turn, and wait for memory together. */
+/* Searches one file's counter groups for the keys in `open`. A group tells where the next one begins, so all
+ * searches take one step in turn, and wait for memory together. */
 static void search_layer(const struct packed_family *f, const uint64_t *keys, struct open_searches *open,
                          struct coded_group *out)
 {
@@ -199,7 +201,7 @@ static void search_layer(const struct packed_family *f, const uint64_t *keys, st
     }
 }
 
-/* Gives each key its group in the newest layer that has it, or empty bytes. */
+/* Finds each key's encoded counter group in the newest file that has it, or gives empty bytes. */
 static struct piece_damage find_groups(const struct packed_family *f, const uint64_t *keys, size_t n,
                                        struct coded_group *out)
 {
@@ -242,8 +244,8 @@ void state_finder_close(struct state_finder *f)
     *f = (struct state_finder){0};
 }
 
-/* Decodes a group's states into out[family.n], or returns false if it is malformed. `words` has room for a word for
- * each byte of the group. */
+/* Decodes one group's state of each counter into out[family.n], or returns false if it is malformed. `words` has
+ * room for a word for each byte of the group. */
 static bool decode_group(struct group_decoder *d, struct counter_family family, const struct coded_group *g,
                          uint64_t *words, struct text *out)
 {
@@ -321,7 +323,7 @@ enum status counter_states_read_key(const struct counter_states *s, struct count
     return ST_OK;
 }
 
-/* Takes the first keys of a layer, which are a fair sample since keys are hashes. */
+/* Takes the first keys of a file, which are a fair sample since keys are hashes. */
 size_t counter_states_sample(const struct counter_states *s, uint64_t *keys, size_t most)
 {
     const uint64_t prior = counter_learns_prior(s->cfg) ? counter_prior_key(s->cfg) : 0;

@@ -80,8 +80,8 @@ struct probe {
     uint64_t key;
     size_t *place;
     const struct lookup *layer;
-    const struct paged_rows *rows; /* of the layer that is being searched */
-    size_t rows_above;             /* the number of rows in the newer layers */
+    const struct paged_rows *rows; /* those of the file that is being searched */
+    size_t rows_above;             /* the number of the table's rows in newer files */
     uint32_t first, end;           /* the rows of the key's entry in the index */
     uint32_t at;                   /* where the key should be, and then where it is */
     enum probe_state state;
@@ -101,14 +101,15 @@ static bool is_among_frequent(const struct probe *p)
     return p->rows == &p->layer->paged.frequent;
 }
 
-/* Prefetches the probe's row of a section. Frequent rows stay in memory if any do, so they are not worth a system
- * call. */
+/* Prefetches, in one section, the row at which a key's search stands. Frequent rows stay in memory if any do, so
+ * they are not worth a system call. */
 static void ask(const struct batch_search *s, const struct probe *p, const struct bundle_pieces *section)
 {
     if (section) pieces_ask(section, p->at, s->may_be_evicted && !is_among_frequent(p));
 }
 
-/* Moves a key's search on to this layer. Layers that were checked whole answer at once. */
+/* Moves a key's search on to the table `l` in the next file of the chain. A table that was verified whole, and so is
+ * not paged, answers at once. */
 static void enter_layer(struct probe *p, const struct lookup *l)
 {
     p->state = ANSWERED;
@@ -136,8 +137,8 @@ static void leave_rows(struct probe *p)
     enter_layer(p, p->layer->base);
 }
 
-/* Guesses a key's place. Mixed keys are spread evenly, so their bits after those of the index give it to within a
- * few neighbours. Returns false if the index has no rows there. */
+/* Guesses the row of a key. Hashed keys are spread evenly, so their bits after those of the index give it to within
+ * a few neighbours. Returns false if the index has no rows there. */
 static bool guess_place(struct probe *p)
 {
     const struct paged_rows *r = p->rows;
@@ -160,9 +161,8 @@ static bool is_sound(struct batch_search *s, const struct bundle_pieces *section
     return !section || pieces_are_checked(section, row) || pieces_check(section, row, &s->damage);
 }
 
-/* Goes from the guess towards the key in steps that double, so that it mostly stays in one page, and
- * ids that were chosen to collide cost few steps. Returns false if the key is not there, or a piece
- * is damaged. */
+/* Searches from the guessed row towards the key in steps that double, so that it mostly stays in one page, and ids
+ * that were chosen to collide cost few steps. Returns false if the key is not there, or a checksum fails. */
 static bool find_key(struct batch_search *s, struct probe *p)
 {
     const struct bundle_pieces *section = p->rows->keys;

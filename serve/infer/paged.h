@@ -11,7 +11,7 @@
 
 #include "serve/infer/pieces.h"
 
-/* Rows in the order of their mixed keys. */
+/* Embedding rows of a mapped file, in the order of hash_mix(key). */
 struct paged_rows {
     size_t n;
     unsigned bits; /* the index has 2^bits + 1 entries */
@@ -20,13 +20,13 @@ struct paged_rows {
     const struct bundle_pieces *scales, *removed; /* each is NULL if the table lacks that section */
 };
 
-/* All rows of a table, and the copy of its frequent ones. Both are empty for a table that was checked when its file
- * was opened. */
+/* All rows of a large embedding table, and the copy of its frequent ones. Both are empty for a table that was
+ * verified whole when its file was opened. */
 struct paged_table {
     struct paged_rows all, frequent;
 };
 
-/* Added to the place of a row that was found among the frequent rows of its layer. */
+/* Added to the number of a row that was found in its file's copy of the frequent rows. */
 #define PAGED_FREQUENT (SIZE_MAX / 2 + 1)
 
 struct lookup;
@@ -34,7 +34,8 @@ struct lookup_request;
 /* Fills l->paged, if the bundle has left the table's sections unchecked. The rest of *l is filled
  * already. ST_DATA names the section that does not fit. */
 enum status paged_open(const struct bundle *b, const char *name, struct lookup *l, struct error *err) MUST_USE;
-/* lookup_places() for the requests whose table lookup_is_paged(). It skips the others. */
+/* Finds the keys' row numbers as lookup_places() does, for the requests whose table lookup_is_paged(). It skips the
+ * others. */
 struct piece_damage paged_places(const struct lookup_request *requests, size_t n);
 
 #endif

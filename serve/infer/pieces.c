@@ -76,7 +76,7 @@ bool pieces_may_be_evicted(void)
 
 /* ---- checking ---- */
 
-/* A piece as a section of its own. */
+/* Describes one checksummed block of a section as a section of its own. */
 static struct bundle_section piece_at(const struct bundle_pieces *p, size_t piece)
 {
     const struct bundle_section *s = p->section;

@@ -14,20 +14,20 @@
 struct bundle_pieces {
     const unsigned char *data; /* the bytes of the bundle's section */
     size_t row_bytes;
-    size_t lead;               /* bytes of the first block that come before the section */
-    _Atomic uint64_t *checked; /* a bit for each piece whose checksum has been verified */
-    const uint32_t *sums;      /* the checksum of each piece */
+    size_t lead;               /* bytes of the section's first file block that come before the section */
+    _Atomic uint64_t *checked; /* a bit for each block of the section whose checksum has been verified */
+    const uint32_t *sums;      /* the checksum of each block of the section */
     const struct bundle *file;
     const struct bundle_section *section;
 };
 
-/* Fills s->pieces from the arena of b, if b has the checksums of the section's pieces. ST_DATA if
- * they have another shape than the section needs. */
+/* Prepares a section to be verified block by block (s->pieces, in the arena of b), if b has the checksums of its
+ * blocks. ST_DATA if they have another shape than the section needs. */
 enum status pieces_open(struct bundle *b, struct bundle_section *s, struct error *err) MUST_USE;
 /* Turns off the kernel's read-ahead, which would read many pages for each row. */
 void pieces_expect_random_use(const struct bundle_pieces *p);
 
-/* Whether the process has read from a disk lately. A piece that was checked earlier may then have
+/* Whether the process has read from a disk lately. Pages of a mapped bundle that were verified earlier may then have
  * left memory again. */
 bool pieces_may_be_evicted(void);
 
@@ -58,21 +58,22 @@ static inline void pieces_ask(const struct bundle_pieces *p, size_t row, bool ma
         PREFETCH(p->data + row * p->row_bytes);
 }
 
-/* A piece that has failed its check. A zeroed struct means that none has. */
+/* A block (piece) of a bundle's section that has failed its check. A zeroed struct means that none has. */
 struct piece_damage {
     const struct bundle_pieces *of;
     size_t piece;
 };
 
-/* Checks those pieces of a row that are not checked yet: their checksums, and that their numbers
- * are finite. Returns false, and fills *damage, if the row must not be used. */
+/* Verifies those blocks of the file that hold a row and are not verified yet: their checksums, and that their
+ * numbers are finite. Returns false, and fills *damage, if the row must not be used. */
 bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage);
 
 /* Prefetch and check the n > 0 rows from `first` on, as pieces_ask() and pieces_check() do for one. */
 void pieces_ask_rows(const struct bundle_pieces *p, size_t first, size_t n, bool may_be_evicted);
 bool pieces_check_rows(const struct bundle_pieces *p, size_t first, size_t n, struct piece_damage *damage);
 
-/* Checks the checked pieces again. *offset is the place in the file of the first that now fails. */
+/* Whether a block of the section that was verified before now fails its checksum. *offset is the position in the
+ * file of the first such block. */
 bool pieces_find_change(const struct bundle_pieces *p, uint64_t *offset);
 
 /* Turns damage into a status: ST_OK if there is none. Otherwise it is ST_IO, because the request that met the damage

@@ -26,8 +26,8 @@ struct remembered_value {
     double prior_value, prior_time;
 };
 
-/* Whether a key is that of a group. The prior is stored under a key like a group's, and an id whose key collides
- * with it must not get that state. */
+/* Whether a key is that of a counter's group. The counter's prior is stored under a key like a group's, and an id
+ * whose key collides with it must not get that state. */
 static bool is_group(const struct loaded_counter *c, uint64_t key)
 {
     return key && !(counter_learns_prior(c->cfg) && key == counter_prior_key(c->cfg));
@@ -54,8 +54,8 @@ void row_history_narrow(struct row_history *h, struct valid_times span)
     if (span.until < h->span.until) h->span.until = span.until;
 }
 
-/* Returns the row's time by the counter's clock. A list without times always includes all events, so it is read at a
- * fixed time after them. */
+/* Returns the row's time by the counter's time expression. A list counter without times always includes all events,
+ * so it is read at a fixed time after them. */
 static double asked_time(const struct row_history *h, const struct loaded_counter *c)
 {
     return c->clock == SIZE_MAX ? COUNTER_UNTIMED + 1 : h->times[c->clock];
@@ -77,20 +77,21 @@ static double time_of(const struct row_history *h, const struct loaded_counter *
 
 /* ---- values ---- */
 
-/* Returns the times at which a steady counter's value holds. It has one value at all times after its group's latest
- * row, once its prior is settled too. Before that, a value is only known to hold for its own time. */
+/* Returns the times at which the value of a counter that changes only with new rows (is_steady) holds. It has one
+ * value at all times after its group's latest row and after the last change of its prior. Before that, a value is
+ * only known to hold for its own time. */
 static struct valid_times span_of(const struct row_history *h, const struct loaded_counter *c, struct text state,
                                   struct text prior, double time)
 {
     double settled = fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
     double asked = h->times[c->clock];
     if (time > settled && settled <= h->model->counters.until) return (struct valid_times){settled, INFINITY};
-    /* The time of a row without one depends on the request's events. */
+    /* A row without a time is outside the range, since it is read at a time that depends on the request's events. */
     return (struct valid_times){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
 }
 
-/* Returns the meter's steps for folding a group's events. They are folded anew for each row that has another group
- * or time than the last. */
+/* Returns the metered work of adding a request's events to a counter's state. They are added anew for each row that
+ * has another group or time than the last. */
 static uint64_t steps_to_fold(const struct counter_event *events, size_t n)
 {
     enum { EVENT_STEPS = 40 };
@@ -191,13 +192,17 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
 
 void row_history_find_states(struct row_history *h, struct counter_choice counters, size_t n_rows)
 {
-    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* the prefetch covers the steps of a counter's window */
+    enum {
+        LINE = 64,
+        MOST_AHEAD = 12 * LINE
+    }; /* bytes of a cache line, and of a counter's state to prefetch: enough for a window's steps */
     const struct packed_family *asked = NULL;
     for (const size_t *i = counters.v; i < counters.v + counters.n; i++) {
         struct text *states = h->batch_states + *i * HISTORY_BATCH;
         const struct counter_states *all = h->model->history.counters[*i].states;
         const uint64_t *keys = h->batch_keys + *i * HISTORY_BATCH;
-        /* A packed group is decoded when its row is read, once for its whole family. */
+        /* Packed states are only prefetched here. They are decoded when their row is read, once for all counters
+         * that are packed together. */
         if (all->packed && all->packed != asked) packed_family_prefetch(all->packed, keys, n_rows);
         asked = all->packed;
         if (asked) continue;
@@ -263,8 +268,8 @@ static void note_groups(struct row_history *h, const struct loaded_counter *c, s
     counter_ages_note(&h->ages, c, h->times);
 }
 
-/* The groups whose values must be computed. The first stands for all that have no state and no
- * events, as most pairs of a user and an item do. */
+/* The groups of a counter whose values must be computed. The first stands for all that have no state and no events,
+ * as most pairs of a user and an item do. */
 struct walked_groups {
     size_t n;
     uint64_t keys[HISTORY_BATCH + 1];
@@ -381,7 +386,8 @@ static struct value value_of(const struct raw_field *f)
     return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING, .s = raw_field_first(f)};
 }
 
-/* Finds whether a row has a late event. Without its flag, it has one if it has the time or a column of that event. */
+/* Finds whether a request's event row reports a late label of this event log. Without the log's flag column, it does
+ * if it has the label's time or another of the log's columns. */
 static enum status has_late_event(const struct row_history *h, const struct loaded_event_log *log,
                                   const struct raw_field *fields, bool *out, struct error *err)
 {
@@ -393,8 +399,8 @@ static enum status has_late_event(const struct row_history *h, const struct load
     return st == ST_OK ? st : error_wrap(err, st, "%s", name_of(h, log->flag));
 }
 
-/* Finds when a row's late event happened: at FLAG_time, or else at the time of the row. *happened is INFINITY if the
- * row has none. As in training, one outside the row's window does not belong to it. */
+/* Finds when the late label that a row reports happened: at FLAG_time, or else at the time of the row. *happened is
+ * INFINITY if the row has none. As in training, one outside the row's window does not belong to it. */
 static enum status find_late_event(const struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, double *happened, struct error *err)
 {
@@ -427,8 +433,8 @@ static void set_joined_fields(struct row_history *h, const struct loaded_event_l
     }
 }
 
-/* Reads a row's late event. Counters that read an event log use data.time, which is `row_time`. A request without a
- * time comes after the late events that it reports. */
+/* Reads the late label that a row reports for an event log. Counters that read such a log use data.time, which is
+ * `row_time`. A request without a time comes after the late labels that it reports. */
 static enum status read_late_event(struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, struct error *err)
 {
@@ -453,7 +459,7 @@ static void word_warning(struct row_history *h, const struct loaded_counter *c, 
              lacking, c->cfg->name);
 }
 
-/* Adds an event to counter i, or sets *is_incomplete if it is in no group of that counter. */
+/* Adds a request's event to counter i, or sets *is_incomplete if it lacks a value of that counter's `of`. */
 static enum status add_to_counter(struct row_history *h, size_t i, const struct raw_field *fields, bool *is_incomplete,
                                   struct error *err)
 {

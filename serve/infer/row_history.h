@@ -10,7 +10,8 @@
 #include "data/counters/arithmetic/fading.h"
 #include "data/counters/request/request_events.h"
 
-/* The times t of the first clock with after < t <= until. A row without a time has t = INFINITY. */
+/* A range of a row's time t, with after < t <= until. t is that of the model's first time expression, and INFINITY
+ * for a row without a time. */
 struct valid_times {
     double after, until;
 };
@@ -25,40 +26,43 @@ enum { HISTORY_BATCH = FINDER_MOST_KEYS };
 struct row_history {
     const struct mtps_model *model;
     double *times; /* [n_clocks] the current row's times, in seconds; INFINITY: it has none */
-    /* The times at which the row would get the same from dated tables and steady counters. */
+    /* The times at which the current row would get the same values from dated side tables, and from the counters
+     * that change only with new rows. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
-    /* Such an early row gets missing values for its counters, whose states may hold its own outcome. */
+    /* Whether a row that is earlier than the bundle's latest gets missing values for its counters, whose states may
+     * hold its own outcome. */
     bool hides_states_from_early_rows;
     struct counter_ages ages;
     struct request_events events;
     /* The request's events that some counter has left out, because they lack a value of its `of`. */
     size_t n_incomplete_events;
-    char events_warning[512]; /* about the first incomplete event */
-    size_t batch_row;         /* the batch's row whose states the next row takes; SIZE_MAX: none */
+    char events_warning[512]; /* a warning about the first event that lacks a value of a counter's `of` */
+    size_t batch_row;         /* which row of row_history_find_states() the next parsed row is; SIZE_MAX: none */
     /* This member and those after it are private. */
     struct meter *meter;
     uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
-    struct text *batch_states; /* [n_counters, HISTORY_BATCH] the states of batch_keys */
+    struct text *batch_states; /* [n_counters, HISTORY_BATCH] the counter states that were found for batch_keys */
     struct state_finder finder;
     struct counter_reading *reading;
     struct raw_field *reader_fields;
     struct remembered_value *remembered; /* [n_counters] */
     double *happened;                    /* [data.n_joins] */
     struct expr_scratch *scratch;
-    struct text *texts; /* the inputs of a clock */
+    struct text *texts; /* the inputs of a time expression */
     struct arena arena;
 };
 
-/* Prepares the history of a parser. *h is zeroed before, and borrows the meter. Close it also after a failure. */
+/* Prepares to compute the times and counters of a parser's rows. *h is zeroed before, and borrows the meter. Close
+ * it also after a failure. */
 enum status row_history_open(struct row_history *h, const struct mtps_model *m, struct meter *meter,
                              struct error *err) MUST_USE;
 void row_history_close(struct row_history *h);
 
 /* ---- a row ---- */
 
-/* Reads a row's time by one clock. Here and below, `fields` are those of the schema's columns, and ST_DATA says what
- * does not fit. */
+/* Reads a row's time by the time expression `clock`. Here and below, `fields` are those of the schema's columns, and
+ * ST_DATA says what does not fit. */
 enum status row_history_read_clock(struct row_history *h, size_t clock, const struct raw_field *fields,
                                    struct error *err) MUST_USE;
 /* Narrows h->span to its overlap with `span`. */
@@ -68,16 +72,16 @@ void row_history_begin_counters(struct row_history *h, const struct raw_field *f
 /* Computes a counter for the current row. The field is valid until the counter is asked for another row. */
 enum status row_history_count(struct row_history *h, const struct loaded_counter *counter, struct raw_field *out,
                               struct error *err) MUST_USE;
-/* Visits the ids of the request's events that a list did not have yet for the last row, as with a
+/* Visits the ids in the request's events that a list counter did not yet include for the last row, as with a
  * `delay`. */
 void row_history_visit_pending(const struct row_history *h, const struct loaded_counter *list, event_id_visitor *visit,
                                void *arg);
 
 /* ---- a batch of rows ----
  *
- * Finding a state waits for memory several times, so ranking finds those of many rows together. It
- * first notes the keys of each row, for some counters by their places. It then finds all states,
- * and reads the rows again with h->batch_row set. These no longer need the columns of `of`. */
+ * Finding a counter's state waits for memory several times, so ranking finds those of many rows together. It first
+ * notes each row's keys for the counters whose indexes are in a counter_choice. It then finds all states, and reads
+ * the rows again with h->batch_row set. These no longer need the columns of `of`. */
 struct counter_choice {
     size_t *v, n;
 };
@@ -90,9 +94,10 @@ const uint64_t *row_history_noted_keys(const struct row_history *h, const struct
 
 /* ---- for those who note rows, and compute their counters later (deferred_counters.h) ---- */
 
-/* Begins a row, whose parts of keys may then be read. */
+/* Begins a row, whose values of the counters' `of` may then be read. */
 struct counter_reading *row_history_begin_reading(struct row_history *h, const struct raw_field *fields);
-/* Returns the time at which a row reads a counter, if its clock gives `asked`. */
+/* Returns the time at which a row reads a counter, given the row's own time `asked`, which is INFINITY if it has
+ * none. */
 double row_history_time(const struct row_history *h, double asked);
 double row_history_prior(const struct row_history *h, const struct loaded_counter *c, double time);
 bool row_history_has_events(const struct row_history *h, const struct loaded_counter *c, uint64_t key);
@@ -105,16 +110,18 @@ enum status row_history_count_group(struct row_history *h, const struct loaded_c
  * The groups, at most HISTORY_BATCH, all have the times of the current row. A key of 0 gives NaN,
  * which stands for a missing value. */
 
-/* Reads one part of a key from a row's fields. It is 0 if its value is missing. */
+/* Reads the value of one expression in a counter's `of` from a row's fields, as a part of the counter's key. It is 0
+ * if the value is missing. */
 enum status row_history_read_part(struct row_history *h, struct counter_part_place place,
                                   const struct raw_field *fields, uint64_t *part, struct error *err) MUST_USE;
 enum status row_history_count_groups(struct row_history *h, const struct loaded_counter *c, const uint64_t *keys,
                                      size_t n, double *values, struct error *err) MUST_USE;
-/* The total of a fading counter that takes no events. The caller may keep it for the model's life. */
+/* Gives the stored total for one group of a fading counter that a request's events do not update. The caller may
+ * keep it for the model's life. */
 enum status row_history_stored_total(struct row_history *h, const struct loaded_counter *c, uint64_t key,
                                      struct fading_total *out, struct error *err) MUST_USE;
-/* Fills values[n] from totals of row_history_stored_total(). It returns false if the row is too early for one of
- * them. */
+/* Fills values[n] by fading totals of row_history_stored_total() to the current row's time. It returns false if the
+ * row is too early for one of them. */
 bool row_history_fade_totals(struct row_history *h, const struct loaded_counter *c, const struct fading_total *totals,
                              size_t n, double *values) MUST_USE;
 

@@ -14,14 +14,14 @@
 /* What the field of a column points to. */
 struct row_cell {
     struct field_room room;
-    struct datum *items; /* of a list, and then the parts of its pairs */
-    struct text *texts;  /* of a slot's list */
+    struct datum *items; /* a list's items, and then the ids and weights of its pairs */
+    struct text *texts;  /* the texts of a list in slot data */
     size_t max_items, max_texts;
 };
 
 struct row_parser {
     const struct mtps_model *model;
-    size_t width;                    /* values of a row: inputs.n, or inputs.n_wide */
+    size_t width;                    /* the values in a row: inputs.n, or inputs.n_wide with the optional inputs */
     struct raw_field *fields;        /* [n_columns] */
     size_t *side;                    /* [data.n_joins] row of each side table; SIZE_MAX: none */
     bool *needs_side;                /* [data.n_joins] the last row was looked up in this side table */
@@ -45,31 +45,32 @@ struct row_parser {
 enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, struct error *err) MUST_USE;
 void row_parser_close(struct row_parser *s);
 
-/* Fills s->fields from a row of raw values and from the bundle. Columns that are not chosen
- * in columns[n_columns] are missing; NULL chooses all that scoring reads. A choice includes the columns of the clocks,
- * and those that its counters read (loaded_inputs.h). */
+/* Fills s->fields from a row of raw values and from the bundle. Columns that are not marked in columns[n_columns]
+ * are missing; NULL marks all that scoring reads. The marked ones must include the columns of the row's times, and
+ * those that the marked counters read (loaded_inputs.h). */
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values, const bool *columns,
                             struct error *err) MUST_USE;
 
-/* Some of the work on a row. A NULL array chooses all. The fields of other columns are stale. */
+/* Selects the columns and features to parse of a row. A NULL array selects all. The fields of other columns keep
+ * stale values. */
 struct row_part {
-    const size_t *columns; /* [n_columns] the columns that this part of the parsing reads */
+    const size_t *columns; /* [n_columns] the indexes of the columns to read */
     size_t n_columns;
     const bool *features; /* [n_features] the features to parse; the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
-    bool keeps_times;     /* the row has the times of the one before, and needs no clock */
+    bool keeps_times;     /* the row has the times of the one before, so they are not read again */
     bool is_timeless;     /* the row is not a request's own, and tells nothing about the age of counters */
 };
-/* row_parser_read() for the columns of a part, which lists them. */
+/* Reads a row like row_parser_read(), but only the columns that `part` lists. */
 enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
                                  struct error *err) MUST_USE;
-/* Reads a row, or a part of it unless that is NULL, and adds it to the chunk. ST_DATA says what
- * does not fit. */
+/* Parses a row and adds its features to the chunk: those that `part` selects, or all if that is NULL. ST_DATA says
+ * what does not fit. */
 enum status row_parser_add(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
                            struct chunk *to, struct error *err) MUST_USE;
 
-/* Gives a parser that has no events these: events[n][history.events.n], which later rows see. After a failure it has
- * none, and *at is the one at fault. */
+/* Sets the request's events[n][history.events.n], which update the counters of later rows. The parser must have none
+ * yet. After a failure it has none, and *at is the one at fault. */
 enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
                                   struct error *err) MUST_USE;
 
@@ -77,8 +78,8 @@ enum status row_parser_set_events(struct row_parser *s, const struct mtps_value 
  * they have weights; or, of MTPS_FEATURE_NUMBERS, numbers[width] before transforms (NaN =
  * missing). */
 typedef void row_see(void *arg, size_t feature, const uint64_t *keys, size_t n, const float *numbers);
-/* Shows every feature, and durations[n_tasks], of a row. ST_DATA says what does not fit. The fields
- * of counters that only named scores read are stale afterwards. */
+/* Parses a row, passes each of its features to `see`, and fills durations[n_tasks]. ST_DATA says what does not fit.
+ * The fields of counters that only named scores read are stale afterwards. */
 enum status row_parser_show(struct row_parser *s, const struct mtps_value *values, row_see *see, void *arg,
                             float *durations, struct error *err) MUST_USE;
 
@@ -91,7 +92,7 @@ static inline bool row_text_is_missing(const struct loaded_column *c, struct tex
     if (c->trim) *t = raw_text_trim(*t);
     return !field_text_is_present(&c->read, t);
 }
-/* Computes a feature from s->fields for this row of the chunk. Its keys go behind those there are. */
+/* Computes a feature from s->fields for this row of the chunk. Its keys are appended to those of the earlier rows. */
 enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t row, struct chunk *to,
                                    struct error *err) MUST_USE;
 

@@ -4,7 +4,10 @@
 #include "data/feature/cell_parts.h"
 #include "serve/infer/row_parser.h"
 
-enum { VALUE_STEPS = 50, COMPOSED_BYTE_STEPS = 25 }; /* metered work of a value, and of a composed byte */
+enum {
+    VALUE_STEPS = 50,
+    COMPOSED_BYTE_STEPS = 25
+}; /* metered work of a value, and of each byte of a text that is built from values */
 
 static enum status misfit(const struct loaded_column *c, const struct mtps_value *v, struct error *err)
 {
@@ -29,7 +32,8 @@ static enum status refuse_thousands(const struct loaded_column *c, struct error 
 
 /* ---- typed values ---- */
 
-/* With data.typed_values, a float beyond 2^53 is the integer of its shortest digits, also under `as_written`. */
+/* Converts a sent floating-point number. With data.typed_values, one beyond 2^53 becomes the integer of its shortest
+ * digits, also under `as_written`. */
 static struct datum of_real(struct row_parser *s, const struct values_cfg *values, double x)
 {
     static const struct values_cfg typed = {.reading = READ_NORMALIZED, .typed = true};
@@ -40,7 +44,8 @@ static struct datum of_real(struct row_parser *s, const struct values_cfg *value
     return digits ? datum_of_text(values, datum_text(&typed, &d, digits), &s->row_arena) : d;
 }
 
-/* A value that is no list. With data.values: as_written, bytes are a text of training data that was not UTF-8. */
+/* Converts a sent value that is no list. With data.values: as_written, binary bytes stand for a text of the training
+ * data that was not UTF-8. */
 static inline enum status read_single(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
                                       struct datum *out, struct error *err)
 {
@@ -62,7 +67,8 @@ static inline enum status read_single(struct row_parser *s, const struct loaded_
     return ST_OK;
 }
 
-/* Counts a value, and the printing of a fraction that is read as a text or an id. */
+/* Counts the work for a value against the request's limit, including that of printing a fraction which is read as a
+ * text or an id. */
 static void count(struct row_parser *s, enum column_use use, const struct datum *d)
 {
     if (!s->meter.limit) return;
@@ -111,7 +117,7 @@ static struct text trimmed(const struct loaded_column *c, struct text t)
     return (c->trim || c->trims_sent) && t.s ? raw_text_trim(t) : t;
 }
 
-/* Makes the field of a slot, or of a counter's list, which has a text for each item. */
+/* Makes the field of a column of slot data, or of a list counter, which has a text for each item. */
 static bool fill_slot(const struct loaded_column *c, const struct datum *list, struct row_cell *cell,
                       struct raw_field *out)
 {
@@ -178,7 +184,7 @@ enum status row_values_fill(struct row_parser *s, size_t column, const struct mt
     return c->is_counted && field->n ? respell_count(s, column, &d, err) : ST_OK;
 }
 
-/* Takes the first of a slot's values that is not missing. */
+/* Gives the text of a side table's key. Of a column of slot data, it takes the first value that is not missing. */
 enum status row_values_key(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
                            char *digits, struct text *out, struct error *err)
 {

@@ -18,29 +18,29 @@
 struct mtps_scorer {
     struct mtps_model *model; /* held until the scorer is destroyed */
     struct row_parser parser;
-    struct deferred_features *deferred; /* the deferred features of whole rows, or NULL */
+    struct deferred_features *deferred; /* computes some features for a whole chunk of rows at once; or NULL */
     struct totals_cache totals;
     struct chunk chunk;
     struct embeddings embeddings;
     struct infer_work *work;
     float *logits;     /* [CHUNK_ROWS, n_tasks] */
-    float *all_scores; /* [CHUNK_ROWS, n_tasks] for a model with withheld tasks */
+    float *all_scores; /* [CHUNK_ROWS, n_tasks] the scores of all tasks, if some are withheld from callers */
     struct named_work named;
     struct shared_work shared;
     struct rank_work rank;
     struct recommender *recommender; /* NULL before the first request */
     struct capture capture;
     struct batch_reader *batches; /* NULL before the first batch */
-    /* While a part of a table is scored: the number of its first row, for messages, and unless it is NULL,
-     * the rows so far that lack a match in each side table. */
+    /* While a caller's table is scored in batches: the number of the batch's first row, for messages. `lacking`,
+     * unless it is NULL, counts the rows so far without a match in each side table. */
     size_t first_row;
     uint64_t *lacking;
     struct arena shown; /* what mtps_show_features() gave last */
     struct arena arena;
 };
 
-/* Adds a whole row to a chunk of the model. Such rows are incomplete until scorer_end_rows(), which
- * comes before the scorer fills another chunk. */
+/* Parses a row into a chunk. Some features are only computed by scorer_end_rows(), which must come before the scorer
+ * fills another chunk. */
 enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row, struct chunk *to,
                            struct error *err) MUST_USE;
 enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to, struct error *err) MUST_USE;

@@ -1,4 +1,4 @@
-/* Sent vectors become rows by the same functions as those of a side table. */
+/* Vectors that a request sends become embedding rows by the same functions as those of a side table. */
 #include "serve/infer/sent_vectors.h"
 
 #include <math.h>
@@ -28,7 +28,8 @@ enum status sent_vectors_add_columns(struct mtps_model *m, struct error *err)
         if (!reads_key_of_vectors(m, f)) continue;
         column[f] = schema_column_add(s, s->tables[s->features[f].table]->vectors.text, NULL, err);
         if (column[f] == SIZE_MAX) return ST_NOMEM;
-        /* The bundle's side table lacks the column, unless another feature reads it. */
+        /* The vector's column comes from the request: the bundle's side table lacks it, unless another feature reads
+         * it. */
         if (column[f] >= n_before) s->plan->columns[column[f]].owner = -1;
     }
     return ST_OK;
@@ -70,7 +71,7 @@ enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float 
     return copy_row(m, feature, VECTOR_MEAN_KEY, mean, err);
 }
 
-/* Turns the vector at the row's place in `sent`, which is as it was written, into the table's row. */
+/* Converts the raw vector that was sent for this row of the chunk into an embedding row, in place. */
 static enum status use_sent(struct chunk *to, size_t feature, size_t row, struct error *err)
 {
     const struct table_cfg *cfg = table_of(to->model, feature);
@@ -135,8 +136,9 @@ size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature)
     return feature;
 }
 
-/* Restores a vector that gives the stored row of a key. Centring has lost its distance from the mean. Any distance
- * gives the same row, and one that exceeds the mean's length keeps the row's digits. */
+/* Reconstructs a raw vector that converts to the stored embedding row of a key. Centring and normalising have lost
+ * its distance from the table's mean. Any distance gives the same row, and one that exceeds the mean's length keeps
+ * the row's digits. */
 static enum status restore(const struct mtps_model *m, size_t feature, uint64_t key, float *v, struct error *err)
 {
     const struct table_cfg *cfg = table_of(m, feature);
@@ -182,7 +184,8 @@ enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t r
     const struct chunk_ids *ids = &to->ids[f->place];
     float *vector = ids->sent + row * f->width;
     size_t n_same = 0;
-    /* A restored vector gets the very bits of the stored row. */
+    /* If the numbers are the vector that restore() gives for this key, the stored embedding row is used, bit for
+     * bit. */
     TRY(restore(to->model, feature, ids->keys[row], vector, err));
     while (n_same < f->width && vector[n_same] == numbers[n_same]) n_same++;
     if (n_same == f->width) return ST_OK;

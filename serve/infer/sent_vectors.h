@@ -9,12 +9,13 @@
 
 /* Adds the columns of the tables of vectors to the schema, and fills inputs.vector_of. */
 enum status sent_vectors_add_columns(struct mtps_model *m, struct error *err) MUST_USE;
-/* Once the catalogue is linked, marks the vectors of its items as inputs of the item. */
+/* Marks the vector columns that describe items as inputs of the item, once the catalogue is linked to the inputs. */
 void sent_vectors_mark_items(struct mtps_model *m);
-/* Whether this input only replaces the bundle's vectors, so that rows may lack it. */
+/* Whether this input only overrides vectors that the bundle stores, so that rows may lack it. */
 bool sent_vectors_is_stored(const struct mtps_model *m, size_t input);
 
-/* Gives the feature the vector among a row's fields, if there is one. ST_DATA for a bad one. */
+/* If a row's fields have a sent vector for the feature, makes it the feature's embedding in this row of the chunk.
+ * ST_DATA for a bad vector. */
 enum status sent_vectors_take(struct chunk *to, size_t feature, size_t row, const struct raw_field *fields,
                               struct error *err) MUST_USE;
 /* Writes the mean[dim] of the feature's table. */
@@ -22,19 +23,22 @@ enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float 
 
 /* ---- prepared keys and ONNX ---- */
 
-/* Whether prepared keys and ONNX take the vector itself for this feature, as for a dense one. */
+/* Whether mtps_make_keys() and ONNX graphs represent this feature by the vector itself, as a dense one, and not by a
+ * key. */
 bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
-/* The feature whose keys stand for this one's. A table of vectors needs no keys of its own if a
- * trained table is looked up by the same ones. Otherwise it is the feature itself. */
+/* Returns the feature whose keys serve for this one too, in mtps_make_keys() and ONNX. A table of vectors needs no
+ * keys of its own if a trained table is looked up by the same ones. Otherwise it is the feature itself. */
 size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature);
 
-/* ST_DATA if a row sends a vector for a feature of which prepared keys and ONNX take only the key. */
+/* Returns ST_DATA if a row sends a vector for a feature that mtps_make_keys() and ONNX represent only by its key. */
 enum status sent_vectors_check_keys(const struct mtps_model *m, const struct raw_field *fields,
                                     struct error *err) MUST_USE;
-/* Writes numbers[dim] for a row: the vector that it sends, or else one that gives the row of its key. */
+/* Writes numbers[dim] for a vector feature: the vector that the row sends, or else one that converts to the stored
+ * embedding row of `key`. */
 enum status sent_vectors_show(const struct mtps_model *m, size_t feature, const struct raw_field *fields, uint64_t key,
                               float *numbers, struct error *err) MUST_USE;
-/* Gives the numbers of sent_vectors_show() to a row of the chunk that has its key already. */
+/* Makes the vector `numbers`, as from sent_vectors_show(), the feature's embedding in a row of the chunk that has
+ * its key already. */
 enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t row, const float *numbers,
                                       struct error *err) MUST_USE;
 

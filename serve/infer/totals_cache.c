@@ -10,14 +10,15 @@
 enum {
     BATCH = FINDER_MOST_KEYS,
     LEAST_ENTRIES = 2 * BATCH,
-    /* The entries of a family of pairs, such as a user and a category, which seldom come back after their request. */
+    /* The cache entries for counters of pairs, such as a user and a category. They are few, since a pair seldom
+     * comes back after its request. */
     PAIR_ENTRIES = 4 * BATCH,
     MOST_ENTRIES = 1 << 28,
     SLOTS_PER_ENTRY = 4 /* the most hash slots for each entry; two keys with one slot displace each other */
 };
 
 struct totals_family {
-    size_t *counters, n; /* the family's counters, as indices among the model's */
+    size_t *counters, n; /* the counters that share one `of`, as indices among the model's */
     char *entries;       /* [capacity] a ring of cached totals */
     size_t entry_bytes, capacity, hand;
     uint32_t *slots; /* [mask + 1] hash table: the latest entry whose key has this slot, plus 1 */
@@ -42,7 +43,7 @@ struct totals_place totals_cache_place(const struct mtps_model *m, size_t counte
     return place;
 }
 
-/* Counts the families whose `of` has one part, which share the memory. */
+/* Counts the distinct `of` that have a single expression. The caches of their counters divide the memory. */
 static size_t count_single_families(const struct mtps_model *m)
 {
     size_t n = 0;
@@ -76,7 +77,7 @@ static void close_family(struct totals_family *f)
     *f = (struct totals_family){0};
 }
 
-/* Allocates a family's entries, which become resident as they are used. */
+/* Allocates the cache for the counters that share one `of`. Its memory becomes resident as it is used. */
 static enum status open_family(struct totals_cache *c, const struct mtps_model *m, size_t family, struct error *err)
 {
     const struct loaded_history *h = &m->history;
@@ -119,7 +120,7 @@ static struct group_totals *entry_at(const struct totals_family *f, size_t place
     return (void *)(f->entries + place * f->entry_bytes);
 }
 
-/* The groups whose entries have just been made. */
+/* The counter groups that were just added to the cache, and still need their totals. */
 struct new_groups {
     size_t n;
     size_t rows[BATCH];
@@ -127,7 +128,8 @@ struct new_groups {
     struct group_totals *entries[BATCH];
 };
 
-/* Returns the entry of a key, or adds one. An entry that the rest of this batch could overwrite is made anew. */
+/* Returns the cached totals for a key, or adds an empty entry. An entry so old that the rest of this batch could
+ * overwrite it is added anew. */
 static const struct group_totals *find_or_add(struct totals_family *f, uint64_t key, size_t row,
                                               struct new_groups *added)
 {
@@ -146,8 +148,8 @@ static const struct group_totals *find_or_add(struct totals_family *f, uint64_t 
     return added->entries[added->n++] = entry;
 }
 
-/* Computes one counter's totals for the new entries. A group whose key collides with that of the prior is never
- * settled, and so is left to a walk. */
+/* Computes one counter's totals for the groups that were just added to the cache. A group whose key collides with
+ * that of the counter's prior is marked as never valid, so its rows are computed without the cache. */
 static enum status fill_slot(struct totals_cache *c, const struct loaded_counter *counter, size_t slot,
                              const struct asked_groups *groups, const struct new_groups *added, struct error *err)
 {

@@ -9,39 +9,40 @@
 #include "serve/infer/packed_states.h"
 
 struct group_totals {
-    uint64_t key;   /* group_hash() with the seed 0 */
-    double settled; /* the totals serve the rows after this time */
+    uint64_t key;   /* the key of a counter group: group_hash() with the seed 0 */
+    double settled; /* the cached totals are valid only for rows after this time */
     struct counter_totals of[];
 };
 
-/* A scorer's cache of totals. It begins with only `bytes` set. */
+/* A scorer's cache of the counters' totals for the groups that it has met lately. It begins with only `bytes` set. */
 struct totals_cache {
     size_t bytes;                   /* the size of the scorer's whole cache, of which the totals take a share */
-    struct totals_family *families; /* [n_counters] each family of counters, at the index of its first one */
+    struct totals_family *families; /* [n_counters] a cache for the counters with one `of`, at the index of the first */
     size_t n;
     struct state_finder finder;
     struct counter_walk walk;
 };
 /* Empties the cache, and keeps `bytes`. */
 void totals_cache_close(struct totals_cache *c);
-/* Returns how many of the bytes of a scorer's cache the totals take for this model. A family has room for the groups
- * of two chunks even without any. */
+/* Returns how many of the bytes of a scorer's cache go to the counters' totals for this model. Even without any,
+ * there is room for the groups of two chunks of rows. */
 size_t totals_cache_share(const struct mtps_model *m, size_t bytes);
 
-/* A counter's family, as the place of its first counter, and its own place in an entry. */
+/* Where a counter's totals are cached. `family` is the index of the first counter with the same `of`, and `slot` the
+ * counter's index in group_totals.of. */
 struct totals_place {
     size_t family, slot;
 };
-/* Finds the family and the slot of a counter, which must have totals. */
+/* Finds where a counter's totals are cached. The counter must be of a kind that has totals. */
 struct totals_place totals_cache_place(const struct mtps_model *m, size_t counter);
 
-/* The groups of n rows. */
+/* The counter groups that n rows belong to. */
 struct asked_groups {
     size_t n;
-    const uint64_t *const *parts; /* [of.n][n] the parts of the rows' keys; 0: the value is missing */
+    const uint64_t *const *parts; /* [of.n][n] each row's value of each expression in `of`; 0: it is missing */
     size_t n_parts;
 };
-/* The key of a row's group that begins from this seed, or 0 if a part is missing. */
+/* Returns the key of a row's counter group, hashed from this seed, or 0 if a value of `of` is missing. */
 static inline uint64_t asked_groups_key(const struct asked_groups *g, size_t row, uint64_t seed)
 {
     for (size_t k = 0; k < g->n_parts; k++) {
@@ -51,8 +52,9 @@ static inline uint64_t asked_groups_key(const struct asked_groups *g, size_t row
     return seed;
 }
 
-/* Finds the totals of the rows' groups into out[groups->n], with NULL for a row without a group. There are at most
- * FINDER_MOST_KEYS rows. The entries are valid until the family is asked again. ST_IO if a state is malformed. */
+/* Finds the totals of the rows' groups for the counters that share one `of` (`family`), into out[groups->n]. A row
+ * without a group gets NULL. There are at most FINDER_MOST_KEYS rows. The results are valid until the next call for
+ * that family. ST_IO if a counter's state is malformed. */
 enum status totals_cache_find(struct totals_cache *c, const struct mtps_model *m, size_t family,
                               const struct asked_groups *groups, const struct group_totals **out,
                               struct error *err) MUST_USE;

@@ -39,7 +39,8 @@ bool training_profile_gaps_warning(const struct mtps_model *m, struct side_gaps 
 
 /* ---- rows of a caller ---- */
 
-/* Whether the parser's last row has no value in any column of this table, not even one of its own. */
+/* Whether the parser's last row has no value in any column of this side table, not even one that the request has
+ * sent. */
 static bool lacks_table(const struct row_parser *p, size_t join)
 {
     const struct loaded_inputs *in = &p->model->inputs;
@@ -64,7 +65,7 @@ bool training_profile_judge_gaps(const struct mtps_model *m, const uint64_t *lac
     return false;
 }
 
-/* Fills lacking[n_joins]. columns[n_columns] is room for the choice of what is read. */
+/* Counts in lacking[n_joins] the rows without a match in each side table. columns[n_columns] is scratch. */
 static void count_lacking(struct row_parser *p, const struct mtps_value *rows, size_t n_rows, bool *columns,
                           uint64_t *lacking)
 {

@@ -11,13 +11,13 @@
 
 #define PARTS_FOLDER "parts"
 #define PARTS_SUFFIX ".mtps"
-/* The lists of ids in a version's header. */
+/* The members of a version's header that list the ids of its parts. */
 #define PARTS_OF_ROWS "row_parts"
 #define PARTS_OF_SIDE_TABLES "side_parts"
 /* In the header of a version that only adds keys to the side tables of the version before it: the
  * id of the newest version that has changed anything else. */
 #define PARTS_EXTENDS "extends"
-/* In the header of a slice, which is a part with the embedding rows of one range of buckets. */
+/* The header's member in a *slice*, which is a part with only the embedding rows of one range of hash buckets. */
 #define PARTS_BUCKETS "buckets"
 
 enum {
@@ -29,22 +29,23 @@ enum {
 struct shared_part {
     _Atomic size_t holders;
     struct bundle *bundle;
-    struct range buckets; /* the range of its keys' buckets */
+    struct range buckets; /* the range of hash buckets that its embedding keys fall into */
 };
 
-/* Whether a part with these buckets is a slice, which has no states of counters. */
+/* Whether a part with this range of hash buckets has only one server's share of the embedding rows (a slice). Such a
+ * part has no states of counters. */
 static inline bool version_parts_is_slice(struct range buckets)
 {
     return buckets.end - buckets.first < N_BUCKETS;
 }
 
 struct version_parts {
-    struct shared_part *v[PARTS_MAX]; /* the parts with rows, newest first; then the others, oldest first */
+    struct shared_part *v[PARTS_MAX]; /* the parts with embedding rows, newest first; then the others, oldest first */
     bool is_new[PARTS_MAX];           /* no other model has checked the part */
     size_t n, n_of_rows;
 };
 
-/* The ids that a bundle's header lists, in the order of struct version_parts. */
+/* The ids of the parts that a bundle's header lists, in the order of struct version_parts. */
 struct part_ids {
     const char *v[PARTS_MAX];
     size_t n, n_of_rows;

@@ -12,7 +12,7 @@
 
 enum {
     LEAST_INPUTS = 4,
-    LONGEST_CHAIN = 48, /* with so many layers, publishing waits for the merges */
+    LONGEST_CHAIN = 48, /* with so many unmerged versions in the chain, publishing waits for the merges */
     NICE = 5            /* the merges' nice value: training comes first */
 };
 _Static_assert(LONGEST_CHAIN < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
@@ -38,8 +38,8 @@ static size_t count_layers(const struct compactor *c)
     return layers;
 }
 
-/* Merges the longest run of newest layers whose oldest is no larger than the others together. So a
- * large layer is rewritten only when as much has been added above it. */
+/* Chooses the longest run of newest layers whose oldest is no larger than the others together. A layer is one part,
+ * or the servers' parts of one version. So a large one is rewritten only when as much has been added after it. */
 size_t compactor_plan(const struct chain_part *parts, size_t n)
 {
     size_t inputs = 0;
@@ -88,7 +88,7 @@ void compactor_start(struct compactor *c)
     atomic_store(&job->cancel, false);
     atomic_store(&job->done, false);
     version_folder_temp(c->folder, job->temp);
-    /* Without a thread, the next version tries again. */
+    /* If no thread can be started, the merge is tried again with the next version. */
     enum status ignored = background_start(&job->thread, "merge", "a thread", run_compaction, job, NULL);
     (void)ignored;
 }
@@ -101,8 +101,8 @@ void compactor_add(struct compactor *c, const struct chain_part *part)
     for (size_t i = 0; i < COMPACTOR_THREADS; i++) c->compactions[i].above++;
 }
 
-/* Puts the merged part in the place of its inputs. Merges of older parts move up with the
- * chain. */
+/* Replaces a merge's inputs in the chain by its result, and adjusts the positions of the merges that work on older
+ * parts. */
 static void replace_inputs(struct compactor *c, const struct compaction *job)
 {
     size_t fewer = job->merge.n_inputs - 1, end = job->above + job->merge.n_inputs;

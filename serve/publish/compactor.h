@@ -20,7 +20,7 @@ enum { COMPACTOR_THREADS = 3 }; /* merges that run at once, so that a long one d
 struct compaction {
     struct background thread;
     atomic_bool cancel, done;
-    size_t above; /* the parts of the chain that are newer than its inputs */
+    size_t above; /* the number of parts in the chain that are newer than this merge's inputs */
     struct chain_part inputs[PARTS_MAX_OF_ROWS];
     struct stored_part output;
     struct row_merge merge;
@@ -34,8 +34,8 @@ struct compactor { /* begins zeroed, with the folder set */
     struct row_shape shape; /* may change only while the chain is empty */
     struct chain_part chain[PARTS_MAX_OF_ROWS];
     size_t n;
-    /* If this is not 0, a chain of at least so many bytes is not merged whole, because the servers
-     * can share the work of a full version. needs_all is set instead, until the chain is emptied. */
+    /* If this is not 0, a chain of at least so many bytes is not merged whole, because the parameter servers can
+     * write all rows anew in parallel. needs_all is set instead, until the chain is emptied. */
     uint64_t too_large;
     bool needs_all;
     struct compaction compactions[COMPACTOR_THREADS];
@@ -43,15 +43,15 @@ struct compactor { /* begins zeroed, with the folder set */
 
 /* Cancels all merges and empties the chain. It also closes a compactor. */
 void compactor_clear(struct compactor *c);
-/* Puts finished merges into the chain, and makes sure that one more part fits. It empties
- * the chain if a part is damaged or missing. Failures are logged. */
+/* Replaces the inputs of finished merges by their results in the chain of parts, and makes sure that one more part
+ * fits. It empties the chain if a part is damaged or missing. Failures are logged. */
 void compactor_collect(struct compactor *c);
 /* Is there a merge for compactor_collect() to put in? */
 bool compactor_has_finished(const struct compactor *c);
 /* Adds the newest part, after compactor_collect(). */
 void compactor_add(struct compactor *c, const struct chain_part *part);
-/* Whether a full version should replace the chain. A writer that publishes once and ends never finishes a
- * merge, so the next one asks this before it adds a layer. */
+/* Whether the chain of parts has grown so that a version with all rows should replace it. A writer that publishes
+ * once and ends never finishes a merge, so the next one asks this before it adds to the chain. */
 bool compactor_is_overdue(const struct compactor *c);
 /* Starts a merge if one is due. */
 void compactor_start(struct compactor *c);

@@ -8,7 +8,7 @@
 #include "common/base/text/raw_text.h"
 #include "serve/infer/recommend/catalogue_rows.h"
 
-enum { CHANGED_SHARE = 4 }; /* once one row in so many differs, all are written */
+enum { CHANGED_SHARE = 4 }; /* the catalogue is rewritten whole once one row in so many has changed */
 
 static struct text cell_of(const struct catalogue_contents *c, size_t row, size_t cell)
 {
@@ -39,7 +39,7 @@ static void add_row(struct catalogue_contents *to, const struct catalogue_conten
     to->places[to->n++] = (uint32_t)row;
 }
 
-/* Finds the catalogue's rows that differ from its first part. False if it must be written whole. */
+/* Finds the catalogue's rows that differ from its last full copy, `first`. False if it must be written whole. */
 static bool find_changes(const struct bundle *first, const struct catalogue_contents *c, struct catalogue_contents *out)
 {
     const size_t most = c->n / CHANGED_SHARE;
@@ -92,7 +92,8 @@ static uint64_t tensor_bytes(const struct dense_arrays *dense)
     return floats * sizeof(float);
 }
 
-/* Whether a stack is to be written. It is emptied if its contents stay in the own file. */
+/* Whether the part with the catalogue or the dense parameters (`stack`) must be written. If those contents stay in
+ * the version's own file, their parts are forgotten. */
 static bool is_due(struct side_parts *p, size_t stack, uint64_t bytes, bool is_same)
 {
     const bool is_shared = p->takes_uploads && bytes >= PART_STACK_LEAST_BYTES;

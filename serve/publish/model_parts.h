@@ -5,11 +5,13 @@
 
 #include "serve/publish/side_parts.h"
 
-/* Brings the stacks of the catalogue and of the dense parameters up to date. A stack is empty if its contents stay
- * in the version's own file. With `is_same`, they are as at the last call, and only an empty stack is written. */
+/* Brings the shared parts with the catalogue and with the dense parameters up to date. Either has no part if it
+ * stays in the version's own file. With `is_same`, both are as at the last call, and one is written only if it has
+ * no part yet. */
 enum status model_parts_update(struct side_parts *p, const struct dense_arrays *dense, bool is_same,
                                struct error *err) MUST_USE;
-/* Leaves out of the own file what the parts have. */
+/* Removes from `own`, the contents of a version's own file, the catalogue and the dense parameters if shared parts
+ * hold them. */
 void model_parts_leave_out(const struct side_parts *p, struct contents *own);
 
 #endif

@@ -1,5 +1,5 @@
-/* Writes and reads the parts of a stack. A part is named after its contents, so one that is written again keeps its
- * file. */
+/* Writes and reads the parts that hold one side table, the catalogue or the dense parameters. A part is named after
+ * its contents, so one that is written again keeps its file. */
 #include "serve/publish/part_stack.h"
 
 #include <assert.h>

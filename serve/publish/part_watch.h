@@ -22,7 +22,7 @@ struct part_watch { /* begins zeroed, with the folder set */
 void part_watch_set(struct part_watch *w, const struct part_ids *ids);
 /* Fails if this watched part is damaged or missing. */
 enum status part_watch_check(struct part_watch *w, const char *id, struct error *err) MUST_USE;
-/* Reads all parts if that is due. part_watch_check() reports what it has found. */
+/* Verifies all watched parts again if the periodic check is due. part_watch_check() reports what it has found. */
 void part_watch_reread(struct part_watch *w);
 
 #endif

@@ -1,6 +1,6 @@
-/* Merges parts whose tables are sorted by mixed hash. The file needs the number of rows
- * first, so one pass over the keys decides each row's fate and a second copies the rows. The
- * states of a counter are such a table, whose rows differ in length. */
+/* Merges parts whose tables are sorted by hash_mix(key). The file needs the number of rows first, so one pass over
+ * the keys decides which rows stay, and a second copies them. The states of a counter are such a table, whose rows
+ * differ in length. */
 #include "serve/publish/row_merge.h"
 
 #include <string.h>
@@ -11,20 +11,20 @@
 #include "serve/infer/lookup.h"
 
 enum {
-    DROPPED = 0x80, /* a flag in a decision, beside the index of the input */
+    DROPPED = 0x80, /* marks a row that the merge drops, in the byte that names its input */
     PIECE_BYTES = 1 << 18,
     PIECE_STATES = 1024
 };
 _Static_assert(PARTS_MAX_OF_ROWS <= (int)DROPPED, "a decision has one byte");
 
-/* A table or a counter of one input, as far as the decisions need it. */
+/* The keys of one embedding table or counter in one of the files to merge. */
 struct keyed_input {
     struct lookup_keys keys;
     const uint8_t *removed;              /* which keys of a table are removed, or NULL */
     const struct counter_states *states; /* the states if the input is a counter, or NULL */
 };
 
-/* The fate of each input row, in merged order. */
+/* For each row of the inputs, in merged order: which input has it, and whether it is dropped. */
 struct decisions {
     uint8_t *v;
     size_t n;
@@ -77,7 +77,7 @@ static bool is_removal(const struct keyed_input *in, size_t at)
     return in->states ? !state_bytes(in, at) : in->removed && in->removed[at];
 }
 
-/* A key's mixed hash, or anything after the last key. */
+/* Returns hash_mix() of key `at`, or any value if `at` is past the last key. */
 static uint64_t mixed_at(const struct lookup_keys *k, size_t at)
 {
     return at < k->n ? hash_mix(k->keys[at]) : 0;
@@ -159,12 +159,12 @@ static enum status decide_counter(struct merging *m, size_t counter, struct erro
 
 /* ---- copying ---- */
 
-/* Where the output has a row from. */
+/* The input file and row from which a merged row is copied. */
 struct row_origin {
     uint32_t input, at;
 };
 
-/* Reads decisions in their order. */
+/* Walks through the merge's decisions on which rows stay, in their order. */
 struct decision_reader {
     const uint8_t *at, *end;
     uint32_t next[PARTS_MAX_OF_ROWS]; /* the next row of each input */
@@ -175,7 +175,8 @@ static struct decision_reader read_decisions(const struct decisions *d)
     return (struct decision_reader){.at = d->v, .end = d->v + d->n};
 }
 
-/* Gives the origins of the next rows that stay, and their number, which is at most `most`. */
+/* Gives the input and the row number of the next rows that the merge keeps, and returns their number, which is at
+ * most `most`. */
 static size_t next_origins(struct decision_reader *r, size_t most, struct row_origin *out)
 {
     size_t n = 0;

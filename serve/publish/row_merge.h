@@ -8,7 +8,8 @@
 
 #define ROW_PART_HEAD "\"part\": \"rows\""
 
-/* A part of rows. The slices of one version follow one another, in the order of their buckets. */
+/* A part with embedding rows. If each server has written its own part of a version, these follow one another in the
+ * order of their hash buckets. */
 struct chain_part {
     struct stored_part file;
     struct range buckets;
@@ -19,7 +20,7 @@ struct row_merge {
     const struct row_shape *shape;
     const struct chain_part *inputs; /* [n_inputs] the parts to merge, newest first */
     size_t n_inputs;                 /* at most PARTS_MAX_OF_ROWS */
-    bool is_oldest;                  /* no part lies below: removed keys are dropped */
+    bool is_oldest;                  /* the inputs include the oldest part, so marks of removed keys are dropped */
     const atomic_bool *cancel;
 };
 /* Writes the newest row of each key to path. The inputs' checksums are verified first:

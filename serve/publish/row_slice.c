@@ -1,5 +1,5 @@
-/* The server's keys and those of every part are in the order of their mixed hash, so one pass over
- * all of them finds the differences. Rows are compared as a file stores them. */
+/* Compares a server's embedding rows with the published ones. The keys of both are in the order of hash_mix(key), so
+ * one pass over all of them finds the differences. Rows are compared as a file stores them. */
 #include "serve/publish/row_slice.h"
 
 #include <stdio.h>
@@ -15,7 +15,7 @@
 
 enum { PIECE_BYTES = 1 << 18 };
 
-/* Some consecutive rows of a list. */
+/* A copy of the embedding rows for some consecutive keys of a server's list. */
 struct copied_rows {
     struct listed_keys keys;
     uint8_t *removed;
@@ -82,13 +82,13 @@ enum status row_slice_write(const struct listed_rows *rows, enum section_type ty
 struct layer_cursor {
     struct lookup table;
     size_t at, end;
-    uint64_t mixed; /* the mixed hash of the key at `at` */
+    uint64_t mixed; /* hash_mix() of the key at `at` */
 };
 
 struct published_rows {
-    struct layer_cursor v[PARTS_MAX_OF_ROWS]; /* the layers that have rows left, newest first */
+    struct layer_cursor v[PARTS_MAX_OF_ROWS]; /* the published files that have rows left, newest first */
     size_t n;
-    struct layer_cursor *next; /* the layer with the next key that is not removed; NULL at the end */
+    struct layer_cursor *next; /* the file with the next key that is not removed; NULL at the end */
 };
 
 static uint64_t cursor_key(const struct layer_cursor *c)
@@ -96,7 +96,7 @@ static uint64_t cursor_key(const struct layer_cursor *c)
     return c->table.keys.keys[c->at];
 }
 
-/* Steps over the next key in all layers. */
+/* Steps over the next key in all published files that have it. */
 static void pass_key(struct published_rows *p)
 {
     const uint64_t mixed = p->next->mixed;
@@ -127,13 +127,13 @@ static void find_next(struct published_rows *p)
 struct subtraction {
     const struct listed_rows *rows;
     const struct row_chain *chain;
-    struct bundle *files[PARTS_MAX_OF_ROWS]; /* NULL for a part without the server's buckets */
+    struct bundle *files[PARTS_MAX_OF_ROWS]; /* NULL for a part with no keys in the server's hash buckets */
     struct listed_keys *differences;         /* [n_tables] */
-    uint64_t most;                           /* the most differences in all tables */
+    uint64_t most; /* the most rows of all tables that may differ before a full version is written */
     _Atomic uint64_t found;
 };
 
-/* The work on one table. */
+/* The comparison of one table's rows with the published ones. */
 struct table_subtraction {
     struct published_rows published;
     struct copied_rows own;
@@ -172,7 +172,7 @@ static enum status add_difference(struct table_subtraction *t, uint64_t key, str
     return ST_OK;
 }
 
-/* Lists the next published key, for which the server has no row. */
+/* Lists the next published key as removed, since the server has no row for it. */
 static enum status add_removal(struct table_subtraction *t, struct error *err)
 {
     TRY(add_difference(t, cursor_key(t->published.next), err));
@@ -248,8 +248,9 @@ static enum status verify_part(void *arg, UNUSED size_t thread, size_t i, struct
     return version_folder_check(s->files[i]->path, part->file.id, err);
 }
 
-/* Compares the server's rows with the chain, and then verifies its parts. Comparing comes first, because it gives up
- * early on the rows of another model. It stays inside the sections whatever they hold. */
+/* Compares the server's rows with the published parts, and then verifies their checksums. Comparing comes first,
+ * because it gives up early on the rows of another model. It reads nothing outside a file's sections, even if they
+ * are damaged. */
 static enum status subtract(struct subtraction *s, struct error *err)
 {
     const struct listed_rows *rows = s->rows;

@@ -7,10 +7,10 @@
 #include "common/store/listed_rows.h"
 #include "serve/publish/row_merge.h"
 
-/* The name of a server's slice in its temporary folder. */
+/* The name of the file with one server's embedding rows, in the version's temporary folder. */
 #define ROW_SLICE_FILE "slice-%zu"
 
-/* Writes a slice of these rows, and syncs the file. After a failure there is none. */
+/* Writes one server's embedding rows as a part of their own, and syncs the file. After a failure there is none. */
 enum status row_slice_write(const struct listed_rows *rows, enum section_type type, const char *path,
                             struct chain_part *out, struct error *err) MUST_USE;
 
@@ -21,12 +21,12 @@ struct row_chain {
     const struct chain_part *parts; /* [n] newest first */
     size_t n;                       /* at most PARTS_MAX_OF_ROWS */
 };
-/* Turns the lists of all keys into the lists of those whose rows differ from the chain's, are new,
- * or are gone. ST_STOPPED if these are more than half as many, since a full version is then the
- * better one. After any failure the lists are as they were.
+/* Reduces a server's lists of all keys to those whose rows differ from the published ones in `chain`, are new, or
+ * are gone. ST_STOPPED if these are more than half of all, since a full version is then the better one. After any
+ * failure the lists are as they were.
  *
- * It also verifies the parts that begin in the server's buckets. The lists can therefore be trusted
- * only if all servers succeed. */
+ * It also verifies the parts that begin in the server's hash buckets. The lists can therefore be trusted only if all
+ * servers succeed. */
 enum status row_slice_subtract(const struct listed_rows *rows, const struct row_chain *chain,
                                struct error *err) MUST_USE;
 

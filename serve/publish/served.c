@@ -1,5 +1,5 @@
-/* Reads the served version, warns of changes that its clients would notice, and scores it beside
- * a candidate. Nothing here changes the folder. */
+/* Reads the served version, warns of changes that its clients would notice, and scores it beside a candidate to
+ * replace it. Nothing here changes the folder. */
 #include "serve/publish/served.h"
 
 #include <errno.h>
@@ -64,14 +64,15 @@ static bool is_in_side_table(const struct mtps_model *m, const char *name)
     return false;
 }
 
-/* The place of an input or an optional input; -1 if there is none. */
+/* Returns the index of the input or optional input with this name; -1 if there is none. */
 static ptrdiff_t find_place(const struct mtps_model *m, const char *name)
 {
     ptrdiff_t place = mtps_find_input(m, name);
     return place >= 0 ? place : mtps_find_optional_input(m, name);
 }
 
-/* Warns of inputs that clients must send otherwise, and returns whether the candidate has a new one. */
+/* Warns of inputs that clients must send differently to the next version than to the served one, and returns whether
+ * the next has a new input. */
 static bool check_inputs(const struct mtps_model *served, const struct mtps_model *next)
 {
     bool has_new = false;
@@ -94,15 +95,15 @@ static bool check_inputs(const struct mtps_model *served, const struct mtps_mode
     return has_new;
 }
 
-/* Adds a name to the list of retired inputs. Gives false if memory is short. */
+/* Adds a name to the list of removed inputs that the server still accepts. Gives false if memory is short. */
 static bool retire(json_t **names, const char *name)
 {
     if (!*names) *names = json_array();
     return !json_array_append_new(*names, json_string(name));
 }
 
-/* Lists the removed inputs that the server goes on accepting. Beside a new input, one may have been renamed, and
- * refusing its clients is then better than scoring them without it. */
+/* Lists the removed inputs that the server goes on accepting. If there is also a new input (has_new), a removed one
+ * may only have been renamed, and refusing its clients is then better than scoring them without it. */
 static bool retire_inputs(const struct mtps_model *served, const struct mtps_model *next, bool has_new, json_t **names)
 {
     bool ok = true;
@@ -168,26 +169,28 @@ bool served_check_clients(const char *dir, const struct mtps_model *candidate, j
 
 /* ---- scores ---- */
 
-/* The most rows that a retrieval task is compared on. Each costs up to two searches of both catalogues. */
+/* The most rows on which two versions' retrieval tasks are compared. Each costs up to two searches of both
+ * catalogues. */
 enum { MOST_RETRIEVALS = 4096 };
 
-/* The state of a comparison. The files are read once, for the candidate, so that the rows of both models pair up. */
+/* The state of comparing the served model with a candidate to replace it. The files are read once, for the
+ * candidate, so that the rows of both models pair up. */
 struct comparing {
     const struct served_comparison *spec;
     struct mtps_model *candidate, *served;
     struct mtps_scorer *scorer; /* scores with the served model, to which the next members belong too */
     const char **names;         /* [n_inputs] the columns that are kept for the served model */
-    size_t n_kept;              /* `names`, and the item's column of a retrieval task */
-    ptrdiff_t *shared;          /* [n_wide] the served inputs' places in the candidate, or -1 */
+    size_t n_kept;              /* the number of columns kept: those in `names`, and the item's for a retrieval task */
+    ptrdiff_t *shared;          /* [n_wide] the index of each served input among the candidate model's, or -1 */
     struct mtps_value *request; /* [n_wide] */
     float *scores;              /* [n_outputs] */
-    size_t *output;             /* [n_tasks of the candidate] the served output of each, if any */
+    size_t *output;             /* [n_tasks of the candidate] the served model's output for each task, if any */
     /* This member and the next are used only with a retrieval task. */
     struct mtps_scorer *recommender; /* recommends with the candidate model */
     struct mtps_value *user;         /* [n_wide of the candidate] */
     /* The served model's items, with `catalogue: table`. */
     const struct item_index *served_items;
-    struct mtps_value *new_items; /* [n_new_items] the ids that only the candidate has */
+    struct mtps_value *new_items; /* [n_new_items] the item ids that the candidate model has and the served one lacks */
     size_t n_new_items;
     struct arena arena;
 };
@@ -199,7 +202,8 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
         const struct text kept = b->kept[row * c->n_kept + i];
         c->request[i] = (struct mtps_value){kept.s ? MTPS_TEXT : MTPS_MISSING, kept.n, .u.text = kept.s};
         if (c->shared[i] < 0) continue;
-        /* Slot data has lists, of which a kept column holds only the first value. */
+        /* An input of slot data is taken from the candidate model's values: it is a list, of which a kept column
+         * holds only the first value. */
         const struct mtps_value *own = &b->values[row * b->n_values + (size_t)c->shared[i]];
         if (own->kind == MTPS_LIST) c->request[i] = *own;
     }
@@ -220,9 +224,9 @@ static bool is_listed(struct mtps_scorer *scorer, const struct mtps_query *query
     return false;
 }
 
-/* Whether a model recommends this item to the user of a wide row, which loses the item's columns.
- * The two models know of different seen items, and one may have learnt this very row. So an item
- * also counts if it is missing only because it is seen. */
+/* Whether a model recommends this item to the user in `row`, whose item columns are cleared. The two compared models
+ * know of different seen items, and one may have learnt this very row. So an item also counts if it is left out only
+ * because it is seen. */
 static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, struct mtps_value *row, struct text item,
                        struct mtps_query query)
 {
@@ -233,8 +237,8 @@ static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, s
     return is_listed(scorer, &query, item);
 }
 
-/* Compares both models' lists for a row, after ask_served(). The last kept column is the item's. The weight is 0 if
- * the row has no item. */
+/* Scores whether the served and the candidate model recommend a row's item, after ask_served(). The last kept column
+ * is the item's. The weight is 0 if the row has no item. */
 static struct paired_row pair_lists(struct comparing *c, const struct scored_block *b, size_t row)
 {
     const struct settings *s = c->spec->settings;
@@ -246,8 +250,8 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
         c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
     const struct mtps_query whole = {.top_k = s->metrics.top_k.v[0]};
     struct mtps_query own = whole;
-    /* Nobody could choose an item before it was offered, so the places that new items take
-     * would count as mistakes. */
+    /* Items that only the candidate model has are left out of its list. Nobody could choose them before they were
+     * offered, so they would count as mistakes. */
     if (c->n_new_items && items_find(c->served_items, item) != SET_NONE) {
         own.excluded = c->new_items;
         own.n_excluded = c->n_new_items;
@@ -258,8 +262,8 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
                                recommends(c->scorer, c->served, c->request, item, whole)};
 }
 
-/* Adds a row's pair of scores to each task. All retrieval tasks are judged by the same lists, so the row asks for
- * them only once. */
+/* Adds the served and the candidate model's scores for a row to each task. All retrieval tasks are judged by the
+ * same recommended lists, so these are made only once. */
 static void pair_row(struct comparing *c, const struct scored_block *b, size_t row)
 {
     const struct settings *s = c->spec->settings;
@@ -290,7 +294,7 @@ static enum status pair_block(void *comparing, const struct scored_block *b, str
     return ST_OK;
 }
 
-/* The place of a column among the values of a scored block; -1 if they lack it. */
+/* Returns the index of a column among the values of a struct scored_block; -1 if they lack it. */
 static ptrdiff_t find_value(const struct mtps_model *m, const char *name)
 {
     return loaded_history_counter(&m->history, name) ? find_place(m, name) : mtps_find_input(m, name);
@@ -309,7 +313,8 @@ static enum status match_names(struct comparing *c, struct error *err)
         c->names[i] = served->inputs.v[i].name;
         c->shared[i] = find_value(own, c->names[i]);
     }
-    /* The served counters would lack the rows since that version, so both models get the same. */
+    /* Both models get the same counter values, since the served version's own would lack the rows that came after
+     * it. */
     for (size_t i = served->inputs.n; i < served->inputs.n_wide; i++) {
         const char *name = served->inputs.v[i].name;
         bool is_counter = loaded_history_counter(&served->history, name) != NULL;
@@ -329,7 +334,7 @@ static enum status match_names(struct comparing *c, struct error *err)
     return ST_OK;
 }
 
-/* Finds whether the rows are a log of lists, by two columns that `mtps serve` always writes. */
+/* Finds whether the rows are a log of served lists, by two columns that `mtps serve` always writes. */
 static enum status find_list_log(const struct served_comparison *spec, bool *out, struct error *err)
 {
     struct data_cfg bare = spec->settings->data;
@@ -355,8 +360,8 @@ static enum status find_new_items(struct comparing *c, struct error *err)
     return list_new_items(own, c->served_items, &c->arena, &c->new_items, &c->n_new_items, err);
 }
 
-/* Prepares the comparison of retrieval tasks. The served version has chosen the items in a log of lists, so it
- * recalls nearly all of them, however bad it is. Only ranking tasks can be compared on such rows. */
+/* Prepares the comparison of retrieval tasks. In a log of served lists, the served version has chosen the items, so
+ * it recalls nearly all of them, however bad it is. Only ranking tasks can be compared on such rows. */
 static enum status prepare_lists(struct comparing *c, struct error *err)
 {
     const struct settings *s = c->spec->settings;

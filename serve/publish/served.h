@@ -22,14 +22,14 @@ struct served_version {
 /* Describes the served version of a folder. `number` is the highest there, or 0. */
 void served_read(const char *dir, uint64_t number, struct served_version *out);
 
-/* Gives a notice for each way in which the candidate would fail a request that the folder
- * answers today. If the server is to accept and ignore some inputs of earlier versions, *retired, which
- * is NULL at first, becomes a list of their names. Gives false if memory is short. */
+/* Gives a notice for each way in which the candidate model would fail a request that the folder's served version
+ * answers today. If the server is to accept and ignore some inputs of earlier versions, *retired, which is NULL at
+ * first, becomes a list of their names. Gives false if memory is short. */
 bool served_check_clients(const char *dir, const struct mtps_model *candidate, json_t **retired) MUST_USE;
 
-/* The scores that both models give to the rows that have a label for one task. For a retrieval task
- * a score is 1 if the row's item is in the list that mtps_recommend() gives its user by default, and
- * else 0. The lists have as many items as the first K of metrics.top_k. */
+/* The scores that the served model and a candidate to replace it give to the rows that have a label for one task.
+ * For a retrieval task a score is 1 if the row's item is in the list that mtps_recommend() gives its user by
+ * default, and else 0. The lists have as many items as the first K of metrics.top_k. */
 struct paired_scores {
     bool is_served; /* the served version has such a task, and the rows can compare the two */
     size_t n;
@@ -46,7 +46,8 @@ struct served_comparison {
     uint64_t first_row;
     const struct followed_counts *counts; /* the counters' states, as in score_rows_spec; NULL: they start from zero */
     struct paired_scores *tasks;          /* [n_tasks], zeroed; receives the result */
-    /* Both models get the side tables of `settings`, and rows of items that only the candidate has are left out. */
+    /* Whether the served model and the candidate both get the side tables of `settings`. Rows of items that only the
+     * candidate has are then left out. */
     bool has_same_tables;
 };
 enum status served_compare(const char *dir, const char *candidate, const struct served_comparison *c,

@@ -72,8 +72,8 @@ struct side_job {
     struct arena arena;
     struct part_stack *stack;
     struct key_set files;  /* hashes of the files' contents, as in side_parts */
-    struct list_cfg added; /* the copies that were not there before */
-    /* The parts of the stack that have been read. */
+    struct list_cfg added; /* the side table's files that are new since the last version */
+    /* The side table's published parts that have been read. */
     struct bundle *open[PART_STACK_MAX];
     struct side_table layers[PART_STACK_MAX];
 };
@@ -110,8 +110,8 @@ static enum status attach_lists(struct side_job *job, struct error *err)
     return ST_OK;
 }
 
-/* Lists a side table's files, and those that are new. The name of a copy tells its contents. Other files are judged
- * together, by their state. */
+/* Lists a side table's files, and those that are not in `before`. A followed job's copy of a file is named after its
+ * contents. Other files are judged all together, by their names, sizes, times and inodes. */
 static enum status list_files(struct side_job *job, const struct key_set *before, struct error *err)
 {
     const struct source_cfg *source = &job->cfg.source;
@@ -152,7 +152,8 @@ static enum status put_part(struct side_job *job, size_t n_kept, const struct si
     return part_stack_put(job->stack, n_kept, part, job->folder, err);
 }
 
-/* Returns the most layers of one side table. Every table gets the same share of the parts that a version may name. */
+/* Returns the most parts that one side table may be spread over. Every table gets the same share of the parts that a
+ * version may name. */
 static size_t most_layers(const struct data_cfg *data)
 {
     return smaller((PARTS_MAX_OF_SIDE_TABLES - MODEL_PARTS) / data->n_joins, PART_STACK_MAX);
@@ -173,7 +174,8 @@ static enum status add_layer(struct side_job *job, const struct side_table *laye
     return put_part(job, first, &merged, err);
 }
 
-/* Reads only the added files, into a new layer. They may have no rows, which is no reason for a warning. */
+/* Reads only a side table's added files, and writes them as a new part on top of the others. They may have no rows,
+ * which is no reason for a warning. */
 static enum status add_files(struct side_job *job, struct error *err)
 {
     struct export_spec quiet = *job->model->spec;
@@ -204,8 +206,8 @@ static bool takes_layer(const struct side_job *job)
            s->n < most_layers(job->source->data) && s->v[0].bytes >= PART_STACK_LEAST_BYTES;
 }
 
-/* Writes a side table in the shortest way that works: as a layer of its added files, as one of its changes, or
- * whole. */
+/* Writes a side table in the shortest way that works: as a part with its added files, as a part with its changed
+ * keys, or whole. */
 static enum status write_table(struct side_job *job, bool has_grown, struct error *err)
 {
     struct error why;

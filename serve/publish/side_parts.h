@@ -15,41 +15,45 @@
 #include "serve/export/export_impl.h"
 #include "serve/publish/part_stack.h"
 
-/* The indices of the stacks. That of join j is STACK_OF_JOINS + j. */
+/* Indexes into side_parts.stacks, which has the parts of the dense parameters, of the catalogue and of each side
+ * table. Join j has STACK_OF_JOINS + j. */
 enum { STACK_OF_DENSE, STACK_OF_CATALOGUE, STACK_OF_JOINS };
 
 struct side_parts {
     struct export *model;
     const struct version_folder *folder;
-    struct part_stack *stacks; /* [n_stacks]; the next version rewrites an emptied stack */
+    struct part_stack
+        *stacks; /* [n_stacks] the parts of each; if they are forgotten, the next version writes it whole */
     size_t n_stacks;
     struct key_set *files; /* [n_joins] hashes that tell the contents of the files last read */
     /* What the last side_parts_update() has found: */
     bool takes_uploads;
     bool has_only_grown; /* the tables have at most gained keys */
 };
-/* Opens empty stacks. It borrows the model and the folder. Close it also after a failure. */
+/* Prepares to publish a model's side tables, catalogue and dense parameters as parts, with none yet. It borrows the
+ * model and the folder. Close it also after a failure. */
 enum status side_parts_open(struct side_parts *p, struct export *model, const struct version_folder *folder,
                             struct error *err) MUST_USE;
 void side_parts_close(struct side_parts *p);
 /* Lets the next version build on the parts of the served one, after it has compared their contents. */
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
-/* Forgets the stacks whose older parts have rows that newer ones hide. */
+/* Forgets the parts of whatever was published as changes, since its older parts still have rows that newer ones
+ * hide. The next version writes it whole. */
 void side_parts_drop_layers(struct side_parts *p);
-/* Forgets the stacks of all side tables. */
+/* Forgets the parts of all side tables, so that the next version writes them whole. */
 void side_parts_drop_tables(struct side_parts *p);
 
 struct side_source {
     const struct data_cfg *data;     /* the data settings, whose joins name the side tables' files */
     const struct named_array *lists; /* statistics of lists; those missing are counted */
     size_t n_lists;
-    bool is_followed;    /* the files are copies that have passed their trial */
-    bool takes_uploads;  /* a table can gain files */
+    bool is_followed;    /* the files are a followed job's copies, which it has checked */
+    bool takes_uploads;  /* a side table can gain files while the job runs */
     bool has_same_model; /* the model is that of the job's last version */
 };
 
-/* Brings the side tables up to date. A failure must fail the version, because the model was checked
- * with these tables and no others. */
+/* Publishes the side tables that have changed as new parts. A failure must fail the version, because the model was
+ * checked with these tables and no others. */
 enum status side_parts_update(struct side_parts *p, const struct side_source *source, struct error *err) MUST_USE;
 
 #endif

@@ -16,7 +16,7 @@
 #include "serve/publish/side_parts.h"
 
 struct version_writer;
-/* Opens a writer of versions at this place. `build`, the id of this program, is borrowed. */
+/* Opens a writer of versions into the folder or address `place`. `build`, the id of this program, is borrowed. */
 enum status version_writer_open(struct job_place place, const char *build, struct version_writer **out,
                                 struct error *err) MUST_USE;
 void version_writer_close(struct version_writer *w);
@@ -44,16 +44,18 @@ enum version_rows {
 /* Copies the ids that have been erased from the model. It comes before version_writer_prepare(). */
 enum status version_writer_take_erased(struct version_writer *w, const struct erased_ids *ids,
                                        struct error *err) MUST_USE;
-/* Stores the side tables, and tells what the version must bring at least. A writer that has no
- * parts continues those of the served version if they have the same tables and counters.
+/* Stores the side tables, and tells in *needs which embedding rows the version must bring at least. A writer that
+ * has no parts yet builds on those of the served version if they have the same tables and counters.
  *
- * `erasures` names the ids that have been erased from the model so far, and is below 2^63 or
- * ERASURES_UNNAMED. Versions share parts only if they have the same name. */
+ * `erasures` is a number that stands for the set of ids erased from the model so far, and is below 2^63 or
+ * ERASURES_UNNAMED. Versions share parts only if this number is the same. */
 enum status version_writer_prepare(struct version_writer *w, const struct side_source *sides, uint64_t erasures,
                                    enum version_rows *needs, struct error *err) MUST_USE;
-/* The parts that the version adds to. They are valid until it is written. */
+/* Returns the published parts with embedding rows, on which the next version builds. They are valid until it is
+ * written. */
 struct row_chain version_writer_chain(const struct version_writer *w);
-/* Whether so many servers should write these rows themselves: counts[n_tables]. */
+/* Whether each of n_servers parameter servers should write its own embedding rows into a part, for a version with
+ * counts[n_tables] rows. */
 bool version_writer_wants_slices(const struct version_writer *w, enum version_rows rows, const uint64_t *counts,
                                  size_t n_servers);
 /* Copies the catalogue of a retrieval task for the next version. NULL: there is none. */
@@ -63,16 +65,17 @@ enum status version_writer_take_catalogue(struct version_writer *w, const struct
 struct counter_source {
     struct followed_counts *counts;     /* the states of a followed job, or NULL */
     const struct data_cfg *data;        /* without `counts`, they are computed from its files */
-    struct histories *histories;        /* the histories of the lists without times */
-    const struct packing_team *packers; /* the workers that help to pack the states, or NULL */
+    struct histories *histories;        /* the states of the list counters that have no times */
+    const struct packing_team *packers; /* the workers that help to encode the counters' states, or NULL */
 };
-/* With publish.with_counters, copies the states of counters that `rows` asks for. The changed ones are those since
- * the last call. Close *out also after a failure. */
+/* With publish.with_counters, copies the counter states for the next version: all of them or only the changed ones,
+ * as `rows` says. Changes count since the last call. Close *out also after a failure. */
 enum status version_writer_list_counters(const struct version_writer *w, struct counter_source source,
                                          enum version_rows rows, struct state_lists *out, struct error *err) MUST_USE;
-/* Between versions: gives the results of finished merges their names. */
+/* Gives the merged parts that background compaction has finished their final file names. Call it between versions. */
 void version_writer_tidy(struct version_writer *w);
-/* Tells the writer that changed rows or states were taken but not written. */
+/* Tells the writer that changed embedding rows or counter states were collected but not written, so that the next
+ * version cannot rely on the changes since the last. */
 void version_writer_forget_rows(struct version_writer *w);
 
 struct version_contents {
@@ -89,11 +92,12 @@ struct version_contents {
     const uint64_t *counts; /* [n_tables] the rows that `feed` gives */
     row_feed *feed;
     void *arg;
-    /* The temporary folder of the slices, which have the rows that `feed` does not give. */
+    /* The temporary folder with the parts that the servers have written. They have the embedding rows that `feed`
+     * does not give. */
     const char *slice_folder;
     const struct chain_part *slices; /* [n_slices] */
     size_t n_slices;
-    size_t n_servers;             /* the servers that could write slices */
+    size_t n_servers;             /* the parameter servers that could write their own parts */
     struct state_lists *counters; /* the counters' states; has_all holds for them too */
 };
 /* Writes a version. *bytes counts its own files, and the parts that the version before it lacks. After a failure,
@@ -108,9 +112,9 @@ struct staged_version {
     struct served_version version;
 };
 const struct staged_version *version_writer_staged(const struct version_writer *w);
-/* Removes the staged version, so that the next one builds on the served one. */
+/* Removes the version that was written but not yet published, so that the next one builds on the served one. */
 void version_writer_discard(struct version_writer *w);
-/* Publishes the staged version. */
+/* Publishes the version that was written with is_staged. */
 enum status version_writer_commit(struct version_writer *w, struct error *err) MUST_USE;
 
 #endif

@@ -24,7 +24,7 @@ enum status onnx_check_calibration(const struct mtps_model *m, const struct onnx
     return rules_check(RULES_EXPORTING, NULL, &facts, err);
 }
 
-/* The logit of the members' mean score, [batch, 1]. */
+/* Returns the logit of the mean score of an ensemble's members, [batch, 1]. */
 static const char *mean_logit(struct onnx_graph *g, const char *const *z, size_t n_members)
 {
     const char *yes = NULL, *no = NULL;
@@ -38,7 +38,8 @@ static const char *mean_logit(struct onnx_graph *g, const char *const *z, size_t
     return binary(g, "Sub", unary(g, "Log", yes), unary(g, "Log", no));
 }
 
-/* The map of place i of onnx_key_place(), which has n places and one for the rest. */
+/* Returns the index of the calibration map for value i of the feature calibration.by, as onnx_key_place() numbers
+ * its n values. i = n stands for all other rows. */
 static size_t map_of_place(const struct mtps_model *m, size_t i, size_t n)
 {
     const struct calibration *c = m->calibration;
@@ -49,7 +50,7 @@ static size_t map_of_place(const struct mtps_model *m, size_t i, size_t n)
     return calibration_find(c, calibration_level_key(m->fit, f->place, (uint32_t)i));
 }
 
-/* The index of each row's map, int64 [batch], or a scalar. */
+/* Returns the index of each row's calibration map, int64 [batch], or a scalar. */
 static const char *map_index(struct onnx_graph *g)
 {
     const struct calibration *c = g->m->calibration;

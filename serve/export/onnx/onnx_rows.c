@@ -8,13 +8,14 @@
 
 static const int64_t WORD = INT64_C(1) << 32;
 
-/* The inputs whose tables start at random. */
+/* The id features whose embedding rows start with random values, which the graph draws for unknown keys. */
 struct drawn {
     size_t n, widest;
     size_t *input;
-    const char **keys, **places, **table; /* graph values for each input; the place of an unknown key is -1 */
-    int64_t *key_a, *key_c, *stream;      /* the words of the table's generator */
-    double *normal, *uniform;             /* the scale of the table's distribution, and 0 for the other kind */
+    const char **keys, **places,
+        **table; /* graph values for each input: its keys, their row numbers (-1: unknown) and its table */
+    int64_t *key_a, *key_c, *stream; /* the keys and the stream of each table's random generator */
+    double *normal, *uniform; /* the scale of each table's initial distribution; 0 in the array that does not apply */
 };
 
 static const char *real(struct onnx_graph *g, double v)
@@ -54,7 +55,8 @@ static const char *mix(struct onnx_graph *g, const char *a, const char *b, const
     return low_word(g, ONNX_NODE(g, "BitwiseXor", ONNX_NODE(g, "BitwiseXor", a, b), key));
 }
 
-/* Draws random doubles [n, all->widest] strictly between 0 and 1, for keys [n, 1], each with its place in `all`. */
+/* Draws random doubles [n, all->widest] strictly between 0 and 1, for keys [n, 1]. `owners` has the index in `all`
+ * of each key's input. */
 static const char *uniforms(struct onnx_graph *g, const struct drawn *all, const char *keys, const char *owners)
 {
     const struct words index = split(g, keys);
@@ -79,8 +81,9 @@ static const char *uniforms(struct onnx_graph *g, const struct drawn *all, const
 
 /* ---- normal numbers ---- */
 
-/* The knots of the normal quantile, which ONNX lacks. That of a tail p is a smooth function of r = sqrt(-log p), so
- * parabolas around the knots r = FIRST_KNOT + i / PER_UNIT give it within 1e-8. They reach beyond p = 2^-54. */
+/* The knots for interpolating the normal distribution's quantile function, which ONNX lacks. The quantile of a tail
+ * probability p is a smooth function of r = sqrt(-log p), so parabolas around the knots r = FIRST_KNOT + i /
+ * PER_UNIT give it within 1e-8. They reach beyond p = 2^-54. */
 enum { PER_UNIT = 512, KNOTS = 2800 };
 static const double FIRST_KNOT = 0.8;
 
@@ -90,7 +93,7 @@ static double quantile_at(double knot)
     return fmath_normal_quantile(fmath_exp(-r * r));
 }
 
-/* The factor of the k-th power of the distance from each of these knots. */
+/* Returns coefficient k of the parabola that approximates the normal quantile around each of these knots. */
 static const char *parabola(struct onnx_graph *g, size_t k, const char *knots)
 {
     static const double weights[3][3] = {{0, 1, 0}, {-0.5, 0, 0.5}, {0.5, -1, 0.5}};
@@ -121,7 +124,7 @@ static const char *concat(struct onnx_graph *g, const char *const *values, size_
     return onnx_node_of(g->o, "Concat", "", NULL, &axis, values, n);
 }
 
-/* A row of zeros, and then a row for each unknown key of all inputs: float [1 + n, all->widest].
+/* Draws the initial embedding rows of all inputs' unknown keys, after one row of zeros: float [1 + n, all->widest].
  * scratch: [all->n]. */
 static const char *draw(struct onnx_graph *g, const struct drawn *all, const char *is_unknown, const char **scratch)
 {
@@ -139,7 +142,8 @@ static const char *draw(struct onnx_graph *g, const struct drawn *all, const cha
     return ONNX_NODE(g, "Pad", rows, ONNX_INTS(g, 1, 0, 0, 0));
 }
 
-/* Fills rows[all->n]. Each key has zeros either in its table or among the drawn rows. */
+/* Fills rows[all->n] with each input's embedding rows, as the sum of the table's row and the randomly drawn one. The
+ * first is zero for an unknown key, and the second for a known one. */
 static void look_up_or_draw(struct onnx_graph *g, const struct drawn *all, const char *places, const char **rows)
 {
     const char *is_unknown = ONNX_NODE(g, "Less", places, onnx_int(g, 0));
@@ -180,8 +184,8 @@ static bool starts_at_random(const struct lookup *t)
     return t->init.kind == INIT_NORMAL || t->init.kind == INIT_UNIFORM;
 }
 
-/* Adds an embedding table to the graph. The row of unknown keys follows the table's own, and has zeros if their
- * values are drawn. */
+/* Adds an embedding table to the graph. One more row, for unknown keys, follows the table's own. It has zeros if
+ * such keys get random values instead. */
 static const char *put_table(struct onnx_graph *g, const struct lookup *t)
 {
     float *unknown = mem_zeroed(t->dim, sizeof *unknown);

@@ -11,7 +11,7 @@ const char *onnx_sequence(struct onnx_graph *g, const struct onnx_lists *l, stru
     const char *n = ONNX_NODE(g, "Sub", ends, starts), *ages = onnx_range(g, items.max_len);
     const char *places = items.newest_first ? ONNX_NODE(g, "Add", starts, ages)
                                             : ONNX_NODE(g, "Sub", ONNX_NODE(g, "Sub", ends, onnx_int(g, 1)), ages);
-    /* The place -1 is that of a row of zeros after all items. */
+    /* An item that the row lacks gets the index -1, which selects a row of zeros after all items. */
     places = ONNX_NODE(g, "Where", ONNX_NODE(g, "Less", ages, n), places, onnx_int(g, -1));
     const char *zeros = ONNX_NODE(g, "Pad", l->rows, ONNX_INTS(g, 0, 0, 1, 0));
     const char *x = ONNX_NODE(g, "Flatten", ONNX_NODE(g, "Gather", zeros, places));
@@ -49,7 +49,7 @@ static const char *transpose(struct onnx_graph *g, const char *x, const int64_t 
     return onnx_node(g->o, "Transpose", NULL, &a, x, NULL);
 }
 
-/* Whether a query sees a key. It spreads over [rows, heads, queries, keys]. */
+/* Returns the attention mask: whether a query sees a key. It broadcasts to [rows, heads, queries, keys]. */
 static const char *visible(struct onnx_graph *g, const struct trace_heads *h)
 {
     const char *keys = ONNX_NODE(g, "Unsqueeze", exists(g, h->length, h->n_keys), ONNX_INTS(g, 1, 2));

@@ -1,8 +1,8 @@
-/* The input of a vector feature becomes its table's row, as in vector_sent_to_row(). */
+/* Graph nodes that turn a vector sent as an input into an embedding row, as vector_sent_to_row() does. */
 #include "serve/export/onnx/onnx_impl.h"
 #include "serve/infer/sent_vectors.h"
 
-/* From bool [batch, dim] to bool [batch, 1]. */
+/* Reduces flags, bool [batch, dim], to whether all of a row's are set, bool [batch, 1]. */
 static const char *all_of(struct onnx_graph *g, const char *flags)
 {
     return onnx_cast(g, ONNX_NODE(g, "ReduceMin", onnx_cast(g, flags, ONNX_FLOAT), g->axis1), ONNX_BOOL);

@@ -24,8 +24,8 @@ struct watched {
     const char *paths[2]; /* the watched files; NULL if unused */
     struct text texts[2]; /* owned */
     uint64_t hash;        /* a hash of the files' texts; 0 if one could not be read */
-    uint64_t n_reads;     /* the reads in a row that had this hash */
-    bool is_in_use;       /* these texts are what the server goes by */
+    uint64_t n_reads;     /* the number of consecutive reads that gave this hash */
+    bool is_in_use;       /* the server currently uses these texts */
 };
 
 struct secrets {

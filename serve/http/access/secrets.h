@@ -25,7 +25,8 @@ struct secrets;
 /* Reads the files, and starts the thread that follows them. Fails unless every named file is sound. */
 enum status secrets_start(const struct secrets_paths *paths, struct secrets **out, struct error *err) MUST_USE;
 void secrets_stop(struct secrets *s); /* NULL is fine */
-/* Has the files read now, and a sound change taken without a second read. */
+/* Asks the thread to read the token and certificate files now. A valid change is then taken at once, without the
+ * second read that usually confirms it. */
 void secrets_look(struct secrets *s);
 
 /* Whether requests need a token, and whether the server has TLS. Neither answer ever changes, whatever happens to

@@ -4,12 +4,13 @@
 
 #include <stdbool.h>
 
-/* Whether other machines may reach a server that listens on this address. A name is no address. */
+/* Whether other machines may reach a server that listens on this address. A host name gives false, since only
+ * numeric addresses are examined. */
 bool sites_is_exposed(const char *address);
 
-/* Whether a request with these Origin and Host headers may come from the page of another
- * site. `host` may be NULL. Equal names prove nothing, because any site can point its name
- * at this server. Equal numeric addresses do. */
+/* Whether a browser may have sent a request with these Origin and Host headers from the page of another site. `host`
+ * may be NULL. Equal host names in both do not rule that out, because any site can point its name at this server.
+ * Equal numeric addresses do. */
 bool sites_is_foreign(const char *origin, const char *host);
 
 #endif

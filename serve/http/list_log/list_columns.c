@@ -1,4 +1,4 @@
-/* Chooses the names of the logged columns, and the unit of their time. */
+/* Chooses the names of the columns in the log of served lists, and the unit of its time columns. */
 #include "serve/http/list_log/list_columns.h"
 
 #include <math.h>
@@ -144,11 +144,13 @@ static enum status add_time(struct list_columns *c, const struct text_cfg *time,
     struct expr *e;
     int64_t ticks = 0;
     if (!time->text) return ST_OK;
-    /* A bundle does not say whether `event-time` was a column, but no time is a difference. */
+    /* A text such as `event-time` could be a column's name or a subtraction, and a bundle does not say which. It is
+     * taken as a name, since no time is a difference. */
     if (!strpbrk(time->text, "(*/+`")) return add_time_column(c, time->text, ticks_by_name(time->text), err);
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st == ST_NOMEM) return st;
-    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* as in "time (UTC)" */
+    if (st != ST_OK)
+        return add_time_column(c, time->text, 1, err); /* a column's name after all, such as "time (UTC)" */
     if (expr_n_columns(e) == 1) st = find_ticks(e, &ticks, err);
     if (ticks)
         st = add_time_column(c, expr_column(e, 0), ticks, err);

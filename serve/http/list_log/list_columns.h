@@ -13,7 +13,8 @@
 #include "serve/http/list_log/list_values.h"
 #include "serve/http/protocol/log_json.h"
 
-/* A column that training reads from the log, or an input that it gets elsewhere. */
+/* A column of the log of served lists: one that training reads from there, or a model input that training gets from
+ * a side table or a counter. */
 struct list_column {
     struct text key;
     struct logged_form form;
@@ -23,17 +24,18 @@ struct list_column {
 };
 
 struct list_columns {
-    /* The logged columns. The model's inputs come first, in the order of a wide row. The catalogue's columns and the
-     * times follow, unless they are inputs too. */
+    /* The logged columns. The model's inputs come first, in the order of a request's row with its optional inputs.
+     * The catalogue's columns and the times follow, unless they are inputs too. */
     struct list_column *v;
-    struct text_set names;          /* the columns' names, numbered like v */
-    struct text own[N_OWN_COLUMNS]; /* keys of the server's columns; served_at's is empty if v has it */
-    size_t *cells;                  /* [catalogue.cells.n_cells] the place in v of each catalogue column */
-    struct logged_form text;        /* the form of the values that have no column in v */
-    struct text *scores;            /* [names_n_outputs()] the JSON key of each score */
+    struct text_set names; /* the columns' names, numbered like v */
+    struct text
+        own[N_OWN_COLUMNS];  /* JSON keys of the columns that the server adds; served_at's is empty if v has it */
+    size_t *cells;           /* [catalogue.cells.n_cells] the index in v of each catalogue column */
+    struct logged_form text; /* how values are written that have no column in v */
+    struct text *scores;     /* [names_n_outputs()] the JSON key of each score */
     /* Two findings for warnings, each NULL if there is none. */
-    const char *clash;         /* a name that the server has given up */
-    const char *unfilled_time; /* a time's expression that the server's clock cannot fill */
+    const char *clash;         /* a column of the server that was renamed, since the model uses its name */
+    const char *unfilled_time; /* a time expression of the model for which the server cannot log its own time */
     struct arena arena;
 };
 

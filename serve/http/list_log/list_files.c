@@ -1,4 +1,4 @@
-/* Names the files of a log of lists, and writes them with the usual writers. */
+/* Names the files of the log of served lists, and writes them to a folder or an object store. */
 #include "serve/http/list_log/list_files.h"
 
 #include <errno.h>
@@ -55,8 +55,8 @@ static enum status make_folder(const struct list_files *f, struct error *err)
     return file_mkdirs(folder, err);
 }
 
-/* Opens a file in the hidden folder. It has no name while it is written, if the file system allows that. Otherwise a
- * killed server leaves one, which a sweep of any other server removes. */
+/* Opens a temporary file in the hidden folder MODEL/.writing. It has no name while it is written, if the file system
+ * allows that. Otherwise a killed server leaves it behind, and any other server removes it later. */
 static enum status open_hidden(struct list_files *f, struct atomic_file *file, struct error *err)
 {
     char folder[PATH_MAX], path[PATH_MAX + sizeof "/lists"];

@@ -21,11 +21,11 @@ struct list_files {
     uint64_t writer;
     uint64_t n_named;
     char path[PATH_MAX]; /* the path of the current file */
-    double swept;        /* the clock_seconds() of the last sweep; 0: there was none */
+    double swept;        /* the clock_seconds() when abandoned temporary files were last removed; 0: never */
 };
 
-/* Checks what a server can know when it starts, and creates a local folder. A full disk or a store
- * that is down is no error here, since the server must start all the same. */
+/* Checks the log's folder or address as far as a server can when it starts, and creates a local folder. A full disk
+ * or a store that is down is no error here, since the server must start all the same. */
 enum status list_files_check(const char *place, struct error *err) MUST_USE;
 
 /* Gives the next file its name, from a time in Unix seconds. */

@@ -31,13 +31,13 @@ struct list_chain {
 enum count { WRITTEN, LOST, WAITING, FAILING, N_COUNTS };
 
 struct model_log {
-    /* The lists that wait for a file, guarded by the lock. The first list also sets files.model. */
+    /* The served lists that wait to be written, guarded by the lock. Queueing the first one also sets files.model. */
     struct list_chain queue;
     uint64_t counts[N_COUNTS];
     const char *why_lost;
     /* The model's files. Only the writer uses this and the following members. */
     struct list_files files;
-    struct list_chain file; /* the lists of the current file, which stay the same until it exists */
+    struct list_chain file; /* the served lists in the file being written; they stay the same through retries */
     uint64_t n_reported_lost;
     double next_loss_warning, next_failure_warning;
     bool is_failure_reported;
@@ -274,7 +274,7 @@ static enum outcome write_next_file(struct list_log *log, struct model_log *m)
     return leaves_some ? MORE_IS_READY : ALL_WRITTEN;
 }
 
-/* Writes the next file of each model, and returns the outcome that calls for the earliest next round. */
+/* Writes the next file of each model. Of their outcomes, it returns the one that asks to be called again soonest. */
 static enum outcome write_round(struct list_log *log)
 {
     enum outcome outcome = ALL_WRITTEN;

@@ -25,7 +25,8 @@ struct list_log_spec {
 };
 
 struct list_log;
-/* Starts the log and its writer, after all models have been added. Warnings go to their `say`. */
+/* Starts the log of served lists and its writer thread, after all models have been added. Warnings go to the `say`
+ * callback of `models`. */
 enum status list_log_start(const struct list_log_spec *spec, const struct models *models, struct list_log **out,
                            struct error *err) MUST_USE;
 /* Writes what is left, warns of what could not be written, and frees the log. No request may be in

@@ -17,7 +17,8 @@ static void put_key(struct buffer *out, struct text key)
 
 /* ---- the model's columns ---- */
 
-/* The value of a column for which the request has no input: that in "log", or else the time. */
+/* Returns the value to log in a column that is no input of the request: the one in its member "log", or else, in a
+ * time column, the time of the answer. */
 static struct mtps_value other_value(const struct answered_list *l, size_t column)
 {
     const struct ask *a = l->ask;
@@ -142,8 +143,8 @@ static void put_ranked(const struct answered_list *l, struct buffer *out)
     }
 }
 
-/* Writes an item's id and catalogue columns. Training takes those from the item's latest row, so the rows must carry
- * them on. */
+/* Writes an item's id and catalogue columns. Training takes an item's columns from its latest row, so the logged
+ * rows must repeat them. */
 static void put_item(const struct answered_list *l, const struct mtps_value *id, struct buffer *out)
 {
     const struct loaded_catalogue *catalogue = &l->ask->names->model->catalogue;
@@ -178,7 +179,11 @@ size_t list_rows_count(const struct ask *a)
 
 struct logged_list *list_rows_create(const struct answered_list *answer)
 {
-    enum { USUAL_COMMON = 256, USUAL_ITEM = 56, USUAL_SCORE = 28 }; /* bytes */
+    enum {
+        USUAL_COMMON = 256,
+        USUAL_ITEM = 56,
+        USUAL_SCORE = 28
+    }; /* typical bytes of a row's shared beginning, of its item and of a score */
     struct logged_list *list = mem_zeroed(1, sizeof *list);
     if (!list) return NULL;
     struct buffer *out = &list->text;

@@ -11,7 +11,7 @@
 struct logged_list {
     struct logged_list *next; /* links the lists in a caller's queue */
     size_t n_rows;
-    struct buffer text; /* the common beginning, and then the rest of each line */
+    struct buffer text; /* the beginning that all lines share, and then the rest of each line */
     size_t common_bytes;
 };
 

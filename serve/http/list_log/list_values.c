@@ -52,7 +52,7 @@ static bool may_respell(const struct loaded_column *c)
     return values_normalized(c->read.values);
 }
 
-/* The `missing` of a feature that skips such items of the column, or NULL. */
+/* Returns the `missing` setting of a list feature that skips such items of this column, or NULL. */
 static const struct list_cfg *skipped_markers(const struct schema *s, size_t column)
 {
     for (size_t f = 0; f < s->n_features; f++) {
@@ -146,7 +146,7 @@ static void spell(struct buffer *out, const struct logged_form *form, const stru
         spell_number(out, form, number_of(form, v));
 }
 
-/* Appends a value as a JSON string. A list is an id with its weight here. */
+/* Appends a value as a JSON string. If it is a list, it holds one id and its weight. */
 static void put_string(struct buffer *out, const struct logged_form *form, const struct mtps_value *v)
 {
     if (v->kind == MTPS_TEXT) {
@@ -287,8 +287,8 @@ static void put_elements(struct buffer *out, const struct logged_form *form, con
     }
 }
 
-/* Appends a list or a vector as a JSON array. With values as written, a text stays one element, which training
- * splits as the model has done. */
+/* Appends a list or a vector as a JSON array. If the model takes values as they are written, a text stays one
+ * element, which training splits as the model has done. */
 static void put_array(struct buffer *out, const struct logged_form *form, const struct mtps_value *v)
 {
     buffer_puts(out, "[");

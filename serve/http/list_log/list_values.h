@@ -28,9 +28,10 @@ struct logged_form {
     int64_t ticks;                  /* of a time: its units per second */
 };
 
-/* The form for a column of this name. `ticks` is 0 unless it holds the row's time. */
+/* Returns how the log writes the column of this name. `ticks` is 0 unless the column holds the row's time, and then
+ * its units per second. */
 struct logged_form list_values_form(const struct mtps_model *m, struct text name, int64_t ticks);
-/* A time in Unix seconds as a whole number of ticks. */
+/* Converts Unix seconds to a whole number in a unit with `ticks` per second. */
 struct mtps_value list_values_time(double seconds, int64_t ticks);
 
 /* Append one value as JSON. A lack of memory shows in out->failed. */

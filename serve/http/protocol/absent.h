@@ -5,8 +5,8 @@
 
 #include "serve/http/protocol/ask.h"
 
-/* Starts counting the inputs that rows give, before a request is read. Without this call, as for events, nothing is
- * counted. */
+/* Starts counting how many rows give each input, before a request is read. Without this call, as for a request's
+ * events, nothing is counted. */
 enum ask_status absent_begin(struct ask *a, struct error *err) MUST_USE;
 
 static inline void absent_given_on_row(struct ask *a, size_t input)
@@ -20,7 +20,8 @@ static inline void absent_given_on_all(struct ask *a, size_t input)
     if (a->given && input < a->names->n_inputs) a->given[input] = SIZE_MAX / 2;
 }
 
-/* Fills a->absent, after the request is read. */
+/* Lists in a->absent the inputs that the request has not given, after it is read. It refuses the request if the
+ * export has left out such an input's side table or counter states. */
 enum ask_status absent_check(struct ask *a, enum mtps_request_kind kind, struct error *err) MUST_USE;
 
 /* Write the answer's member that names the absent inputs, if there are any. A parameter of KServe is one text, with

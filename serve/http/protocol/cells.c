@@ -5,7 +5,7 @@
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/learnt_items.h"
 
-/* A copy that ends with 0 and may be changed; NULL without memory. */
+/* Returns a writable, zero-terminated copy of a value's text; NULL without memory. */
 static char *copy_text(struct ask *a, const struct mtps_value *v)
 {
     char *copy = pad_take(a->pad, v->n + 1, 1);

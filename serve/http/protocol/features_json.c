@@ -7,7 +7,7 @@
 #include "serve/http/protocol/rank_json.h"
 #include "serve/infer/scorer.h"
 
-enum { BYTE_STEPS = 20 }; /* metered work of making and writing a byte of the features */
+enum { BYTE_STEPS = 20 }; /* work counted against the request's limit for each byte of JSON */
 
 static void write_value(struct jsonout *out, const struct mtps_value *v)
 {
@@ -69,7 +69,7 @@ static struct text write_row(const struct ask *a, const struct mtps_shown *shown
     return out.failed ? (struct text){NULL, 0} : (struct text){out.text, out.n - 1};
 }
 
-/* The row of the answer's entry i. That of a ranked candidate is put together in `room`. */
+/* Returns the input row behind entry i of the answer. That of a ranked candidate is put together in `room`. */
 static const struct mtps_value *row_of(const struct ask *a, size_t i, struct mtps_value *room)
 {
     if (!a->rank) return ask_value(a, i, 0);

@@ -11,8 +11,8 @@
 
 #include "serve/http/protocol/ask.h"
 
-/* Sets a->features, whose texts end with 0, right after this scorer has answered the request.
- * MTPS_NOMEM if the request's memory is used up. */
+/* Writes the feature values of each answered row as JSON into a->features, as texts that end with 0. Call it right
+ * after this scorer has answered the request. MTPS_NOMEM if the request's memory is used up. */
 enum mtps_status features_json_make(struct ask *a, struct mtps_scorer *scorer, struct mtps_error *error);
 
 #endif

@@ -11,7 +11,7 @@
 
 enum { LOG_JSON_MAX_COLUMNS = 64, LOG_JSON_MAX_NAME = 255 };
 
-/* The columns that the server fills. Those of the scores have a prefix. */
+/* The columns of the log of served lists that the server fills itself. Those of the scores are named with a prefix. */
 enum own_column {
     OWN_REQUEST_ID,
     OWN_SERVED_AT,
@@ -24,12 +24,12 @@ enum own_column {
 };
 extern const char *const log_json_own_columns[N_OWN_COLUMNS];
 #define LOG_SCORE_PREFIX "score_"
-/* The prefix of a server's column whose name the model has taken. */
+/* The prefix that a column logged by the server gets if the model uses its name. */
 #define LOG_CLASH_PREFIX "mtps_"
 /* The prefix of a value that a request has sent for a column of a side table or a counter. */
 #define LOG_SENT_PREFIX "sent."
 
-/* A member of "log". */
+/* A further column to log, from the request's member "log". */
 struct ask_column {
     struct text name;
     struct mtps_value value; /* a single value, never a list */

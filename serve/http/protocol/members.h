@@ -27,7 +27,7 @@ enum ask_status members_find(const struct request_form *form, const struct ask_b
                              struct error *err) MUST_USE;
 /* Returns st. If the request is bad, the message then begins with the member's name. */
 enum ask_status members_blame(enum ask_status st, const char *name, struct error *err);
-/* The fault that reading a member's JSON has met. */
+/* Reports the syntax error that was met while a member's JSON was read. */
 enum ask_status members_not_json(const struct members *m, int member, struct error *err);
 /* Read a member as a count or a flag, and leave *out alone if it is absent. A count beyond 2^53 is SIZE_MAX. */
 enum ask_status members_read_count(struct members *m, int member, size_t *out, struct error *err) MUST_USE;

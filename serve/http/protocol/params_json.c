@@ -1,5 +1,5 @@
-/* Reads the parameters of a request. Their values live in the request's own memory, so a
- * request never changes what another one gets. */
+/* Reads the values that a request gives to the parameters of named scores. They live in the request's own memory, so
+ * a request never changes what another one gets. */
 #include "serve/http/protocol/params_json.h"
 
 #include <stdio.h>
@@ -83,8 +83,9 @@ static bool has_prefix(struct text key)
     return key.n >= PREFIX_BYTES && !memcmp(key.s, PREFIX, PREFIX_BYTES);
 }
 
-/* Also claims a parameter without its prefix, and an object of parameters, in order to refuse them. Members of
- * "parameters" that nobody owns are ignored, which would silently spoil such a client's experiment. */
+/* Whether a member of KServe's "parameters" is meant for a named score. That includes a parameter without the prefix
+ * "params.", and an object of parameters, so that these are refused. Unknown members are ignored, which would
+ * silently spoil such a client's experiment. */
 bool params_json_owns(const struct ask *a, struct text key)
 {
     const struct mtps_model *m = a->names->model;

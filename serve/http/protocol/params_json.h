@@ -16,7 +16,7 @@ bool params_json_owns(const struct ask *a, struct text key);
 /* Reads the value of a member that params_json_owns() into a->params. */
 enum ask_status params_json_read_member(struct ask *a, struct text key, struct jsonin *r, struct error *err) MUST_USE;
 
-/* Writes the bundle's values as members of KServe's "parameters". */
+/* Writes the bundle's defaults for the parameters of named scores, as members of KServe's "parameters". */
 void params_json_write_members(const struct mtps_model *m, struct jsonout *out);
 
 #endif

@@ -74,7 +74,7 @@ static bool begins_with_bare_id(struct jsonin r)
 {
     if (jsonin_peek(&r) != JSONIN_ARRAY || !jsonin_array(&r)) return false;
     if (!jsonin_item(&r)) return false;
-    /* An object is a row, unless it is the coded form of a single value. */
+    /* An object is a candidate's row, unless it encodes a single value (ask_is_coded()). */
     return jsonin_peek(&r) != JSONIN_OBJECT || ask_is_coded(&r);
 }
 
@@ -88,7 +88,8 @@ static enum ask_status read_item(struct ask *a, struct jsonin *r, size_t *input,
     return ASK_BAD;
 }
 
-/* Finds the input of bare ids; SIZE_MAX if it is unknown and the candidates need none. */
+/* Finds the input to which candidates belong that are given as bare ids; SIZE_MAX if it is unknown and the
+ * candidates need none. */
 static enum ask_status find_item(struct ask *a, struct members *m, size_t *input, struct error *err)
 {
     char left[256] = "";

@@ -28,7 +28,7 @@ enum { RECOMMEND_DEFAULT_TOP_K = 20 };
 struct ask_recommend {
     struct mtps_query query;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
-    struct mtps_related related; /* the given items of `:similar`, as wide rows; else its n is 0 */
+    struct mtps_related related; /* the items sent to `:similar`, as rows with the optional inputs; else its n is 0 */
     struct mtps_page_options options;
     struct mtps_exploration exploration;
     /* The answer. The arrays of `list` and `page` are in the request's memory. */
@@ -41,8 +41,8 @@ struct ask_recommend {
 enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
 enum ask_status recommend_json_read_similar(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
 enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
-/* Fills the list or the vector, and counts the candidates in a->n_rows. A request that is wrong
- * in any way is MTPS_DATA. */
+/* Answers a parsed request with a recommended list or a user's vector, and counts the candidates in a->n_rows. A
+ * request that is wrong in any way is MTPS_DATA. */
 enum mtps_status recommend_json_answer(struct ask *a, struct mtps_scorer *scorer, struct mtps_error *error);
 void recommend_json_write(const struct ask *a, struct jsonout *out);
 

@@ -7,7 +7,8 @@
 
 struct mtps_model;
 
-/* Whether a transformer reads more than lists, such as the candidate behind a history. */
+/* Whether a transformer of the model reads more than the user's lists, such as the candidate appended to a history.
+ * It must then run again for each candidate. */
 bool encoded_lists_may_read_item(const struct mtps_model *model);
 
 #endif

@@ -1,4 +1,5 @@
-/* Keeps the partials of recently ranked items. One scorer owns the cache, so it has no lock. */
+/* Caches the partial results of the forward pass for recently ranked items. One scorer owns the cache, so it has no
+ * lock. */
 #include "serve/infer/rank/item_cache.h"
 
 #include <assert.h>
@@ -12,7 +13,7 @@
 
 enum { MOST_ITEMS = 1 << 30 };
 
-/* An entry of the cache. Ids are compared in full, so that no id can be made to get another one's partial. */
+/* An entry of the cache. Ids are compared in full, so that no id can be crafted to get another item's result. */
 struct cached_item {
     _Alignas(64) uint32_t next; /* the next item of its hash chain, plus 1 */
     uint32_t bucket;            /* the bucket of its hash chain */
@@ -69,7 +70,7 @@ static size_t bucket_of(const struct item_cache *c, struct text id)
     return hash_id(id.s, id.n) & c->mask;
 }
 
-/* Returns the item's place, or SIZE_MAX. */
+/* Returns the item's index in the cache, or SIZE_MAX. */
 static size_t search(struct item_cache *c, size_t bucket, enum mtps_kind kind, struct text id)
 {
     for (size_t at = c->buckets[bucket]; at > 0; at = c->items[at - 1].next) {
@@ -103,7 +104,7 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
     }
 }
 
-/* Evicts an item that was not found lately, and returns its place. */
+/* Evicts an item that was not looked up lately, and returns its index in the cache. */
 static size_t evict(struct item_cache *c)
 {
     for (; c->items[c->hand].found; c->hand = (c->hand + 1) % c->capacity) c->items[c->hand].found = false;

@@ -11,7 +11,8 @@
 enum { ITEM_CACHE_ID_BYTES = 96 }; /* an item with a longer id is not cached */
 enum { ITEM_CACHE_BATCH = 128 };
 
-/* A cache of items' partials. A zeroed struct keeps nothing. */
+/* A cache of the part of the forward pass that depends only on an item (its *partial*). A zeroed struct keeps
+ * nothing. */
 struct item_cache {
     size_t width;              /* floats of an item's partial result */
     size_t n, capacity, hand;  /* items held, the room for items, and the next one to consider evicting */
@@ -33,12 +34,13 @@ void item_cache_touch(struct item_cache *c, size_t n);
 /* Gives the bytes that tell an id from others of its kind. False if the cache does not keep such an id. */
 bool item_cache_id_bytes(const struct mtps_value *id, struct text *out);
 
-/* Fills those of partials[n] that are NULL, for ids[0], ids[stride] and so on. They stay NULL for
- * the items that are not there or whose partial does not hold at this time. A partial is valid
- * until the next item is added. n is at most ITEM_CACHE_BATCH. */
+/* Looks up the cached partial results of the items ids[0], ids[stride] and so on, and fills those of partials[n]
+ * that are NULL. They stay NULL for items that are not cached, or whose result does not hold at this time. A result
+ * is valid until the next item is added. n is at most ITEM_CACHE_BATCH. */
 void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride, size_t n, double time,
                      const float **partials);
-/* Adds an item's partial, or replaces that of an item that is there already. */
+/* Caches an item's partial result of the forward pass, which holds at the times in `span`. It replaces one that is
+ * there already. */
 void item_cache_add(struct item_cache *c, const struct mtps_value *id, struct valid_times span, const float *partial);
 
 #endif

@@ -11,7 +11,7 @@ size_t item_groups_share(const struct mtps_model *m, size_t bytes)
     return 0;
 }
 
-/* Assigns each part of the keys to the user or the item. Returns false if some part needs both. */
+/* Assigns each expression in the counters' `of` to the user or the item. Returns false if one reads both. */
 static bool sort_parts(struct item_groups *g, const struct roles *roles, const struct mtps_model *m, bool *columns,
                        bool *is_read)
 {
@@ -60,8 +60,8 @@ void item_groups_close(struct item_groups *g)
     *g = (struct item_groups){0};
 }
 
-/* Uses the cache only if the user's values are as short as an item's id, since the meter does not see how often they
- * are read. */
+/* Begins a request. The cache is used only if the user's values are as short as an item's id, since reading them
+ * again is not counted towards the request's limit of work. */
 void item_groups_begin(struct item_groups *g, const struct mtps_value *user, size_t width)
 {
     struct text bytes;
@@ -71,7 +71,7 @@ void item_groups_begin(struct item_groups *g, const struct mtps_value *user, siz
         if (g->reads_user[i] && user[i].kind != MTPS_MISSING) g->suits_user = item_cache_id_bytes(&user[i], &bytes);
 }
 
-/* Copies the cached parts, because a later candidate may evict them. */
+/* Copies the items' values out of the cache, because a later candidate may evict them. */
 void item_groups_find(struct item_groups *g, const struct mtps_value *ids, size_t stride, size_t n, double time)
 {
     const float *cached[CHUNK_ROWS] = {NULL};
@@ -91,7 +91,8 @@ static bool is_usual(const struct item_groups *g, const struct mtps_value *row, 
     return item_cache_id_bytes(&row[g->roles->item_input], &bytes);
 }
 
-/* Reads a candidate's parts, and caches them. The meter is off, since such an item has been counted at a flat rate. */
+/* Reads a candidate's values of the counters' `of`, and caches them. This work is not metered, since the item has
+ * been counted at a flat rate. */
 static bool read_parts(struct item_groups *g, struct row_parser *parser, const struct mtps_value *row, uint64_t *parts)
 {
     const uint64_t limit = parser->meter.limit;

@@ -1,42 +1,44 @@
-/* Keeps the groups of the pairs' deferred counters (deferred_counters.h) with each item.
+/* Caches, for each item, what it contributes to the keys of the counters that ranking computes for each pair of a
+ * user and a candidate (deferred_counters.h).
  *
- * A part of such a group's key usually follows from the user alone, or from the item's id alone, as its
- * author does. A candidate that is cached then needs neither its id as a text nor its side tables. */
+ * Such a key is made of *parts*, one for each expression in `of`. A part usually follows from the user alone, or
+ * from the item's id alone, as its author does. A candidate that is cached then needs neither its id as a text nor
+ * its side tables. */
 #ifndef MTPS_SERVE_INFER_RANK_ITEM_GROUPS_H
 #define MTPS_SERVE_INFER_RANK_ITEM_GROUPS_H
 
 #include "serve/infer/rank/item_cache.h"
 #include "serve/infer/rank/roles.h"
 
-/* A cache of the parts of each item's counter keys. A zeroed struct is closed. */
+/* A cache of each item's values of the counters' `of`, from which their keys are made. A zeroed struct is closed. */
 struct item_groups {
-    const struct roles *roles; /* NULL if the groups cannot be cached */
+    const struct roles *roles; /* which inputs are the user's and the item's; NULL if nothing can be cached */
     struct item_cache cache;
     size_t n_parts;
-    bool *is_users;               /* [n_parts] the part follows from the user alone */
-    size_t *optional, n_optional; /* the inputs that may replace what an id leads to */
-    bool *reads_user;             /* [n_places] the user's parts read this place */
+    bool *is_users;               /* [n_parts] this expression of the counters' `of` reads only the user */
+    size_t *optional, n_optional; /* the optional inputs that may override what is looked up by an item's id */
+    bool *reads_user;             /* [n_places] the user's expressions in `of` read this input */
     bool suits_user, knows_user;  /* this request's user suits the cache; `user` is set */
-    uint64_t *user;               /* [n_parts] the key parts of some candidate of this request */
-    uint64_t *parts;              /* [CHUNK_ROWS, n_parts] the key parts of the current chunk */
+    uint64_t *user;               /* [n_parts] the values of `of` for any one candidate of this request */
+    uint64_t *parts;              /* [CHUNK_ROWS, n_parts] the values of `of` for the current candidates */
     bool is_cached[CHUNK_ROWS];
     struct arena arena;
 };
 
-/* Returns how many of the bytes of a scorer's cache the groups take for this model. */
+/* Returns how many of the bytes of a scorer's cache go to caching the items' counter keys for this model. */
 size_t item_groups_share(const struct mtps_model *m, size_t bytes);
-/* Opens the cache of groups. `bytes` are those of the scorer's whole cache. Close it also after a failure, and
- * before the roles. */
+/* Opens the cache of the items' counter keys. `bytes` are those of the scorer's whole cache. Close it also after a
+ * failure, and before `roles`. */
 enum status item_groups_open(struct item_groups *g, const struct roles *roles, const struct mtps_model *m, size_t bytes,
                              struct error *err) MUST_USE;
 void item_groups_close(struct item_groups *g);
 
 /* Begins a request, whose user has this row. */
 void item_groups_begin(struct item_groups *g, const struct mtps_value *user, size_t width);
-/* Begins a chunk, and looks up its items ids[0], ids[stride] and so on. */
+/* Begins a chunk of candidates, and looks up the cached counter keys of its items ids[0], ids[stride] and so on. */
 void item_groups_find(struct item_groups *g, const struct mtps_value *ids, size_t stride, size_t n, double time);
-/* Gives the parts for candidate i of the chunk, whose values are in `row`. It returns NULL if they must be
- * read with the rest of that row. The meter counts the same whatever is cached. */
+/* Returns the values of the counters' `of` for candidate i of the chunk, whose inputs are in `row`. It returns NULL
+ * if they must be parsed with the rest of that row. The work counted for the request is the same whatever is cached. */
 const uint64_t *item_groups_get(struct item_groups *g, struct row_parser *parser, const struct mtps_value *row,
                                 size_t i);
 

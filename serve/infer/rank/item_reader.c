@@ -22,7 +22,7 @@ struct item_reader {
     const struct row_part *part;
     /* The number of the current items. */
     size_t n;
-    struct text **texts; /* [n_columns][CHUNK_ROWS] the items' cells in the part's columns */
+    struct text **texts; /* [n_columns][CHUNK_ROWS] the items' cells in the columns that their features read */
     struct text ids[CHUNK_ROWS];
     char digits[CHUNK_ROWS][VALUES_ID];
 };
@@ -127,7 +127,8 @@ static bool read_ids(struct item_reader *r, const struct item_ids *ids)
     return true;
 }
 
-/* Fills texts[r->n] as they are stored or were sent, and prefetches their bytes. */
+/* Fills texts[r->n] with the items' cells in one column, as they are stored or were sent, and prefetches their
+ * bytes. */
 static void read_column(const struct item_reader *r, const struct loaded_column *c, struct text *texts)
 {
     const size_t n = r->n, cell = c->cell;
@@ -149,7 +150,8 @@ static void read_column(const struct item_reader *r, const struct loaded_column 
 
 /* ---- side tables ---- */
 
-/* Adds column k of the key to hashes[r->n]. An item that lacks it gets SIZE_MAX in keys[r->n]. */
+/* Mixes column k of a side table's key into each item's hash in hashes[r->n]. An item that lacks a value there gets
+ * SIZE_MAX in keys[r->n]. */
 static void hash_key_column(const struct item_reader *r, const struct loaded_join *join, size_t k, uint64_t *hashes,
                             size_t *keys)
 {
@@ -164,7 +166,8 @@ static void hash_key_column(const struct item_reader *r, const struct loaded_joi
             hashes[i] = side_table_hash_next(hashes[i], k, side_key(c->read.values, texts[i], digits));
 }
 
-/* Replaces each of keys[r->n] but SIZE_MAX by the place of its hash, or by SIZE_MAX. */
+/* Looks up the items' hashes among a side table's keys. Each of keys[r->n] that is not SIZE_MAX becomes the index of
+ * the key found, or SIZE_MAX. */
 static void find_keys(const struct item_reader *r, const struct lookup_keys *k, const uint64_t *hashes, size_t *keys)
 {
     for (size_t i = 0; i < r->n; i++) {
@@ -222,11 +225,11 @@ static inline struct packed_text pack_text(struct text t)
     return p;
 }
 
-/* Sets same[i] to an earlier item with the same cell of this table, or else to i. It may overlook
- * one, as each slot remembers only its latest cell. */
+/* Sets same[i] to the index of an item before i that has the same cell of this side table, or else to i. It may
+ * overlook a repeat, as each slot of its hash table remembers only the latest cell. */
 static void find_repeats(const struct side_table *table, const struct text *cells, size_t n, uint8_t *same)
 {
-    /* Only these bytes of the oldest layer have room behind them for pack_text(). */
+    /* pack_text() reads beyond a cell's end, so it is safe only within the table's own bytes, short of their end. */
     const uintptr_t first = (uintptr_t)table->bytes;
     const size_t n_safe = table->n_bytes > SHORT_TEXT ? table->n_bytes - SHORT_TEXT : 0;
     uint8_t slots[1 << SLOT_BITS] = {0}; /* a hash table of item indices plus 1 */

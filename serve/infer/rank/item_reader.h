@@ -11,7 +11,8 @@
 
 struct item_reader;
 
-/* Makes a reader in the roles' arena. *out is NULL if the items of these roles need the row parser. */
+/* Makes a reader of many items' features at once, in the arena of `roles`. *out is NULL if the items' features must
+ * be parsed row by row. */
 enum status item_reader_create(struct roles *roles, const struct mtps_model *m, struct item_reader **out,
                                struct error *err) MUST_USE;
 

@@ -55,7 +55,7 @@ static enum status hint_scores(const struct mtps_model *m, struct error *err)
     return error_hint(err, ST_USAGE, "its scores are %s", all);
 }
 
-/* The withheld task behind a name that the model does not offer, or NULL. */
+/* Returns the task that is withheld from callers and that this name stands for or depends on, or NULL. */
 static const char *withheld_task(const struct mtps_model *m, struct text name)
 {
     const struct settings *s = m->settings;

@@ -21,22 +21,23 @@ struct fresh_item {
 
 struct ranker {
     struct arena arena;
-    struct roles roles;         /* the features' roles in the last request; without a split if there are none */
-    struct item_reader *reader; /* for the current roles; or NULL */
-    struct item_groups groups;  /* the cached counter groups, for the current roles */
-    /* The items' partials. They do not depend on which other inputs vary, so the cache outlives the roles as long as
-     * the item's input is the same. */
+    struct roles
+        roles; /* which features were the user's, the item's or the pair's in the last request; else split is NULL */
+    struct item_reader *reader; /* reads the features of many items at once, for `roles`; or NULL */
+    struct item_groups groups;  /* the items' cached counter keys, for `roles` */
+    /* The items' partial results of the forward pass. They do not depend on which other inputs vary between
+     * candidates, so the cache is kept when `roles` changes, as long as the same input has the item's id. */
     struct item_cache cache;
     size_t cached_input, cache_bytes, groups_bytes;
     bool *varies;             /* [n_wide] the inputs that this request's candidates have */
     struct mtps_value *row;   /* [n_wide] the row that is parsed next */
-    struct chunk_list *lists; /* [n_lists] by the place of the id feature */
+    struct chunk_list *lists; /* [n_lists] the user's lists, by the index of the id feature */
     size_t n_lists;
-    float *user, *fresh; /* the user's partial, and those of a chunk's items that were not cached */
+    float *user, *fresh; /* partial results of the forward pass: the user's, and those of a chunk's uncached items */
     size_t max_user, max_fresh;
     struct infer_partials partials[CHUNK_ROWS];
-    struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] the uncached items, whose partials are in `fresh` */
-    struct valid_times spans[CHUNK_ROWS]; /* the times at which the missed items' partials hold */
+    struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] the uncached items, whose partial results are in `fresh` */
+    struct valid_times spans[CHUNK_ROWS]; /* the times at which the uncached items' results hold */
     size_t n_missed;
 };
 
@@ -47,7 +48,7 @@ struct job {
     const struct mtps_request *request;
     const struct ranker_keys *keys;
     size_t item_column; /* the candidates' column with the item's id */
-    double time;        /* the time of the user's row, by the first clock */
+    double time;        /* the time of the user's row, by the model's first time expression */
     size_t first, n;    /* the candidates of the current chunk */
     size_t at;          /* the candidate that is being parsed, or SIZE_MAX */
     struct error *err;
@@ -147,7 +148,8 @@ static enum status prepare_items(struct job *j)
     return ARRAY_NEED(r->fresh, r->max_fresh, CHUNK_ROWS * width + 1, "ranking", j->err);
 }
 
-/* Computes the partials of the chunk's rows. The chunk is empty afterwards. */
+/* Computes the user's or the items' partial results of the forward pass, for the chunk's rows. The chunk is empty
+ * afterwards. */
 static enum status compute_partials(const struct job *j, enum infer_role role, float *partials)
 {
     struct chunk_batch b;
@@ -158,13 +160,14 @@ static enum status compute_partials(const struct job *j, enum infer_role role, f
     return ST_OK;
 }
 
-/* Adds what a role reads of r->row to the chunk. */
+/* Parses the features of the user, the item or the pair from r->row, and adds them to the chunk. */
 static enum status add_row(const struct job *j, enum infer_role role)
 {
     return row_parser_add(&j->s->parser, j->r->row, &j->r->roles.parts[role], &j->s->chunk, j->err);
 }
 
-/* Computes the user's partial, and leaves in r->row only the user's values that items or pairs read. */
+/* Computes the user's partial result of the forward pass. It leaves in r->row only those of the user's values that
+ * features of items or of user-item pairs read. */
 static enum status compute_user(struct job *j)
 {
     struct ranker *r = j->r;
@@ -216,7 +219,7 @@ static bool is_usual_item(const struct job *j, size_t candidate)
     return true;
 }
 
-/* Computes the terms of named scores on the row that was added last. */
+/* Computes the named scores' subexpressions that read columns (their terms), on the row that was added last. */
 static enum status add_terms(const struct job *j)
 {
     struct mtps_scorer *s = j->s;
@@ -225,9 +228,9 @@ static enum status add_terms(const struct job *j)
     return ranking_terms(s->named.work, named_texts(s), s->named.terms + (s->chunk.n_rows - 1) * n, j->err);
 }
 
-/* Finds whether a bad row is the user's fault or the candidate's, since items and pairs have values of both. A
- * missing value is never a fault, so if the row also fails without the candidate's values, one of the user's is
- * wrong. That fault is reported then, because no other candidate would succeed. */
+/* Finds whether a bad row is the user's fault or the candidate's, since it has values of both. A missing value is
+ * never a fault, so if the row also fails without the candidate's values, one of the user's is wrong. That fault is
+ * reported then, because no other candidate would succeed. */
 static enum status blame(struct job *j, const struct row_part *part, enum status st)
 {
     if (st != ST_DATA) return st;
@@ -244,8 +247,8 @@ static enum status blame(struct job *j, const struct row_part *part, enum status
     return error_wrap(j->err, ST_DATA, "user");
 }
 
-/* Fills cached[j->n], which begins with NULL, with the cached partials. A scorer without a cache of its own also
- * leaves the model's alone. */
+/* Fills cached[j->n], which is all NULL at first, with the items' cached partial results. A scorer without a cache
+ * of its own does not use the model's shared one either. */
 static void find_cached(const struct job *j, const float **cached)
 {
     struct warm_items *warm = j->s->model->warm;
@@ -257,7 +260,7 @@ static void find_cached(const struct job *j, const float **cached)
         item_cache_find(&warm->cache, ids, stride, j->n, j->time, cached);
 }
 
-/* Adds the missed items to the chunk all at once, if that is possible. */
+/* Adds the uncached items to the chunk all at once, if that is possible. */
 static bool read_missed(const struct job *j)
 {
     struct ranker *r = j->r;
@@ -272,8 +275,8 @@ static bool read_missed(const struct job *j)
     return item_reader_fill(r->reader, &j->s->parser, &ids, &j->s->chunk, r->spans);
 }
 
-/* Adds an uncached item to the chunk. One that the cache may keep has been metered at a flat rate, so that a request
- * has the same steps whatever is cached. Any other is counted as it is read. */
+/* Adds an uncached item to the chunk. The work for an item that the cache may keep has been counted at a flat rate,
+ * so that a request's count does not depend on what is cached. For any other item it is counted as the item is read. */
 static enum status add_item(struct job *j, struct fresh_item item)
 {
     struct meter *meter = &j->s->parser.meter;
@@ -324,7 +327,8 @@ static enum status find_items(struct job *j)
     return compute_items(j);
 }
 
-/* Caches the new partials. Call it after the chunk's logits, because it may evict partials that they read. */
+/* Caches the items' new partial results. Call it after the chunk's logits are computed, because it may evict results
+ * that those read. */
 static void cache_partials(const struct job *j)
 {
     struct ranker *r = j->r;
@@ -359,7 +363,9 @@ static enum status add_pair(struct job *j, size_t i)
     enum status st = deferred ? deferred_features_add(deferred, &s->parser, j->r->row, parts, &s->chunk, j->err)
                               : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* the batch's row lacks the deferred counters */
+    if (deferred)
+        s->parser.history.batch_row =
+            SIZE_MAX; /* the states that were looked up for all candidates lack the deferred counters */
     st = blame(j, deferred ? deferred_features_whole_part(deferred) : &j->r->roles.parts[ROLE_PAIR], st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;

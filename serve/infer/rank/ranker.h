@@ -1,5 +1,6 @@
-/* Scores the candidates of one user. The user's partial (infer_split.h) is computed once for a
- * request, an item's is kept between requests, and only the rest is computed for each candidate. */
+/* Scores the candidates of one user. The part of the forward pass that depends only on the user (infer_split.h) is
+ * computed once for a request, that of an item is cached between requests, and only the rest is computed for each
+ * candidate. */
 #ifndef MTPS_SERVE_INFER_RANK_RANKER_H
 #define MTPS_SERVE_INFER_RANK_RANKER_H
 
@@ -31,7 +32,7 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
 
 /* Adds the request's items to the scorer's cache, until that is full, and scores nothing. */
 enum status ranker_cache_items(struct mtps_scorer *s, const struct mtps_request *request, struct error *err) MUST_USE;
-/* Moves the scorer's cache to the caller, frozen. The scorer is only destroyed afterwards. */
+/* Moves the scorer's cache of items to the caller, as a read-only one. The scorer may only be destroyed afterwards. */
 struct item_cache;
 void ranker_give_cache(struct mtps_scorer *s, struct item_cache *to);
 /* Makes the memory of the cache's first items resident. */

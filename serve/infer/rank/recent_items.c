@@ -23,8 +23,8 @@ void recent_items_close(struct recent_items *r)
     if (r->log) pthread_mutex_destroy(&r->lock);
 }
 
-/* Appends an id. A full log keeps its newer half. The id that this cuts in two is never read, because it is longer
- * than what lies before its trailer. */
+/* Appends an item's id to the buffer of recent ones. A full buffer keeps its newer half. An id that this cuts in two
+ * is never read, because its stored length exceeds the bytes that are left of it. */
 static void append(struct recent_items *r, const struct mtps_value *id)
 {
     struct text bytes;
@@ -52,7 +52,7 @@ void recent_items_note(struct recent_items *r, const struct mtps_request *q, siz
     pthread_mutex_unlock(&r->lock);
 }
 
-/* The place in m of the input with the name that this place has in `other`, or SIZE_MAX. */
+/* Returns the index in m of the input that has the name of input `input` of `other`, or SIZE_MAX. */
 static size_t same_input(const struct mtps_model *m, const struct mtps_model *other, size_t input)
 {
     if (input == SIZE_MAX) return SIZE_MAX;

@@ -24,16 +24,16 @@ struct recent_items {
 enum status recent_items_open(struct mtps_model *m, struct error *err) MUST_USE;
 void recent_items_close(struct recent_items *r);
 
-/* Notes a valid request, whose ids are this column of its candidates, or SIZE_MAX for none. Any
- * thread may call it. It never waits: a request that comes while another is noted is left out. */
+/* Notes the item ids of a valid request to rank, which are in this column of its candidates; SIZE_MAX means none.
+ * Any thread may call it. It never waits: a request that comes while another is noted is left out. */
 void recent_items_note(struct recent_items *r, const struct mtps_request *q, size_t column);
 
-/* Gives a model that no thread uses yet the log of another, which may be in use. Inputs are
- * matched by name. */
+/* Copies the recently ranked item ids of `earlier`, which may be in use, to a model that no thread uses yet. Inputs
+ * are matched by name. */
 void recent_items_inherit(struct mtps_model *m, struct mtps_model *earlier);
 
-/* Reads a log that no thread changes, the newest id first. *end begins as r->n_bytes. Returns false
- * after the last id. A text points into the log. */
+/* Steps through the recent item ids, the newest first, while no thread changes them. *end begins as r->n_bytes.
+ * Returns false after the last id. A text points into r->log. */
 bool recent_items_previous(const struct recent_items *r, size_t *end, struct mtps_value *id);
 
 #endif

@@ -29,14 +29,14 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
     for (size_t i = 0; i < 2; i++) visit_feature(m, p->cross[i], visit, arg);
 }
 
-/* The inputs that something reads. */
+/* The inputs of a request that a feature or a column depends on. */
 struct sources {
     const struct roles *roles;
     bool any_varies;
     size_t first; /* the first input that is not optional; SIZE_MAX: none */
     bool several;
     bool reads_time;
-    bool is_unsteady; /* some counter is not steady */
+    bool is_unsteady; /* some counter changes with the time or with a request's events */
 };
 
 static void add_input(struct sources *s, size_t input, bool is_optional)
@@ -59,8 +59,8 @@ static void add_table(struct sources *s, const struct loaded_join *join)
     for (size_t k = 0; k < join->n_keys; k++) add_input(s, join->keys[k].sent, join->keys[k].join != NULL);
 }
 
-/* Adds the inputs behind a column to the sources. A counter leads to the columns of its `of`, and a column of a side
- * table to the inputs that are the keys of its chain of tables. */
+/* Adds the inputs that a column depends on to `sources`. A counter depends on the columns of its `of`, and a column
+ * of a side table on the inputs that give its key, directly or through other side tables. */
 static void add_source(const struct mtps_model *m, size_t column, void *sources)
 {
     struct sources *s = sources;
@@ -88,7 +88,8 @@ static struct sources sources_of_columns(const struct roles *r, const struct mtp
     return s;
 }
 
-/* The only input among the sources; SIZE_MAX if there are several, or if one is unsteady. */
+/* Returns the only input in `s`; SIZE_MAX if there are several, or if a counter makes the value change with time or
+ * events. */
 static size_t deciding_input(const struct sources *s)
 {
     return s->several || s->is_unsteady ? SIZE_MAX : s->first;
@@ -96,8 +97,8 @@ static size_t deciding_input(const struct sources *s)
 
 /* ---- roles ---- */
 
-/* Returns the varying input that alone decides the most columns of x, or SIZE_MAX. `width` is zeroed scratch for
- * each input. */
+/* Finds the input with the item's id: of those that vary between candidates, the one that alone decides the most
+ * input columns of the model. SIZE_MAX if there is none. `width` is zeroed scratch for each input. */
 static size_t find_item_input(const struct roles *r, const struct mtps_model *m, size_t *width)
 {
     size_t best = SIZE_MAX;
@@ -129,7 +130,8 @@ enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model 
     return role_of_sources(r, sources_of_columns(r, m, columns));
 }
 
-/* Returns the role of a feature. A list under attention depends on its target, too. */
+/* Returns whether a feature depends on the user, the item or the pair. A list under attention depends on its target,
+ * too. */
 static enum infer_role role_of(const struct roles *r, const struct mtps_model *m, size_t feature)
 {
     const struct schema_feature *f = &m->schema->features[feature];
@@ -138,8 +140,9 @@ static enum infer_role role_of(const struct roles *r, const struct mtps_model *m
     return attends && role_of_keys(r, m, f->target) != own ? ROLE_PAIR : own;
 }
 
-/* Chooses the features that come as projected rows. An item's lists are short, such as its tags. Others are often
- * histories, whose many projected rows would take longer to add than their pooled vector takes to multiply. */
+/* Chooses the features whose embedding rows come multiplied by the first layer (small_tables.h). An item's lists
+ * qualify, since they are short, such as its tags. Other lists are often histories, whose many such rows would take
+ * longer to add than their pooled vector takes to multiply. */
 static void choose_small_tables(struct roles *r, const struct mtps_model *m, const enum infer_role *of_feature)
 {
     for (size_t i = 0; i < m->schema->n_features; i++) {
@@ -162,7 +165,7 @@ static enum status find_time(struct roles *r, const struct mtps_model *m, struct
 
 /* ---- what is parsed for each role ---- */
 
-/* A row_part that is being made. */
+/* Flags for the features and columns to parse, from which a struct row_part is made. */
 struct choice {
     bool *columns, *features;
 };
@@ -206,8 +209,8 @@ static void choose_last_steps(const struct roles *r, const struct mtps_model *m,
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
 }
 
-/* Fills r->score_counters if named scores can be computed by columns. That needs one time for all candidates, and
- * values that all come from the bundle. */
+/* Fills r->score_counters if the named scores can be computed for all candidates at once. That needs one time for
+ * all candidates, and counter values that all come from the bundle. */
 static void choose_score_counters(struct roles *r, const struct mtps_model *m, struct choice *groups)
 {
     size_t n = m->named.ranking->n_columns;
@@ -221,7 +224,8 @@ static void choose_score_counters(struct roles *r, const struct mtps_model *m, s
     }
 }
 
-/* Makes the row_part of a role from a choice. A time that all candidates have is read once, with the user's part. */
+/* Lists in *out the features and columns to parse for the user, the item or the pair, from the flags in `c`. A time
+ * that all candidates have is read once, with the user's features. */
 static enum status make_part(struct roles *r, const struct mtps_model *m, enum infer_role role, struct choice c,
                              struct row_part *out, struct error *err)
 {
@@ -239,7 +243,8 @@ static enum status make_part(struct roles *r, const struct mtps_model *m, enum i
     return ST_OK;
 }
 
-/* Chooses the counters among the pairs' columns, and for `groups` the columns of their `of`. */
+/* Chooses the counters among the columns that are read for each user-item pair, and marks the columns of their `of`
+ * in `groups`. */
 static void choose_groups(struct roles *r, const struct mtps_model *m, const bool *of_pairs, struct choice *groups)
 {
     for (size_t i = 0; i < m->history.n_counters; i++) {
@@ -261,7 +266,7 @@ static bool has_pairs(const struct roles *r, const struct mtps_model *m)
     return any;
 }
 
-/* Lists the inputs beside its id that the item's part reads. Not all of them are optional: a bundle without side
+/* Lists the inputs beside its id that an item's features read. Not all of them are optional: a bundle without side
  * tables lists a vector as an input. */
 static void find_overrides(struct roles *r, const struct mtps_model *m, const bool *item_columns)
 {
@@ -294,7 +299,8 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m, const
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies || !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
-    /* The overrides are found before make_part() adds the clocks to the item's columns. */
+    /* This comes before make_part() adds the time's columns to the item's, since a time does not override an item's
+     * features. */
     find_overrides(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));

@@ -22,44 +22,48 @@
 struct roles {
     struct arena arena;
     bool *varies;      /* [n_wide] each candidate has its own value of this input */
-    size_t item_input; /* the input with the item's id; SIZE_MAX: no feature has the item's role */
+    size_t item_input; /* the input with the item's id; SIZE_MAX: no feature depends on the item alone */
     bool time_varies;  /* each candidate has its own time */
-    bool is_cacheable; /* false if a candidate's own time decides the item's partial */
-    bool *is_small;    /* [n_features] the feature comes as the projected rows of a small table */
+    bool is_cacheable; /* false if an item's features depend on the candidate's own time */
+    bool *is_small;    /* [n_features] the feature's rows come multiplied by the first layer (small_tables.h) */
     struct infer_split *split;
-    /* What is parsed for each role. That of pairs includes what follows the logits. */
+    /* The features and columns that are parsed for the user, for an item, and for each pair of them. The last also
+     * has the columns that turn logits into scores. */
     struct row_part parts[N_ROLES];
-    bool *reads[N_ROLES];               /* [n_wide] the inputs that each part reads */
-    bool has_pairs;                     /* the pairs' part is not empty */
-    struct deferred_features *deferred; /* the deferred features of the pairs' part; or NULL */
-    /* The counters that the pairs' part reads and does not defer, and the part that gives their keys before it. */
+    bool *reads[N_ROLES]; /* [n_wide] the inputs that are read for the user, an item or a pair */
+    bool has_pairs;       /* something must be parsed for each pair of the user and a candidate */
+    struct deferred_features
+        *deferred; /* the features of user-item pairs that are computed for a whole chunk; or NULL */
+    /* The counters that are read row by row for each user-item pair. `groups` selects the columns of their `of`,
+     * which are parsed first. */
     struct counter_choice pair_counters;
     struct row_part groups;
-    /* The counters of the named scores, if these are computed by columns. The pairs' part then
-     * leaves out their terms, and `groups` gives these keys too. */
+    /* The counters of the named scores, if these are computed for all candidates at once. The scores' columns are
+     * then not parsed for each pair, and `groups` has the `of` of these counters too. */
     struct counter_choice score_counters;
     bool has_sent_counter; /* the user's row has a value for a counter of the named scores */
-    /* The inputs beside its id that the item's part reads. A partial that is made with a value of
-     * one of them is not the item's usual one. */
+    /* The inputs beside its id that an item's features read. An item that is sent with a value for one of them
+     * differs from the bundle's, and its result is not cached. */
     size_t *overrides, n_overrides;
-    /* The user's lists that attention pools against each candidate, as places among the id
-     * features. They are parsed with the user's part. */
+    /* The user's lists that attention pools against each candidate, as indexes among the id features. They are
+     * parsed with the user's features. */
     size_t *lists, n_lists;
 };
 
-/* Assigns the roles, for requests whose candidates have the inputs in `varies`. has_sent_counter: the user's row has
- * a value for a counter of the named scores. Close *r also after a failure. */
+/* Assigns each feature to the user, the item or the pair, for requests whose candidates have the inputs in `varies`.
+ * has_sent_counter: the user's row has a value for a counter of the named scores. Close *r also after a failure. */
 enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies, bool has_sent_counter,
                        struct error *err) MUST_USE;
 void roles_close(struct roles *r);
 
-/* The role of a value that follows from the chosen columns[n_columns]. */
+/* Returns whether a value that follows from the chosen columns[n_columns] depends on the user, the item or the pair. */
 enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model *m, const bool *columns);
 
 /* Adds a feature to features[n_features], and what it reads to columns[n_columns]. */
 void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features, bool *columns);
 
-/* The split of a model whose features have these roles. is_small is as in struct roles, or NULL. */
+/* Plans the forward pass (infer_split.h) for a model whose features belong to the user, the item or the pair as
+ * of_feature says. is_small is as in struct roles, or NULL. */
 enum status roles_split(const struct mtps_model *m, const enum infer_role *of_feature, const bool *is_small,
                         bool many_users, struct infer_split **out, struct error *err) MUST_USE;
 

@@ -1,5 +1,5 @@
-/* Scores rows of a bundle that was exported with --shared. Only neighbouring rows of one user
- * share that user's partial. */
+/* Scores rows of a bundle that was exported with --shared. Only neighbouring rows of one user share that user's part
+ * of the forward pass. */
 #include "serve/infer/rank/shared.h"
 
 #include <string.h>
@@ -59,7 +59,8 @@ static bool same_value(const struct chunk *c, const struct schema_feature *f, si
     return memcmp(x, x - ld, f->width * sizeof *x) == 0;
 }
 
-/* The usual case, which takes one comparison: a single id that all rows have. */
+/* Whether the feature is a single id that all rows of the chunk have. That is the usual case, and takes one
+ * comparison. */
 static bool is_constant_id(const struct chunk *c, const struct schema_feature *f)
 {
     if (f->kind != FEATURE_ID || f->multi || c->n_rows < 2 || c->ids[f->place].has_sent) return false;
@@ -91,7 +92,7 @@ enum status shared_forward(struct mtps_scorer *s, const struct chunk_batch *b, s
             is_new[row] ? (struct infer_partials){.user = s->shared.users + row * width} : partials[row - 1];
         if (!is_new[row]) in.first = row + 1;
         if (!is_new[row] || is_new[row + 1]) continue;
-        /* New users that follow one another are computed together. */
+        /* Consecutive rows that each have another user are computed together. */
         in.n = row + 1 - in.first;
         infer_split_partials(split, ROLE_USER, &in, s->work, s->shared.users + in.first * width);
     }

@@ -3,8 +3,8 @@
 #include "model/assemble/tables.h"
 #include "serve/infer/loaded_impl.h"
 
-/* A small table has at most this many rows for each dimension. Its projected rows then take at
- * most as many times the memory of the weights that they stand in for. */
+/* An embedding table is multiplied by the first layer in advance if it has at most this many rows for each
+ * dimension. The products then take at most as many times the memory of the weights that they replace. */
 enum { ROWS_PER_DIMENSION = 4 };
 
 static enum status find_place(const struct lookup *table, uint64_t key, size_t *place, struct error *err)
@@ -13,8 +13,8 @@ static enum status find_place(const struct lookup *table, uint64_t key, size_t *
     return pieces_report(lookup_places(&request, 1), err);
 }
 
-/* Adds the keys that have a row, and stops once the set has more than `most`. A newer layer may
- * have removed a key of an older one. */
+/* Adds a table's keys that have an embedding row to the set, and stops once that has more than `most`. A newer file
+ * of the chain may have removed a key of an older one. */
 static enum status collect_keys(const struct lookup *table, size_t most, struct key_set *keys, struct error *err)
 {
     for (const struct lookup *layer = table; layer; layer = layer->base)

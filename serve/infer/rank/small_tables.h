@@ -11,19 +11,21 @@
 #include "common/base/status.h"
 #include "serve/infer/include/mtps.h"
 
-/* The small table of one feature. */
+/* The few embedding rows of one feature, multiplied by the first layer in advance. */
 struct small_table {
     struct key_set keys; /* the keys that have a row, and that of a missing value */
-    float *projected;    /* [keys.n, width] the projected rows; NULL: the feature is multiplied as usual */
+    float *projected;    /* [keys.n, width] the rows times the first layer; NULL: the feature is multiplied as usual */
 };
 
-/* The small tables of a model, read-only once it is open. A zeroed struct has no table. */
+/* The embedding tables of a model that have so few rows that these are multiplied by the first layer in advance.
+ * Read-only once the model is open. A zeroed struct has no table. */
 struct small_tables {
     struct small_table *v; /* [n] a table for each feature */
     size_t n, width;
 };
 
-/* Fills m->small, for a model that multiplies in f32. Close it also after a failure. */
+/* Fills m->small, by multiplying the rows of small embedding tables by the first layer, for a model that multiplies
+ * in f32. Close it also after a failure. */
 enum status small_tables_open(struct mtps_model *m, struct error *err) MUST_USE;
 void small_tables_close(struct small_tables *t);
 

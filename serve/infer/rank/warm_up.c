@@ -6,7 +6,7 @@
 #include "serve/infer/loaded_impl.h"
 #include "serve/infer/scorer.h"
 
-enum { BATCH = 256 }; /* ids between two checks of the limits */
+enum { BATCH = 256 }; /* items that are precomputed between two checks of time and memory */
 
 /* ---- a model ---- */
 
@@ -16,8 +16,8 @@ void warm_items_destroy(struct warm_items *w)
     mem_free(w);
 }
 
-/* Caches the partials of the recent items until the deadline. An item that this version cannot read is left to the
- * request that names it. */
+/* Computes and caches the partial results of the recently ranked items until the deadline. An item that this version
+ * cannot read is left to the request that names it. */
 static enum status compute_items(struct mtps_scorer *s, double deadline, struct error *err)
 {
     const struct recent_items *recent = &s->model->recent;

@@ -8,16 +8,18 @@
 
 #include "serve/infer/rank/item_cache.h"
 
-/* The items' partials that all scorers of a version share. Read-only once the model has a scorer. */
+/* The items' partial results of the forward pass that warming up has computed, and that all scorers of a version
+ * share. Read-only once the model has a scorer. */
 struct warm_items {
     struct item_cache cache;
     size_t item_input; /* the input whose ids the cache has */
     size_t n_inputs;
-    size_t inputs[]; /* the inputs of the earlier version's last candidates */
+    size_t inputs[]; /* the inputs that the candidates had in the previous version's last request */
 };
 void warm_items_destroy(struct warm_items *w);
 
-/* The limits of warming up, which takes the newest ids first until one limit is reached. */
+/* The limits on precomputing recently ranked items for a new version. The newest are taken first, until one limit is
+ * reached. */
 struct warm_up_limits {
     size_t bytes; /* the most bytes of the items' partial results */
     double seconds;

@@ -6,7 +6,7 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-/* The meter's steps for a candidate, which counts as if it were not cached. */
+/* The work counted against a request's limit for each candidate, as if it were not cached. */
 enum { CANDIDATE_STEPS = 500 };
 
 void blend_close(struct blend *b)
@@ -24,8 +24,8 @@ static bool is_blended_feed(const struct mtps_model *m)
     return s->retrieve->candidates.n && !s->n_ranking_tasks && shows_all_tasks && m->named.of_counters;
 }
 
-/* Sets b->counts if the model can do without the ranker. The index has one vector for an item, so that vector must
- * not depend on the request's time. */
+/* Sets b->counts if candidates can be scored from vectors and counters alone. The index has one vector for an item,
+ * so that vector must not depend on the request's time. */
 static enum status plan(struct blend *b, const struct blend_round *round, struct error *err)
 {
     const struct mtps_model *m = round->scorer->model;

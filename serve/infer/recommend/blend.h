@@ -13,10 +13,11 @@
 #include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/user.h"
 
-/* A scorer's memory for blended feeds. A zeroed struct is ready. The members are private. */
+/* A scorer's memory for scoring a feed that blends retrieval tasks and counters, and so needs no ranking pass. A
+ * zeroed struct is ready. The members are private. */
 struct blend {
     bool is_planned;
-    struct item_counts *counts; /* gives the items' counters; NULL: the model needs the ranker */
+    struct item_counts *counts; /* gives the items' counters; NULL: the model needs a full ranking pass */
     struct arena arena;
 };
 void blend_close(struct blend *b);
@@ -29,12 +30,12 @@ struct blend_round {
     const double *params;         /* the named scores' parameters, or NULL */
     struct candidate *candidates; /* [n] */
     size_t n;
-    size_t by;     /* the score that becomes the candidates' keys; SIZE_MAX: none */
+    size_t by;     /* the score that goes into each candidate's `key`, for sorting; SIZE_MAX: none */
     float *scores; /* [n, mtps_n_scores] */
 };
 
-/* Fills the round's scores and keys. If the model or this user needs the ranker, it only sets
- * *is_scored to false. */
+/* Scores the candidates in `round` from their vectors and counters alone, and sets their sort keys. If the model or
+ * this user needs a full ranking pass, it only sets *is_scored to false. */
 enum status blend_score(struct blend *b, const struct blend_round *round, bool *is_scored, struct error *err) MUST_USE;
 
 #endif

@@ -37,7 +37,7 @@ enum status catalogue_rows_open(const struct bundle *file, size_t n_cells, struc
     return ST_OK;
 }
 
-/* The arrays that are being filled. */
+/* The arrays of a catalogue while its changed rows are merged in. */
 struct merged_rows {
     uint32_t *counts;
     float *lately;

@@ -9,11 +9,11 @@
 #include "serve/infer/recommend/loaded_catalogue.h"
 
 #define CATALOGUE_CHANGED CATALOGUE_MEMBER "/changed"
-/* The sections by which the catalogue's part and that of its changed rows are known. */
+/* The sections that identify, among a version's files, the one with the catalogue and the one with its changed rows. */
 #define CATALOGUE_COUNTS CATALOGUE_MEMBER "/counts"
 #define CATALOGUE_PLACES CATALOGUE_CHANGED "/places"
 
-/* Fills cells, counts, lately and erased, which borrow from the file. */
+/* Fills the catalogue's `cells`, `counts`, `lately` and `erased`, which borrow from the file. */
 enum status catalogue_rows_open(const struct bundle *file, size_t n_cells, struct loaded_catalogue *c,
                                 struct error *err) MUST_USE;
 /* Applies the file's changed rows, if it has any: it replaces the catalogue's arrays by changed copies in the arena. */

@@ -12,13 +12,13 @@
 
 #define WHAT "retrieve.candidates"
 
-enum { QUEUED_ITEM_STEPS = 20 }; /* the meter's steps for an item of a queue */
+enum { QUEUED_ITEM_STEPS = 20 }; /* work counted against a request's limit for each item that a counter offers */
 
 /* ---- the items in demand ---- */
 
 struct valued_item {
     double value;
-    uint32_t rank; /* the place among the popular items, which decides between equal values */
+    uint32_t rank; /* the item's rank by popularity, which decides between equal values */
 };
 
 static int largest_first(const void *a, const void *b)
@@ -38,7 +38,8 @@ struct ordering {
     struct raw_field *fields; /* [n_reader_columns] the counter's inputs; each holds `id`, which is all that is read */
     struct text id;           /* the id of the current item */
     struct valued_item *valued; /* [items->n] */
-    bool *was_queued;           /* [n_trained]; other trained items have no chance. NULL: all have */
+    bool *
+        was_queued; /* [n_trained] the trained items that the previous version listed, which alone can qualify; NULL: all can */
     size_t n_valued;
     struct arena arena;
 };
@@ -128,8 +129,8 @@ void counted_close(struct counted_items *c)
     mem_free(c->taken);
 }
 
-/* Takes the first `wanted` items of a queue that the rules allow. An item counts for this queue even if another has
- * given it, so the order of the queues does not matter. */
+/* Takes the first `wanted` items that the request allows from the list that one counter offers. An item counts for
+ * this list even if another has given it, so the order of the counters does not matter. */
 static enum status take_first(struct counted_items *c, const struct item_numbers *queue, size_t wanted,
                               struct item_rules *rules, struct error *err)
 {

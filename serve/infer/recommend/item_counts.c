@@ -7,25 +7,26 @@
 #include "data/counters/arithmetic/key.h"
 #include "serve/infer/scorer.h"
 
-/* The cache has one slot for each item, up to this number. A draft's slot takes 60 bytes. */
+/* The cache has one slot for each item, up to this number. With the counters that `mtps init` writes, a slot takes
+ * 60 bytes. */
 enum { MOST_SLOTS = 1 << 16 };
 
-/* One expression of `of`, which several counters may share. */
+/* One expression in the counters' `of`, which several counters may share. Its value is a part of their keys. */
 struct key_part {
     struct counter_part_place place;
     const char *text;
     bool is_of_item;
-    /* The part's value for the current user. Any part is 0 if its value is missing. */
+    /* The expression's value for the current user. This and the values below are 0 where it is missing. */
     uint64_t of_user;
-    uint64_t *of_slots;            /* [n_slots] the part's value in each cache slot */
-    uint64_t of_items[CHUNK_ROWS]; /* the key part's value for each current item */
+    uint64_t *of_slots;            /* [n_slots] the expression's value for the item in each cache slot */
+    uint64_t of_items[CHUNK_ROWS]; /* the expression's value for each current item */
 };
 
 struct counted_column {
     const struct loaded_counter *counter;
     uint64_t seed;
-    struct key_part **parts;                /* [of.n] */
-    size_t total;                           /* the column's place in a slot's totals; SIZE_MAX: it is not cached */
+    struct key_part **parts; /* [of.n] */
+    size_t total;            /* the counter's index among an item's cached totals; SIZE_MAX: it is not cached */
     struct fading_total totals[CHUNK_ROWS]; /* the counter's totals for the current items */
 };
 
@@ -57,7 +58,8 @@ struct planner {
     bool is_possible;
 };
 
-/* Moves the chosen columns to the user's or the item's, and tells whose inputs they read. */
+/* Moves the columns in p->chosen to p->of_item if they depend only on the item, and else to p->of_user. Returns
+ * whose inputs they read, as READS_ITEM and READS_USER. */
 static unsigned assign_chosen(struct planner *p)
 {
     const struct mtps_model *m = p->model;
@@ -160,15 +162,15 @@ enum status item_counts_create(struct mtps_scorer *s, const struct item_index *i
 
 /* ---- keys ---- */
 
-/* Adds part k to a key, and gives 0 if a value is missing. Only the seed may be 0 without standing for a missing
- * value. */
+/* Mixes the value of expression k in `of` into a counter's key, and gives 0 if a value is missing. Only the initial
+ * seed may be 0 without standing for a missing value. */
 ALWAYS_INLINE uint64_t add_part(uint64_t key, size_t k, uint64_t part)
 {
     uint64_t longer = counter_key_add_part(key, part);
     return (key || !k) && part ? longer : 0;
 }
 
-/* Fills keys[n] for the current items from `first` on. */
+/* Fills keys[n] with a counter's keys for the current items from `first` on. */
 static void make_keys(const struct counted_column *column, size_t first, size_t n, uint64_t *keys)
 {
     size_t k = 0, n_parts = column->counter->cfg->of.n;
@@ -195,7 +197,7 @@ enum status item_counts_read_user(struct item_counts *x, const struct mtps_value
 
 /* ---- the cache ---- */
 
-/* Fills the slot of the current item with this index. */
+/* Computes what the cache keeps of items[index], its values of `of` and its counters' totals, into its slot. */
 static enum status fill_slot(struct item_counts *x, const uint32_t *items, size_t index, struct error *err)
 {
     struct row_parser *parser = x->parser;
@@ -217,7 +219,8 @@ static enum status fill_slot(struct item_counts *x, const uint32_t *items, size_
     return ST_OK;
 }
 
-/* Puts an item into its cache slot. The meter pauses, so that a request has the same steps whatever is cached. */
+/* Puts an item into its cache slot. This work is not metered, so that a request's count does not depend on what is
+ * cached. */
 static enum status cache_item(struct item_counts *x, const uint32_t *items, size_t index, struct error *err)
 {
     uint32_t item = items[index];
@@ -230,7 +233,7 @@ static enum status cache_item(struct item_counts *x, const uint32_t *items, size
     return st;
 }
 
-/* Copies the slots of the current items [first, end), whoever owns them. */
+/* Copies the cache slots of the current items [first, end), even those that hold another item. */
 static void copy_slots(struct item_counts *x, const uint32_t *items, size_t first, size_t end)
 {
     for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)
@@ -242,8 +245,8 @@ static void copy_slots(struct item_counts *x, const uint32_t *items, size_t firs
                 c->totals[i] = x->totals[items[i] % MOST_SLOTS * x->n_totals + c->total];
 }
 
-/* Gathers the parts and totals of n items, and caches the missing ones. A slot is copied before another of the items
- * can take it. */
+/* Gathers n items' values of `of` and their counters' totals, and caches the missing ones. A slot is copied before
+ * another of the items can take it. */
 static enum status gather_items(struct item_counts *x, const uint32_t *items, size_t n, struct error *err)
 {
     bool is_cached[CHUNK_ROWS];

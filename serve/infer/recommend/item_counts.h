@@ -13,16 +13,17 @@
 
 struct item_counts;
 
-/* Prepares the counters of a model that has named.of_counters. *out lives in the arena. It is NULL if a part of a
- * key reads both the user and the item, or if the item decides a time. */
+/* Prepares to compute, for many items at once, the counters that named scores read. The model must have
+ * named.of_counters. *out lives in the arena. It is NULL if an expression in a counter's `of` reads both the user
+ * and the item, or if a time depends on the item. */
 enum status item_counts_create(struct mtps_scorer *s, const struct item_index *items, struct arena *arena,
                                struct item_counts **out, struct error *err) MUST_USE;
 
 /* Reads the user's row[n_wide], and leaves its times in the parser. */
 enum status item_counts_read_user(struct item_counts *x, const struct mtps_value *row, struct error *err) MUST_USE;
 
-/* Fills columns[n_columns of named.of_counters, n] for the user who was read last, and at most CHUNK_ROWS items.
- * ST_DATA names an item whose value does not fit. */
+/* Computes the counters that named scores read into columns[n_columns of named.of_counters, n], for the user who was
+ * read last and at most CHUNK_ROWS items. ST_DATA names an item whose value does not fit. */
 enum status item_counts_fill(struct item_counts *x, const uint32_t *items, size_t n, double *columns,
                              struct error *err) MUST_USE;
 

@@ -223,7 +223,7 @@ static enum status evaluate(struct item_filter *f, struct row_history *history, 
         struct filter_input *in = &f->inputs[i];
         for (size_t k = 0; k < in->n_columns; k++) in->cells[k] = items_value(f->items, item, in->columns[k]);
         f->values[i] = value_of_text(in->cells[0]);
-        /* The other cells of a row lie near the first. */
+        /* Further cells of an item cost less work, since they lie near the first in memory. */
         steps->taken += i ? ITEM_CELL_STEPS / 4 : ITEM_CELL_STEPS;
         if (!in->counter) continue;
         TRY(read_counter(f, in, history, &f->values[i], err));
@@ -234,8 +234,9 @@ static enum status evaluate(struct item_filter *f, struct row_history *history, 
     return values_condition(&f->items->model->settings->data.values, &result, passes, err);
 }
 
-/* Decodes the steps of a remembered result. That is a byte: 0 if it is not known, or else a number of steps above
- * the bit that says whether the item passes. The steps are rounded up to 4, 5, 6 or 7 times a power of two. */
+/* Returns the work that the filter took on an item, from its remembered result. That is a byte: 0 if it is not
+ * known, or else the coded work above the bit that says whether the item passes. The work is rounded up to 4, 5, 6
+ * or 7 times a power of two. */
 static uint64_t steps_of_result(uint8_t result)
 {
     return (uint64_t)(4 + (result >> 1 & 3)) << (result >> 3);

@@ -13,7 +13,8 @@
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/row_parser.h"
 
-/* For the meter: finding a cell of an item waits for memory up to three times. */
+/* The work counted against a request's limit for finding a cell of an item, which waits for memory up to three
+ * times. */
 enum { ITEM_CELL_STEPS = 220 };
 
 /* A compiled filter with its remembered results. A zeroed struct is closed. */
@@ -37,8 +38,9 @@ enum status item_filter_open(struct item_filter *f, const struct item_index *ite
                              const char *text, struct error *err) MUST_USE;
 void item_filter_close(struct item_filter *f);
 
-/* Tests one item. The parser has read the request's user, whose time the counters take, and its meter counts the
- * work. ST_DATA if a value of the item does not fit, or if the meter is over its limit. */
+/* Tests one item against the filter. The parser has read the request's user: counters are read at that row's time,
+ * and the parser's meter counts the work. ST_DATA if a value of the item does not fit, or if the work exceeds the
+ * request's limit. */
 enum status item_filter_test(struct item_filter *f, struct row_parser *parser, uint32_t item, bool *passes,
                              struct error *err) MUST_USE;
 

@@ -20,7 +20,8 @@ struct item_source {
 };
 void item_source_close(struct item_source *s);
 
-/* Like scan_dots(), for items that are not unfit. It suits scan_query.dots. */
+/* Computes the dot products of a query with the vectors of n items, like scan_dots(). The items must have valid
+ * features (item_index.n_unfit). It suits scan_query.dots. */
 enum status item_source_dots(void *source, const float *query, const uint32_t *which, size_t n, float *out,
                              struct error *err) MUST_USE;
 /* Gives an item's vector, which is valid until the next call. */

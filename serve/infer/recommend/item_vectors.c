@@ -23,7 +23,7 @@ enum { BLOCK_ITEMS = 32 * CHUNK_ROWS, SAMPLED_ITEMS = 1024, ALWAYS_KEPT_BYTES = 
 struct pass {
     const uint32_t *due;
     size_t n, first, step;
-    /* The first items of the model, whose unchanged vectors are left to carry_vectors(). */
+    /* The number of leading items whose unchanged vectors carry_vectors() takes from the previous version. */
     size_t n_carried;
     float *vectors;           /* gets the vector of each item at item / step; or NULL */
     struct scan_index *index; /* gets each item's vector too; or NULL */
@@ -32,7 +32,7 @@ struct pass {
 /* The memory of one thread. */
 struct embedder {
     struct item_index *items;
-    const struct item_index *earlier; /* an earlier version's items, if it has the same network; or NULL */
+    const struct item_index *earlier; /* a previous version's items, if its item tower has the same weights; or NULL */
     struct pass pass;
     const struct row_part *part;
     struct mtps_scorer *scorer;
@@ -93,7 +93,7 @@ static uint64_t hash_inputs(const struct embedder *e, size_t row)
     return hash;
 }
 
-/* Whether the row has an id to which an upload could give a vector. */
+/* Whether the row has an id that a table of vectors lacks, so that a new side table file could give it a vector. */
 static bool lacks_vector(const struct embedder *e, size_t row)
 {
     const struct embeddings *found = &e->scorer->embeddings;
@@ -139,7 +139,7 @@ static void set_vector(const struct embedder *e, size_t item, const float *vecto
     if (e->pass.index) scan_index_put(e->pass.index, item, vector);
 }
 
-/* Copies the item's earlier vector if its inputs are the same. */
+/* Copies the item's vector from the previous version if the hash of its inputs is the same. */
 static bool keep_vector(struct embedder *e, size_t item, uint64_t inputs)
 {
     const struct item_index *earlier = e->earlier;
@@ -170,8 +170,8 @@ static void compute(struct embedder *e, const struct chunk_batch *b)
     }
 }
 
-/* Reads the wanted items into chunks, and hands each to `use`. That may list them again, because
- * the list is read ahead of where it is written. */
+/* Reads the items in e->wanted into chunks, and hands each chunk to `use`. That may refill e->wanted from its start,
+ * because the list is read ahead of where it is written. */
 static enum status read_wanted(struct embedder *e, void (*use)(struct embedder *, const struct chunk_batch *),
                                struct error *err)
 {
@@ -212,8 +212,8 @@ static enum status embed_block(void *embedders, size_t thread, size_t block, str
 
 /* ---- the whole ---- */
 
-/* Keeps vectors of up to a quarter of the content's width, since they and their index then add less than a third to
- * it. */
+/* Keeps the items' vectors if they are at most a quarter as wide as the input vectors from side tables, since they
+ * and their index then add less than a third to those. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width)
 {
     size_t content = 0;
@@ -249,7 +249,7 @@ static enum status make_room(struct item_index *items, const struct items_work *
     if (keeps && !own->vectors) return mem_error(err, "the vectors of items", items->n * d * sizeof(float));
     ARENA_ARRAY(&items->arena, items->biases, sides_n_tasks(m) * items->n);
     items->vectors = (struct scan_items){items->n, d, own->vectors, .biases = items->biases};
-    /* A projected version has no parts in common with the next, which computes all vectors anew. */
+    /* A version published with publish.project shares no files with the next, which computes all vectors anew. */
     if (work->has_successors && !m->tables.projected_width) {
         ARENA_ARRAY(&items->arena, items->inputs, items->n + 1);
         ARENA_ARRAY(&items->arena, items->lacks_row, items->n + 1);
@@ -271,7 +271,8 @@ static bool has_changed(const struct item_index *items, const struct item_index 
     return items->inputs[i] != earlier->inputs[i] || !isnan(items->biases[i]) != !isnan(earlier->biases[i]);
 }
 
-/* Shares the vectors of the trained items. If one of them has changed, it copies the kept others. */
+/* Shares the previous version's vectors of the trained items. If one of these items has changed, it copies the
+ * vectors of the unchanged ones instead. */
 static void carry_vectors(struct item_index *items, const struct item_extension *x)
 {
     const struct item_index *earlier = x->earlier;
@@ -354,8 +355,8 @@ static enum status begin_index(struct item_index *items, const struct items_work
     return scan_index_begin(NULL, &sample, &items->vectors, index, err);
 }
 
-/* Computes the vectors into the index. An extension first finds out whether a trained item has changed, in a pass
- * that has all unfit ones. */
+/* Computes the items' vectors into the search index. A version that only adds side table keys to the previous one
+ * first finds out whether a trained item has changed. That pass also reads all trained items with invalid values. */
 static enum status compute_index(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct arena *arena, struct error *err)
 {

@@ -16,8 +16,8 @@
 /* Whether a model with this schema keeps the vectors of n items, unless MTPS_ITEM_VECTORS says otherwise. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width);
 
-/* Computes the vectors of the listed items, and fills in their index, biases, hashes and `unfit`.
- * When a catalogue is extended, it reads only the items that the extension marks as due. */
+/* Computes the vectors of all items, and fills in their index, biases, hashes and `unfit`. If the version only adds
+ * side table keys to an earlier one (x->earlier), it reads only the items in x->due. */
 enum status item_vectors_compute(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct error *err) MUST_USE;
 

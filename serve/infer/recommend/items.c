@@ -117,7 +117,8 @@ static bool needs_no_listing(const struct mtps_model *m, uint32_t own_row)
     return m->settings->retrieve->catalogue == CATALOGUE_BOTH && own_row != NO_ROW && m->catalogue.counts[own_row] > 0;
 }
 
-/* Adds an item unless it is there already, or the table of items must have it and does not. */
+/* Adds an item to the index, unless it is there already, or must be in the side table that lists the items
+ * (`catalogue: table`) and is not. */
 static enum status add_item(struct item_index *items, struct text id, uint32_t own_row, struct error *err)
 {
     size_t listing = items->model->catalogue.listing_table;
@@ -132,7 +133,7 @@ static enum status add_item(struct item_index *items, struct text id, uint32_t o
     return ST_OK;
 }
 
-/* The keys of the table of items that the catalogue lacks. */
+/* The items that only their side table lists, and the training catalogue lacks. */
 struct new_items {
     struct key_set erased;
     struct new_item {
@@ -161,7 +162,7 @@ static enum status note_if_new(const struct item_index *items, struct text id, s
     return ST_OK;
 }
 
-/* Counts the first rows of a table, which lie in a part that both versions share. */
+/* Counts the leading rows of one of the items' tables that lie in a file which this version shares with `earlier`. */
 static size_t shared_rows(const struct item_index *items, const struct item_index *earlier, size_t table)
 {
     if (!earlier) return 0;
@@ -172,8 +173,8 @@ static size_t shared_rows(const struct item_index *items, const struct item_inde
     return n;
 }
 
-/* Adds the items that only the table of items has. Their order does not depend on the layers of the table, so it is
- * that of an export. */
+/* Adds the items that their side table lists and the training catalogue lacks. They get the order that an export
+ * would give them, however the table is divided into files. */
 static enum status add_new_items(struct item_index *items, const struct item_index *earlier, struct new_items *found,
                                  struct error *err)
 {
@@ -206,7 +207,7 @@ static enum status copy_trained(struct item_index *items, const struct item_inde
     return mem_error(err, "items", items->n * sizeof(uint64_t));
 }
 
-/* Finds the rows of the trained items in a table that has only gained keys. */
+/* Finds the trained items' rows in a side table that has only gained keys since the version `earlier`. */
 static void renew_rows(struct item_index *items, const struct item_index *earlier, size_t table)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
@@ -220,7 +221,8 @@ static void renew_rows(struct item_index *items, const struct item_index *earlie
     }
 }
 
-/* Lists the model's items. `earlier` has those of a version that this one extends, or is NULL. */
+/* Lists the model's items. `earlier` has those of a previous version to whose side tables this one only adds keys,
+ * or is NULL. */
 static enum status list_items(struct item_index *items, const struct item_index *earlier, struct error *err)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
@@ -232,8 +234,8 @@ static enum status list_items(struct item_index *items, const struct item_index 
     TRY(arena_status(&items->arena, "items", err));
     TRY(earlier ? copy_trained(items, earlier, err) : add_trained(items, err));
     items->n_trained = items->n;
-    /* Renews the table that lists the items first, since it has their ids. The key of any other table is a column of
-     * an earlier one. */
+    /* The side table that lists the items is renewed first, since it has their ids. The key of any other table is a
+     * column of one before it. */
     if (earlier && listing) renew_rows(items, earlier, listing);
     for (size_t t = 1; earlier && t < c->n_tables; t++)
         if (t != listing) renew_rows(items, earlier, t);
@@ -256,8 +258,9 @@ static const char *extended_id(const struct mtps_model *m)
     return id && id->kind == NODE_SCALAR ? id->text : m->bundle->id;
 }
 
-/* Whether the model extends the earlier version. The shapes are compared too, because a header may claim anything.
- * An item of the catalogue that the table of items lacked might return, and would move all later ones. */
+/* Whether the model only adds side table keys to the version `earlier`, so that its items can be reused. The shapes
+ * are compared too, because a header may claim anything. It is false if the earlier side table lacked an item of the
+ * catalogue, which might return and shift all later ones. */
 static bool extends(const struct mtps_model *m, const struct item_index *earlier)
 {
     if (!earlier || !earlier->inputs || m->tables.projected_width) return false;
@@ -270,8 +273,8 @@ static bool extends(const struct mtps_model *m, const struct item_index *earlier
            earlier->n_trained == b->cells.n_rows;
 }
 
-/* Lists the items that may differ from the earlier version. A new key can only change an item that had looked for it
- * in vain. Unfit items are read again for their message. */
+/* Lists the items that may differ from the previous version. A new side table key can only change an item that had
+ * found no row there. Items with invalid values are read again for their warning. */
 static enum status list_due(const struct item_index *items, struct item_extension *x, struct error *err)
 {
     const struct item_index *earlier = x->earlier;
@@ -332,8 +335,8 @@ static bool has_same_fit_items(const struct item_index *items, const struct item
     return true;
 }
 
-/* Takes the order of popularity from the earlier version. Items outside the catalogue have no rows, so they come
- * last. */
+/* Takes the order of popularity from the previous version. Items outside the catalogue have no training rows, so
+ * they come last. */
 static enum status extend_popular(struct item_index *items, const struct item_index *earlier, struct error *err)
 {
     size_t n = earlier->n - earlier->n_unfit;
@@ -349,7 +352,7 @@ static enum status extend_popular(struct item_index *items, const struct item_in
 
 /* ---- the whole ---- */
 
-/* Says what the vectors of the listed items and their index will take. */
+/* Announces the memory that the items' vectors and their index will take. */
 static void expect_vectors(const struct item_index *items)
 {
     enum { ITEM_BYTES = 64 }; /* an item's memory beside its vector */

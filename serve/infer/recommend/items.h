@@ -24,7 +24,8 @@ struct item_numbers {
     size_t n, max;
 };
 
-/* The large arrays of a version's items. The versions that extend it may hold them too. */
+/* The vectors and the search index of a version's items. Later versions that only add side table keys may share
+ * them. */
 struct item_store {
     _Atomic size_t holders;
     float *vectors; /* [n, width], or NULL; the pages of shared items are never touched */
@@ -34,23 +35,24 @@ struct item_store {
 struct item_index {
     const struct mtps_model *model;
     size_t n;
-    size_t n_trained;    /* the first items, which the catalogue has */
+    size_t n_trained;    /* the number of items from the training catalogue, which come first */
     struct key_set keys; /* the hashes of the ids, numbered like the items */
     uint32_t **rows;     /* [catalogue.n_tables][n] each item's row in each table; UINT32_MAX: none */
     /* The number of *unfit* items, which have a value that does not fit its feature, and are never recommended. */
     size_t n_unfit;
-    struct error unfit;          /* tells of the unfit items, and what is wrong with the first */
-    uint32_t *popular;           /* [n - n_unfit] the items, with the most popular lately first */
-    struct scan_items vectors;   /* the items' vectors, of model_retrieval_width() numbers; see item_source.h */
-    float *biases;               /* [retrieval tasks, n]; the first is NaN for an unfit item */
-    struct item_numbers *demand; /* [n_demand] the queues of counted.h */
+    struct error unfit;        /* a warning about the items with invalid values, and what is wrong with the first */
+    uint32_t *popular;         /* [n - n_unfit] the valid items, in falling order of recent popularity */
+    struct scan_items vectors; /* the items' vectors, of model_retrieval_width() numbers; see item_source.h */
+    float *biases;             /* [retrieval tasks, n]; the first task's is NaN for an item with an invalid value */
+    struct item_numbers
+        *demand; /* [n_demand] the items in the order of each counter in retrieve.candidates (counted.h) */
     size_t n_demand;
     /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
     uint64_t network, *inputs; /* inputs: [n], or NULL */
     bool *lacks_row;           /* [n] if `inputs` is set: a table of vectors lacks the item's row */
     size_t n_kept;             /* vectors that were kept from the version before */
     const struct scan_index *index;
-    struct item_store *own, *shared; /* `shared`, or NULL, has the arrays of the trained items */
+    struct item_store *own, *shared; /* `shared`, or NULL, has the trained items' arrays, from a previous version */
     struct arena arena;
 };
 
@@ -60,27 +62,27 @@ static inline bool items_keep_vectors(const struct item_index *items)
     return items->vectors.vectors != NULL;
 }
 
-/* How the items of a version follow from those of a version that it extends. */
+/* How a version's items follow from those of a previous version, to whose side tables it only adds keys. */
 struct item_extension {
-    const struct item_index *earlier; /* the items of the extended version; NULL if there is none */
+    const struct item_index *earlier; /* the previous version's items; NULL if they cannot be reused */
     struct item_numbers due;          /* the items that may differ from the earlier version's, in ascending order */
 };
 
 /* Gives the model's items. The first caller makes them with its scorer, and others wait for
  * that. The model has passed loaded_catalogue_check(). */
 enum status items_get(struct mtps_scorer *s, const struct item_index **out, struct error *err) MUST_USE;
-/* The work of items_make(), which makes a model's items for a server that has several scorers and loads one version
- * after another. */
+/* The threads and inputs for items_make(), which computes a model's item vectors for a server that has several
+ * scorers and loads one version after another. */
 struct items_work {
     struct mtps_scorer *const *scorers; /* idle scorers: one for each thread, and at least one */
     struct lent_threads threads;
     const struct item_index *earlier; /* the items of another version, or NULL */
-    bool has_successors;              /* the result may be passed as `earlier` */
+    bool has_successors;              /* a later version may reuse the result, as its `earlier` */
 };
 enum status items_make(const struct items_work *work, const struct item_index **out, struct error *err) MUST_USE;
 void items_destroy(struct item_index *items);
 
-/* What the user should be told about unfit items, or NULL. */
+/* Returns a warning about items that are never recommended because a value does not fit its feature, or NULL. */
 const char *items_warning(const struct item_index *items);
 
 /* Returns an item's id, whose bytes belong to the bundle. */
@@ -89,8 +91,8 @@ struct text items_id(const struct item_index *items, size_t item);
 struct text items_value(const struct item_index *items, size_t item, size_t column);
 /* The item's positive training rows of the first retrieval task. */
 uint32_t items_count(const struct item_index *items, size_t item);
-/* The distance for prefetching. items_value() waits for memory three times in a row, so whoever reads many items
- * tells which come later: each of struct items_ahead is ITEMS_AHEAD places after the one before. */
+/* The distance for prefetching items' cells. items_value() waits for memory three times in a row, so a loop over
+ * many items names three that come later: each of struct items_ahead is ITEMS_AHEAD positions after the one before. */
 enum { ITEMS_AHEAD = 6 };
 struct items_ahead {
     uint32_t near, middle, far;
@@ -98,7 +100,7 @@ struct items_ahead {
 void items_prefetch(const struct item_index *items, struct items_ahead next, size_t column);
 /* The value that a request would send for one of the catalogue's own columns. */
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
-/* Puts the item's values of the catalogue's own columns into their places in a wide row. */
+/* Puts the item's values of the catalogue's own columns into a request's row, which includes the optional inputs. */
 void items_put_inputs(const struct item_index *items, size_t item, struct mtps_value *row);
 /* Puts the item's id before the text of an error. */
 void items_blame(const struct item_index *items, size_t item, struct error *err);

@@ -96,8 +96,8 @@ static bool is_named_seen(const struct settings *s, const struct counter_cfg *cf
     return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
 }
 
-/* Whether retrieve.candidates names this counter. A list that has taken the place of the seen items also takes it
- * there. */
+/* Whether retrieve.candidates names this counter. If it names the seen items, a list counter that replaces them
+ * counts as named. */
 static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg)
 {
     if (counter_adds_candidates(s, cfg->name)) return true;
@@ -137,7 +137,8 @@ static enum status find_lists(struct mtps_model *m, struct error *err)
     return ST_OK;
 }
 
-/* Drops the user's lists that a request's rows do not have. The schema also has columns that only training reads. */
+/* Drops those lists of a user's items that a request's rows do not have. The schema also has columns that only
+ * training reads. */
 static void keep_readable_lists(struct mtps_model *m)
 {
     struct loaded_catalogue *c = &m->catalogue;
@@ -173,8 +174,8 @@ enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
     return find_lists(m, err);
 }
 
-/* Returns the place of the input with this name in a wide row, or SIZE_MAX. A column that no feature reads may still
- * be the key of a side table. */
+/* Returns the index of the input with this name in a request's row, optional inputs included, or SIZE_MAX. A column
+ * that no feature reads may still be the key of a side table. */
 static size_t place_of(const struct mtps_model *m, const char *name)
 {
     for (size_t i = 0; i < m->inputs.n_wide; i++)

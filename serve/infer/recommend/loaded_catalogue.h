@@ -20,18 +20,18 @@
 #include "data/feature/values/side_table.h"
 #include "serve/infer/bundle.h"
 
-/* The member of the header that names the columns, and the prefix of the sections. */
+/* The member of a bundle's header that names the catalogue's columns, and the prefix of its sections. */
 #define CATALOGUE_MEMBER "catalogue"
 
-/* The catalogue, or a side table that belongs to the item. */
+/* A table that describes items: the catalogue, or a side table whose key follows from the item. */
 struct item_table {
     const struct side_table *table;
     size_t join;                /* its index in data.joins; SIZE_MAX: it is the catalogue */
-    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] the places of the table's key among the item's columns */
+    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] the indexes of the table's key columns among the item's columns */
     size_t n_keys;
 };
 
-/* A column that filters and limits can read. */
+/* A column of the items that a request's filter and `max_per` limits can read. */
 struct item_cell {
     size_t table, cell; /* the table's index among the item's tables, and the cell's in its row */
     const struct source_cfg *source;
@@ -40,8 +40,8 @@ struct item_cell {
 /* A list of the user's items, which a request sends or gets from the bundle. */
 struct user_list {
     size_t column; /* the list's index among the schema's columns */
-    /* Whether it is the list of retrieve.seen, or the longest list beside the seen items, which a request may send
-     * with newer items than the bundle has. */
+    /* Whether the items in this list count as seen. That holds for the list of retrieve.seen or, in a bundle that
+     * stores the seen items, for the longest list, which a request may send with newer items than the bundle has. */
     bool is_seen;
     bool adds_candidates;
     bool is_unscored; /* only recommending reads it */
@@ -53,14 +53,15 @@ struct loaded_catalogue {
     const uint32_t *counts;
     const uint64_t *erased; /* [n_erased] */
     size_t n_erased;
-    const float *lately; /* NULL if absent; the bundle then keeps its release's rules for unknown users */
-    size_t *places;      /* [cells.n_cells] each cell's place in a wide row; SIZE_MAX: the model does not read it */
-    size_t id_column;    /* the item id's index among the schema's columns */
+    const float *
+        lately; /* each item's recent popularity; if NULL, unknown users get the lists that the bundle's release gave */
+    size_t *places;   /* [cells.n_cells] each column's index in a request's row; SIZE_MAX: the model does not read it */
+    size_t id_column; /* the item id's index among the schema's columns */
 
     struct item_table *tables; /* [n_tables] the tables that describe an item, the catalogue first */
     size_t n_tables;
-    /* With `catalogue: table` or `both`, the table whose keys are items; otherwise 0. Its last
-     * cell is the text of its key. */
+    /* With `catalogue: table` or `both`, the index in `tables` of the side table whose keys are the items; otherwise
+     * 0. Its last cell is the text of its key. */
     size_t listing_table;
     struct item_cell *columns; /* [n_columns] the item's columns, those of the catalogue first */
     const char **names;
@@ -73,9 +74,9 @@ struct loaded_catalogue {
     struct user_list *lists; /* [n_lists] */
     size_t n_lists;
     bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
-    bool draws_ignore_id; /* a known user's explored list is drawn by the vector alone */
+    bool draws_ignore_id; /* exploration draws a known user's list by the user's vector alone, not the id */
 
-    /* The first scorer that recommends makes the items (items.h) under this lock. */
+    /* The first scorer that recommends computes the items' vectors (items.h) under this lock. */
     pthread_mutex_t lock;
     struct item_index *items;
 };
@@ -83,7 +84,8 @@ struct loaded_catalogue {
 struct mtps_model;
 /* Opens the catalogue, and may add a column to m->schema. This first step comes after loaded_open_sources(). */
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
-/* Links the catalogue to the model's inputs. This second step comes once those have their places. */
+/* Links the catalogue to the model's inputs. This second step of opening comes once those have their indexes in a
+ * request's row. */
 enum status loaded_catalogue_link(struct mtps_model *m, struct error *err) MUST_USE;
 void loaded_catalogue_close(struct loaded_catalogue *c);
 

@@ -7,11 +7,11 @@
 enum {
     FORMAT = 'a',
     DIGIT_BITS = 6,
-    GROUP = 5, /* base64url digits of a mark or a checksum */
+    GROUP = 5, /* base64url digits of an item's hash, or of the checksum, in a page token */
     MARK_BITS = GROUP * DIGIT_BITS,
-    FRAME = 1 + GROUP, /* characters of the format and the checksum */
+    FRAME = 1 + GROUP, /* characters of a page token's format letter and checksum */
     MAX_TOKEN = FRAME + GROUP * MTPS_MAX_SHOWN,
-    MARK_STEPS = 300 /* for the meter: reading a mark, and passing its item in a search */
+    MARK_STEPS = 300 /* metered work of reading a shown item from the token, and skipping it in a search */
 };
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -26,7 +26,7 @@ static uint64_t checksum_of(const char *text, size_t n)
     return mark_of(hash_bytes(text, n, 0));
 }
 
-/* Decodes one group of a token, whose text has only base64url digits. */
+/* Decodes an item's hash or the checksum from a page token, whose text has only base64url digits. */
 static uint64_t read_group(const char *text)
 {
     uint64_t value = 0;

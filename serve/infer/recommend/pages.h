@@ -17,7 +17,7 @@ struct pages {
     size_t n_earlier;    /* the items of the earlier pages */
     struct buffer token; /* the next page's token, complete after pages_finish() */
     /* This member and those after it are private. */
-    struct key_set marks; /* the marks of the earlier pages' items */
+    struct key_set marks; /* 30-bit hashes of the items on the earlier pages */
     struct buffer spare;
 };
 void pages_close(struct pages *p);

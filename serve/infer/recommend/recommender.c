@@ -21,12 +21,12 @@
 #include "serve/infer/scorer.h"
 
 enum {
-    DEEPER = 8,         /* a further search finds so many times as many items */
+    DEEPER = 8,         /* each further search of a request asks for so many times as many items */
     SORTED_SHARE = 16,  /* to find more than one item in so many, all items are sorted */
     RELATED_SHARE = 50, /* about one item in so many is related to a given one */
-    FEW_PLACES = 64,    /* up to so many, insertion is faster than sorting all candidates */
-    /* The following constants are costs for the meter. */
-    SCANNED_PER_STEP = 12, /* numbers of the items' vectors that one step scans */
+    FEW_PLACES = 64,    /* up to this top_k, insertion is faster than sorting all candidates */
+    /* The following constants give the work that counts against a request's limit. */
+    SCANNED_PER_STEP = 12, /* numbers of the items' vectors whose scan counts as one step of work */
     HIT_STEPS = 100,
     NEW_TEST_STEPS = 15, /* metered work of testing whether an item is new */
     LIST_BYTE_STEPS = 60,
@@ -42,12 +42,12 @@ struct recommender {
     struct scan_work scan;
     struct sampler sampler;
     struct blend blend;
-    /* The items of the list so far, and behind them the candidates of this round. */
+    /* The items of the list so far, and behind them the candidates that were retrieved last. */
     struct candidate *candidates;
     size_t max_candidates;
-    float *scores; /* [candidates of all rounds, mtps_n_scores] each candidate's scores, by its place */
+    float *scores; /* [candidates of all rounds, mtps_n_scores] each candidate's scores, in the order of retrieval */
     size_t max_scores;
-    /* The inputs of a round, when it is put as a request to rank. */
+    /* The inputs that the candidates bring when they are passed to the ranker. */
     size_t *inputs, max_inputs;
     struct mtps_value *values;
     size_t max_values;
@@ -91,22 +91,22 @@ struct job {
     struct mtps_scorer *s;
     struct recommender *r;
     const struct mtps_query *query;
-    const struct mtps_exploration *explore; /* NULL unless the list is explored */
+    const struct mtps_exploration *explore; /* NULL unless the request asks for exploration */
     const struct item_index *items;
-    const float *sought; /* the vector that is searched with */
+    const float *sought; /* the query vector for the search of the catalogue */
     const struct asking_user *ranked_for;
     size_t by, width;      /* the index of the score to order by, and the number of scores */
     bool is_popular;       /* the candidates are those that are popular lately */
-    bool is_by_retrieval;  /* `by` is the task that searches */
-    bool adds_counted;     /* the first round also has the items of retrieve.candidates */
-    bool reorders_related; /* related items get an order that ignores the given ones */
+    bool is_by_retrieval;  /* the list is ordered by the retrieval task that searches the catalogue */
+    bool adds_counted;     /* the first candidates include those from the counters in retrieve.candidates */
+    bool reorders_related; /* `:similar` orders its results by a score that ignores the request's items */
     bool keeps_order;      /* the list has the order in which the candidates come */
     size_t n_listed;       /* the items in the list so far */
-    size_t n_earlier;      /* candidates of the earlier rounds */
-    size_t n;              /* candidates of this round */
+    size_t n_earlier;      /* candidates from earlier rounds of retrieving and scoring */
+    size_t n;              /* candidates from the current round of retrieving */
     size_t depth;          /* the items that the last search has asked for */
     size_t n_found;        /* the items that the last search has found */
-    size_t n_walked;       /* the found or popular items that were offered */
+    size_t n_walked;       /* the found or popular items that were considered as candidates */
     struct error *err;
 };
 
@@ -117,8 +117,9 @@ static struct candidate *round_of(const struct job *j)
 
 /* ---- retrieving ---- */
 
-/* Makes an item a candidate if the rules allow it. In the order of retrieval, one that has room is sure to be
- * listed. It is counted at once, so no item is retrieved and scored in vain. */
+/* Makes an item a candidate if the request allows it. If the list keeps the order of retrieval, an item within the
+ * `max_per` limits is sure to be listed. It then counts towards them at once, so no item is retrieved and scored in
+ * vain. */
 static enum status offer(struct job *j, uint32_t item)
 {
     struct item_rules *rules = &j->r->rules;
@@ -134,7 +135,8 @@ static uint32_t item_at(const struct job *j, size_t place)
     return j->is_popular ? j->items->popular[place] : j->r->scan.hits[place].item;
 }
 
-/* Offers the found or the popular items, of which there are n, until the round is full. */
+/* Goes through the n items that the search has found, or the popular ones, and makes the allowed ones candidates
+ * until there are `wanted`. */
 static enum status walk(struct job *j, size_t n, size_t wanted)
 {
     const size_t step = ITEMS_AHEAD;
@@ -186,8 +188,8 @@ static enum status search(struct job *j, size_t wanted)
     return ST_OK;
 }
 
-/* Fills the round with the nearest allowed items. Rules only get stricter, so what is left of a search is still the
- * best of them. */
+/* Makes the nearest allowed items candidates until there are `wanted`. A request's rules only get stricter, so what
+ * is left of the last search is still the best of the allowed items. */
 static enum status retrieve_nearest(struct job *j, size_t wanted)
 {
     while (j->n < wanted && j->r->rules.status == ST_OK) {
@@ -218,7 +220,8 @@ static enum status retrieve_counted(struct job *j)
     return ST_OK;
 }
 
-/* Retrieves a round's candidates. The counted items come first, so that the search finds `wanted` others. */
+/* Retrieves the next candidates. Those from the counters in retrieve.candidates come first, so that the search finds
+ * `wanted` others. */
 static enum status retrieve(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
@@ -232,8 +235,8 @@ static enum status retrieve(struct job *j, size_t wanted)
 
 /* ---- scoring ---- */
 
-/* Describes the round as a request to rank. A candidate brings the columns that the log had for it. Side tables add
- * theirs. */
+/* Describes the current candidates as a request to rank. Each brings the columns that the catalogue has for it, and
+ * side tables add theirs. */
 static enum status describe_candidates(const struct job *j, struct mtps_request *q)
 {
     const struct loaded_catalogue *c = &j->s->model->catalogue;
@@ -251,8 +254,9 @@ static enum status describe_candidates(const struct job *j, struct mtps_request 
     return ST_OK;
 }
 
-/* Meters the candidates' lists and vectors by their bytes. The ranker counts a candidate at a flat rate, which is
- * enough for one round, but further rounds may read those of the whole catalogue. */
+/* Counts the work for the candidates' lists and vectors by their bytes. The ranker counts a candidate at a flat
+ * rate. That is enough for the first candidates, but a request that retrieves again and again may read the whole
+ * catalogue. */
 static enum status count_lists(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
@@ -284,7 +288,7 @@ static enum status run_ranker(const struct job *j, float *scores)
     return st;
 }
 
-/* Scores the round's candidates. A list by the retrieval task shows the scores that have ordered it, which differ
+/* Scores the current candidates. A list that the retrieval task orders shows the scores of the search, which differ
  * from the ranker's by rounding. A model without other scores needs no ranker. */
 static enum status score(const struct job *j)
 {
@@ -312,7 +316,8 @@ static enum status score(const struct job *j)
         float own = vec_dot(d, j->ranked_for->vector, vector) + j->items->biases[c->item];
         scores[i * j->width + j->by] = own;
         if (j->keeps_order) continue;
-        /* Popular items have only their order. Popularity falls about like a power of the rank. */
+        /* Popular items have no score, only a rank. Popularity falls about like a power of the rank, so its
+         * logarithm serves as the key. */
         c->key = j->is_popular ? -fmath_log(1 + (double)c->place) : (double)own;
     }
     return ST_OK;
@@ -342,7 +347,8 @@ static void keep_best(struct candidate *v, size_t n, size_t k)
     }
 }
 
-/* Sorts the round's candidates. Without limits, the list takes the best ones and never looks at the others. */
+/* Sorts the current candidates by score. Without `max_per` limits, only the best ones are needed, and the others are
+ * dropped. */
 static void sort_round(const struct job *j)
 {
     size_t n_places = j->query->top_k - j->n_listed;
@@ -368,8 +374,9 @@ static enum status take_best(struct job *j)
     return check_rules(j);
 }
 
-/* Returns the number of candidates for a list of related items. Any of them may get into the list, so all must go
- * with the given items. A score that blends counts would pick the user's own items and the best sellers out of many. */
+/* Returns the number of candidates for a list of related items (`:similar`). Any candidate may get into the list, so
+ * all must be close to the request's items. Out of many, a score that blends in counters would pick the user's own
+ * items and the best sellers. */
 static size_t related_candidates(const struct job *j)
 {
     size_t n = smaller(j->items->n / RELATED_SHARE, MTPS_DEFAULT_CANDIDATES);
@@ -394,7 +401,8 @@ static size_t candidates_of_round(const struct job *j)
     return smaller(n, j->items->n);
 }
 
-/* Fills the list, round by round. The best candidate of a round always has room, so there are at most top_k rounds. */
+/* Fills the list by retrieving and scoring candidates until it is full. The best candidate of a round is always
+ * within the limits, so there are at most top_k rounds. */
 static enum status fill_list(struct job *j)
 {
     size_t wanted = candidates_of_round(j);
@@ -427,15 +435,15 @@ static bool allow_new(void *rules, uint32_t item)
     return rules_is_new(rules, item) && rules_allow(rules, item);
 }
 
-/* Retrieves the new items of an explored list. Call it before the first round, whose candidates the rules no longer
- * allow. */
+/* Retrieves the new items that exploration may draw. Call it before the other candidates are retrieved, since the
+ * rules then no longer allow those. */
 static enum status retrieve_new(struct job *j)
 {
     struct recommender *r = j->r;
     TRY(meter_add(&j->s->parser.meter, METER_SEARCH, j->items->n * NEW_TEST_STEPS, j->err));
     TRY(scan(j, MTPS_NEW_CANDIDATES, allow_new));
     TRY(check_rules(j));
-    /* All unknown users have the same scores, and would all get the same few items. */
+    /* New items are drawn evenly for unknown users, who all have the same scores and would all get the same few. */
     enum draw_new draw = j->is_popular ? DRAW_NEW_EVENLY : j->s->model->settings->retrieve->draw_new;
     return sampler_set_new(&r->sampler, r->scan.hits, r->scan.n_hits, draw, j->err);
 }
@@ -463,7 +471,7 @@ static enum status draw_item(struct job *j)
     return check_rules(j);
 }
 
-/* Scores the new items of the list, as a last round. They were drawn without being ranked. */
+/* Scores the new items that exploration has put into the list. They were drawn without being ranked. */
 static enum status score_new(struct job *j)
 {
     struct recommender *r = j->r;
@@ -480,7 +488,7 @@ static enum status score_new(struct job *j)
 }
 
 /* Mixes the user into the request's seed. Otherwise one seed would give all users their new items at the same
- * places, and all new users the same list. */
+ * positions of the list, and all new users the same list. */
 static uint64_t seed_of_user(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
@@ -551,8 +559,9 @@ static size_t searching_output(const struct mtps_model *m)
     return i;
 }
 
-/* Chooses the users to search and to rank for. Without one whom the model knows, related items are ranked for the
- * imagined user. */
+/* Chooses the user whose vector is searched with, and the user for whom candidates are ranked. For related items,
+ * the first is made up from the request's items (related.h), and so is the second unless the model knows the real
+ * user. */
 static void choose_users(struct job *j, const struct mtps_related *related)
 {
     const struct asking_user *user = &j->r->user;

@@ -21,7 +21,7 @@
 struct recommender;
 void recommender_destroy(struct recommender *r);
 
-/* Turns a row of a log, row[n_wide], into a user: it makes the item's columns missing. */
+/* Turns a row of a log, row[n_wide], into a user's row, by setting the item's columns to missing. */
 void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
 
 /* What a list is asked for with. All its pointers are valid. */
@@ -36,13 +36,14 @@ enum status recommender_list(struct mtps_scorer *s, const struct list_order *ord
 /* Makes the first page of a query's list, without exploration. */
 enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query, struct mtps_recommendations *out,
                             struct error *err) MUST_USE;
-/* Lists all candidates of a query's first round with their scores, best first. The query has no limits. */
+/* Lists all candidates that a query retrieves at first, with their scores, best first. The query must have no
+ * `max_per` limits. */
 enum status recommender_candidates(struct mtps_scorer *s, const struct mtps_query *query,
                                    struct mtps_recommendations *out, struct error *err) MUST_USE;
 /* Describes the page of the last request for a list; all zeros unless that has succeeded. `r` may be NULL. */
 struct mtps_page recommender_last_page(const struct recommender *r);
-/* Describes the user and the items of the list that the scorer has just made, as a request to rank
- * with wide rows. It is valid as long as that list and its query. */
+/* Describes the user and the items of the list that the scorer has just recommended, as a request to rank whose rows
+ * include the optional inputs. It is valid as long as that list and its query. */
 enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out, struct error *err) MUST_USE;
 /* Computes a user's vector[mtps_vector_width()]. */
 enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user, float *vector,

@@ -10,14 +10,14 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-/* What an item's own vector scores for the imagined user, before its bias. The likeness of vectors
- * then decides, and popularity keeps out rare items that are near by chance. */
+/* The score, before its bias, that an item of the request gets from the query vector which is made from it. At this
+ * scale the likeness of vectors decides, and the bias for popularity keeps out rare items that are near by chance. */
 static const float OWN_SCORE = 20;
 
-/* An input of the user's side that the given items fill. */
+/* A history feature of the user's side, which is filled with the items of a request for related ones. */
 struct history_list {
-    size_t place;              /* the list's place in a wide row */
-    size_t column;             /* the item's column that it lists; SIZE_MAX: it has only fillers */
+    size_t place;              /* the list's index in a request's row */
+    size_t column;             /* the item's column that it lists; SIZE_MAX: it is filled only with `filler` */
     const char *filler;        /* the text that stands for a missing value, or NULL */
     const char *where;         /* the condition on the log's rows that the list holds; empty for all */
     struct mtps_value *values; /* [MTPS_MAX_RELATED] */
@@ -97,7 +97,7 @@ struct reading {
     struct mtps_scorer *s;
     struct item_rules *rules;
     struct item_source *vectors;
-    size_t n_trained, n_described; /* items that training had, and those known only by features */
+    size_t n_trained, n_described; /* the request's items that occurred in training, and those known only by features */
     float lengths;                 /* the sum of the lengths of the items' vectors */
     struct error *err;
 };
@@ -135,7 +135,7 @@ static bool has_features(const struct reading *g)
     return false;
 }
 
-/* Whether the chunk's only row has a vector of the item's content, sent or stored. */
+/* Whether the item in the chunk's only row has a vector feature, sent or stored. */
 static bool has_content(const struct reading *g)
 {
     const struct mtps_model *m = g->s->model;
@@ -148,7 +148,7 @@ static bool has_content(const struct reading *g)
     return false;
 }
 
-/* Runs the item's side on r->row, whose gaps the catalogue fills. */
+/* Computes the vector of the item in r->row. The catalogue supplies the values that the row lacks. */
 static enum status compute_vector(const struct reading *g, uint32_t item, bool *is_described)
 {
     const struct loaded_catalogue *c = &g->s->model->catalogue;
@@ -163,7 +163,8 @@ static enum status compute_vector(const struct reading *g, uint32_t item, bool *
     return sides_run_chunk(g->s, SIDE_ITEM, r->vector, g->err);
 }
 
-/* Adds an item's direction to the sum. Each item has the same weight, whatever the length of its vector. */
+/* Adds an item's vector, scaled to length 1, to the sum from which the query is made. So each item has the same
+ * weight. */
 static void add_direction(struct reading *g, const float *vector)
 {
     size_t d = model_retrieval_width(g->s->model->model);
@@ -199,7 +200,7 @@ static enum status read_item(struct reading *g, const struct mtps_value *values,
 
 /* ---- the imagined user ---- */
 
-/* Leaves in r->row what is neither the real user's id nor a list of theirs. */
+/* Copies the real user's context into r->row: all values but the user's id and lists. */
 static void take_context(const struct reading *g, const struct related_request *request)
 {
     const struct mtps_model *m = g->s->model;
@@ -221,7 +222,8 @@ static void fill_history(const struct reading *g, const struct history_list *lis
                                                                         : list->values[g->n_trained - 1];
 }
 
-/* Points the imagined user's vector along the items' vectors. False if those are zero, or cancel each other. */
+/* Points the query vector along the sum of the request's item vectors. False if those are zero, or cancel each
+ * other. */
 static bool point_along_items(const struct reading *g)
 {
     size_t d = model_retrieval_width(g->s->model->model);

@@ -11,14 +11,16 @@
 
 /* A scorer's memory for lists of related items. A zeroed struct is ready. */
 struct related_items {
-    /* The imagined user of the last request, who is not known if the model can say nothing of any of the items. */
+    /* The user who is made up to have had only the last request's items. is_known is false if the model can say
+     * nothing of any of them. */
     struct asking_user imagined;
     /* This member and those after it are private. */
     struct row_part item_side;
-    struct mtps_value *row;     /* [n_wide] */
-    float *vector, *sum;        /* [mtps_vector_width()] */
-    uint32_t *trained;          /* [MTPS_MAX_RELATED] the items that training has had */
-    struct history_list *lists; /* [n_lists] the history lists; none unless one of them has ids */
+    struct mtps_value *row; /* [n_wide] */
+    float *vector, *sum;    /* [mtps_vector_width()] */
+    uint32_t *trained;      /* [MTPS_MAX_RELATED] those of the request's items that occurred in training */
+    struct history_list
+        *lists; /* [n_lists] the user's history features, which those items fill; none unless one lists ids */
     size_t n_lists;
     struct arena arena;
 };
@@ -26,13 +28,14 @@ void related_close(struct related_items *r);
 
 struct related_request {
     const struct mtps_related *related;
-    const struct mtps_value *user; /* the real user, whose context the imagined one gets; or NULL */
+    const struct mtps_value *user; /* the real user, whose context inputs the made-up one gets; or NULL */
     size_t width;                  /* of the user's row, and of the items' rows */
     struct item_source *vectors;
 };
 
-/* Makes the imagined user of a request, and drops the given items from the rules. The rows of the scorer's parser
- * must be wide. ST_USAGE if there are no items or too many, and ST_DATA says what does not fit. */
+/* Makes up a user who has had only the request's items, and excludes those items in `rules`. The rows of the
+ * scorer's parser must include the optional inputs. ST_USAGE if there are no items or too many, and ST_DATA says
+ * what does not fit. */
 enum status related_read(struct related_items *r, struct mtps_scorer *s, const struct related_request *request,
                          struct item_rules *rules, struct error *err) MUST_USE;
 

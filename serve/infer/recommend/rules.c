@@ -6,7 +6,7 @@
 #include "common/base/hash.h"
 
 enum { SHOWN = 40 };       /* characters of a name or an id in a message */
-enum { GROUP_STEPS = 40 }; /* metered work of finding the group of a value */
+enum { GROUP_STEPS = 40 }; /* metered work of finding a value among those counted for a `max_per` limit */
 
 static size_t words_for(const struct item_index *items)
 {
@@ -100,7 +100,7 @@ static enum status take_limit(struct item_rules *r, const struct mtps_limit *lim
     return item_filter_hint_columns(c, err);
 }
 
-/* Returns an item's group for a limit. Groups are compared as ids, so 7 and 7.0 are one. */
+/* Returns an item's value in the column of a `max_per` limit. Values are compared as ids, so 7 and 7.0 are one. */
 static struct text group_of(const struct item_rules *r, const struct group_limit *l, uint32_t item,
                             char digits[VALUES_ID])
 {

@@ -13,23 +13,25 @@ enum { RULES_KEPT_FILTERS = 8 };
 
 struct group_limit {
     size_t column, most;
-    struct text_set groups; /* the values that items of the list have */
+    struct text_set groups; /* the values of the limited column among the items listed so far */
     size_t *counts, max_counts;
     bool has_full_group;
 };
 
-/* The rules of a scorer's current request. A zeroed struct is ready. */
+/* Decides which items the scorer's current request allows in its list. A zeroed struct is ready. */
 struct item_rules {
     const struct item_index *items;
     struct row_parser *parser;
-    /* A bit for each item. Rules only get stricter during a request, so an item that one of them
-     * has refused is dropped, and the filter is asked about an item at most once. */
+    /* A bit for each item that is excluded, and for each that has passed the filter. Rules only get stricter during
+     * a request, so an item that was refused once stays excluded, and the filter is asked about an item at most
+     * once. */
     uint64_t *dropped, *passed;
     struct item_filter kept[RULES_KEPT_FILTERS];
-    size_t next_kept;           /* the kept filter that is replaced next */
+    size_t next_kept;           /* the index of the cached filter that is replaced next */
     struct item_filter *filter; /* the current request's filter, or NULL */
-    struct item_filter new_if;  /* the test for new items of the last request that had one */
-    bool has_new_if;            /* the current request has set `new_if` */
+    struct item_filter
+        new_if;      /* the compiled `new_if` of the last request that had one, which says which items are new */
+    bool has_new_if; /* the current request has set `new_if` */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
     struct pages pages;    /* the earlier pages; the caller begins them after rules_begin() */
@@ -44,7 +46,8 @@ void rules_close(struct item_rules *r);
  * wrong with them. The parser is borrowed, for its meter and for the counters of the filter. */
 enum status rules_begin(struct item_rules *r, const struct item_index *items, struct row_parser *parser,
                         const struct mtps_query *query, struct error *err) MUST_USE;
-/* Takes the new_if of an explored list, which may be NULL. ST_USAGE says what is wrong with it. */
+/* Compiles new_if, the condition that says which items exploration treats as new. It may be NULL. ST_USAGE says what
+ * is wrong with it. */
 enum status rules_define_new(struct item_rules *r, const char *new_if, struct error *err) MUST_USE;
 bool rules_is_new(struct item_rules *r, uint32_t item);
 void rules_drop(struct item_rules *r, uint32_t item);
@@ -53,11 +56,13 @@ bool rules_allow(struct item_rules *r, uint32_t item);
 bool rules_allow_in_scan(void *rules, uint32_t item);
 /* Tells which items rules_allow() will be asked about soon. */
 void rules_prefetch(const struct item_rules *r, struct items_ahead next);
-/* Whether the item's groups all have room. An item without a value is in no group. */
+/* Whether the list may take the item without exceeding a `max_per` limit. An item without a value in a limit's
+ * column is not limited by it. */
 bool rules_have_room(struct item_rules *r, uint32_t item);
-/* A bit for each of the item's groups. Two items without a common bit share no group. */
+/* Returns a bit, by hash, for the item's value in each column with a `max_per` limit. Two items without a common bit
+ * share no such value. */
 uint64_t rules_group_bits(struct item_rules *r, uint32_t item);
-/* Counts an item that joins the list. */
+/* Counts an item that joins the list towards the `max_per` limits. */
 enum status rules_count(struct item_rules *r, uint32_t item, struct error *err) MUST_USE;
 
 #endif

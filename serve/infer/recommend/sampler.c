@@ -10,14 +10,15 @@
 
 enum { DRAWN_AMONG_STEPS = 8, WEIGHT_STEPS = 30 }; /* metered work for each item of a draw */
 
-/* If the best remaining weight falls below this, the weights are made anew, before they lose their precision. */
+/* If the best remaining item's sampling weight falls below this, the weights are computed anew, before they lose
+ * their precision. */
 static const double LEAST_BEST_WEIGHT = 1e-100;
 static const double LEAST_EXPONENT = -700;
 
 struct pooled_item {
     struct candidate candidate;
     double weight;
-    uint64_t groups; /* the item's groups, from rules_group_bits() */
+    uint64_t groups; /* the item's values in the columns with limits, from rules_group_bits() */
 };
 
 void sampler_close(struct sampler *s)
@@ -62,7 +63,7 @@ enum status sampler_set_new(struct sampler *s, const struct scan_hit *hits, size
 {
     struct sampler_pool *pool = &s->new_items;
     TRY(ARRAY_NEED(pool->v, pool->max, n + 1, "new items", err));
-    /* A pool whose first weight is 0 is weighed by its scores before the next draw. */
+    /* The weights start at 0, which makes the next draw compute them from the scores. */
     for (size_t i = 0; i < n; i++)
         pool->v[i] = (struct pooled_item){{(double)hits[i].score, hits[i].item, CANDIDATE_UNSCORED},
                                           draw == DRAW_NEW_EVENLY ? 1 : 0,
@@ -87,7 +88,8 @@ enum status sampler_set_scored(struct sampler *s, const struct candidate *candid
     return ST_OK;
 }
 
-/* The weight of a score that is this much above the best, so at most 0. A missing score has none. */
+/* Returns the sampling weight of an item whose score minus the best one is above_best, which is at most 0. A missing
+ * score gets the weight 0. */
 static double weight_of(const struct sampler *s, const struct sampler_pool *pool, double above_best)
 {
     if (!(s->how.temperature > 0) || isnan(above_best)) return 0;
@@ -119,8 +121,8 @@ static const struct pooled_item *find(const struct sampler_pool *pool, uint32_t 
     return NULL;
 }
 
-/* Removes the listed item from a pool, and those without room. Only an item that shares a group with it can have
- * lost its room. */
+/* Removes the item that was just listed from the pool, and the items whose `max_per` limits are now reached. Only an
+ * item that shares a value with it can be among those. */
 static void prune(struct sampler_pool *pool, struct item_rules *rules, struct pooled_item listed)
 {
     size_t n = 0;
@@ -143,7 +145,7 @@ static double random_number(const struct sampler *s, uint64_t position, enum ran
     return (double)(hash_bytes(counter, sizeof counter, s->how.seed) >> 11) * 0x1p-53;
 }
 
-/* The item at this point of the weights, laid end to end. */
+/* Returns the pool's item at this point of the sampling weights, laid end to end. */
 static struct pooled_item item_at(const struct sampler_pool *pool, double point)
 {
     double sum = 0;

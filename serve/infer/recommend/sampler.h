@@ -12,13 +12,13 @@
 
 #include "serve/infer/recommend/rules.h"
 
-/* The `place` of a new item that has been drawn without being scored. */
+/* The candidate.place of a new item that exploration has drawn without scoring it. */
 enum { CANDIDATE_UNSCORED = UINT32_MAX };
 
 struct candidate {
     double key; /* the score to order by */
     uint32_t item;
-    uint32_t place; /* the candidate's place in the order of retrieval, over all rounds */
+    uint32_t place; /* the candidate's index in the order of retrieval, over the whole request */
 };
 
 struct sampler_pool {
@@ -27,7 +27,7 @@ struct sampler_pool {
     double scale; /* the temperature in the unit of the scores */
 };
 
-/* The pools of an explored list. A zeroed struct is ready. */
+/* The items from which exploration draws a list: the scored candidates and the new items. A zeroed struct is ready. */
 struct sampler {
     struct sampler_pool scored; /* once it is empty, it must be filled before the next draw */
     /* This member and those after it are private. */
@@ -39,9 +39,10 @@ void sampler_close(struct sampler *s);
 
 /* Checks the numbers of an exploration. ST_USAGE says which is out of range. */
 enum status sampler_check(const struct mtps_exploration *how, struct error *err) MUST_USE;
-/* Begins a list with empty pools. The rules are borrowed. */
+/* Begins drawing a list, with no items to draw from yet. The rules are borrowed. */
 void sampler_begin(struct sampler *s, struct mtps_exploration how, struct item_rules *rules);
-/* Fill the pool of new or of scored items with those that the rules have just allowed, best first. */
+/* Set the new items, or the scored candidates, from which exploration draws. They are those that the rules have just
+ * allowed, best first. */
 enum status sampler_set_new(struct sampler *s, const struct scan_hit *hits, size_t n, enum draw_new draw,
                             struct error *err) MUST_USE;
 enum status sampler_set_scored(struct sampler *s, const struct candidate *candidates, size_t n,
@@ -51,8 +52,8 @@ struct sampler_draw {
     struct candidate candidate;
     double probability;
 };
-/* Draws the item of a position and counts it in the rules. The pools then lose it, and the items
- * for which the limits leave no room. */
+/* Draws the item for one position of the list, and counts it towards the `max_per` limits. It cannot be drawn again,
+ * and neither can items whose limits are now reached. */
 enum status sampler_draw(struct sampler *s, uint64_t position, struct sampler_draw *out, struct error *err) MUST_USE;
 
 #endif

@@ -4,14 +4,15 @@
 
 #include "serve/infer/row_parser.h"
 
-/* Fills part with the work that a side needs of a row. That of a user includes the seen
+/* Fills `part` with the features and columns to parse for the user's or the item's side. The user's include the seen
  * items. Its arrays are in the arena. */
 enum status sides_part(const struct mtps_model *m, enum model_side side, struct arena *arena, struct row_part *part,
                        struct error *err) MUST_USE;
-/* Fills part with the work of all features that the item's columns alone decide. Its arrays are in the arena. */
+/* Fills `part` with the features that depend only on the item's columns, and with the columns to parse for them. Its
+ * arrays are in the arena. */
 enum status sides_whole_item(const struct mtps_model *m, struct arena *arena, struct row_part *part,
                              struct error *err) MUST_USE;
-/* Sets is_read[place] for the values of a row that the side's features are made of. */
+/* Sets is_read[i] for each input i that the features of the user's or the item's side are made of. */
 enum status sides_find_places(const struct mtps_model *m, enum model_side side, bool *is_read,
                               struct error *err) MUST_USE;
 

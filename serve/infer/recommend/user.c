@@ -38,7 +38,7 @@ void user_close(struct asking_user *u)
 
 /* ---- the vector ---- */
 
-/* The errors of rows that are not stored in f32, as shares of their largest value. */
+/* The rounding errors of embedding rows that are not stored in f32, as shares of a row's largest value. */
 static const float ROUNDING[SECTION_TYPES] = {[SECTION_F16] = 0x1p-9F, [SECTION_I8] = 0x1p-7F};
 
 /* Whether training has learnt one of the feature's ids. A feature that only a cross reads has no table, and so no

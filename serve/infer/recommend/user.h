@@ -14,13 +14,13 @@ struct asking_user {
     /* Whether the model knows the user, as data/feature/list_rules.h defines it. */
     bool is_known;
     uint64_t identity; /* a hash that differs between users, even if their vectors are equal */
-    /* [n_lists] the items of catalogue.lists, the latest first, with repeats. A list is empty
-     * unless it adds candidates to this request. */
+    /* [n_lists] the items in each of the user's lists (catalogue.lists), the latest first, with repeats. A list is
+     * empty unless it adds candidates to this request. */
     struct item_numbers *own;
     size_t n_lists;
     /* This member and those after it are private. */
     struct row_part part;
-    bool is_imagined;                /* the user is made up, to find related items; set by the owner */
+    bool is_imagined;                /* the user is made up, to find related items; set by the caller */
     struct mtps_value *id_row;       /* [n_wide] a scratch row in which only an item's id is ever set */
     float *stored_row, *initial_row; /* room for an embedding row */
     char *unquoted;
@@ -29,19 +29,20 @@ struct asking_user {
 };
 void user_close(struct asking_user *u);
 
-/* The rows of the scorer's parser must be wide in all of the following functions. */
+/* In all of the following functions, the rows of the scorer's parser must include the optional inputs. */
 
 /* Reads the user from values[n_values], which may be NULL. ST_DATA says what does not fit. */
 enum status user_read(struct asking_user *u, struct mtps_scorer *s, const struct mtps_value *values, size_t n_values,
                       struct error *err) MUST_USE;
-/* Drops the seen items as the query asks, and fills u->own. It must come before the parser reads
- * another row. ST_USAGE if the query asks for new items and the model cannot know which they are. */
+/* Excludes the user's seen items in `rules`, as the query asks, and fills u->own with the candidates from the user's
+ * lists. It must come before the parser reads another row. ST_USAGE if the query asks for unseen items and the model
+ * cannot know which they are. */
 enum status user_read_lists(struct asking_user *u, const struct mtps_scorer *s, const struct mtps_query *query,
                             struct item_rules *rules, struct error *err) MUST_USE;
-/* Finds the item whose id a wide row has, or gives SET_NONE. */
+/* Finds the item whose id is in `row`, which includes the optional inputs, or gives SET_NONE. */
 enum status user_find_item(struct mtps_scorer *s, const struct item_index *items, const struct mtps_value *row,
                            uint32_t *item, struct error *err) MUST_USE;
-/* Drops the items with these ids, which are read like those of any request. */
+/* Excludes in `rules` the items whose ids the query lists. The ids are read like those of any request. */
 enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s, const struct mtps_query *query,
                           struct item_rules *rules, struct error *err) MUST_USE;
 
