@@ -47,8 +47,7 @@ struct block_list {
 
 /* A width that is written as a number or as `like NAME`. */
 struct block_width {
-    const char
-        *written; /* the text as written, first so that WIDTH_AT() can decode into it; NULL if not given, and n is 0 */
+    const char *written; /* as written; first, for WIDTH_AT() to decode into; NULL: not given, and n is 0 */
     size_t n;
     bool is_open;
     const struct block *like; /* the block named in `like NAME`, which is not an input; NULL for a number */

@@ -45,11 +45,9 @@ struct metric_tie {
 /* Running sums for the AUC's error, over examples in ascending order of their scores. Below each example lie
  * negatives of weight x and positives of weight y, where ties count half. */
 struct metric_placements {
-    struct metric_tie
-        last; /* the examples with the highest score so far; they may grow, and are not yet in the sums below */
+    struct metric_tie last; /* the examples with the highest score so far, not yet in the sums below */
     double p, n;
-    struct metric_moments x,
-        y; /* moments of the negatives' and the positives' weight below an example, weighted by pp and by nn */
+    struct metric_moments x, y;   /* moments of the two weights below an example, weighted by pp and by nn */
     double pn, pn_x, pn_y, pn_xy; /* sums that stay 0 unless a label is a fraction */
 };
 

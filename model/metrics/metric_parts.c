@@ -182,8 +182,7 @@ void metric_sort(struct metric_part *p, enum metric_word by)
 /* The sizes that the workers add up before they exchange examples. */
 struct team_sizes {
     uint64_t most_threads;
-    uint64_t begins[METRIC_MOST_PARTS +
-                    1]; /* where each part (bucket of the sort) begins among the examples of all workers */
+    uint64_t begins[METRIC_MOST_PARTS + 1]; /* where each bucket of the sort begins, over all workers */
 };
 
 struct reducing_thread {

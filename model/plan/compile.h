@@ -86,8 +86,7 @@ struct plan {
     struct plan_piece *logits; /* [K] */
     bool *has_own_term;        /* [K] whether own_term_take() was called for the task; or NULL */
     size_t *bias_outputs;      /* [K] the bias tower's indices into `outputs`; NULL without one */
-    size_t vectors
-        [N_SIDES]; /* the user's and the item's vectors as indexes into `outputs`, if net.vectors.width is not 0 */
+    size_t vectors[N_SIDES];   /* the user's and the item's vector in `outputs`, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
     } * retrieval; /* [net.n_retrieval] the columns that become net.retrieval */

@@ -39,8 +39,7 @@ static bool is_computed(const struct plan *p, const struct plan_node *node, size
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
-    if (p->outputs[node->first_out].n_reads == 0)
-        return; /* all readers of these gathered features have been fused into the model's first layer */
+    if (p->outputs[node->first_out].n_reads == 0) return; /* all its readers are fused into the first layer */
     size_t buf = place_alone(p, node->first_out);
     if (node->is_bias) {
         net->bias.x = buf;

@@ -28,8 +28,7 @@ struct task {
     struct net_columns bias; /* the column of the item's bias, in the item's side */
     float *offset;           /* [M] what is added to a negative's score: its bias, less its log sampling probability */
     float *d_bias;           /* [M] */
-    uint32_t
-        *rank; /* [B + 1] each row's index among the positive rows of all retrieval tasks, one task after another */
+    uint32_t *rank;          /* [B + 1] each row's index among the positive rows, counted task after task */
 };
 
 struct softmax {

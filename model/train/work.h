@@ -24,11 +24,9 @@ struct lane_work {
     const struct model *m; /* the model, or an ensemble's first member; all members use this memory */
     struct arena arena;
     struct thread_group group;
-    struct work_thread *thread; /* [group.n] */
-    struct steal tiles, examples,
-        by_id; /* work stealing for the first layer's tiles, the examples and the distinct ids */
-    size_t max_rows, round_rows,
-        chunk_rows; /* the most rows of a lane, kept as activations at once, and run through the net at once */
+    struct work_thread *thread;              /* [group.n] */
+    struct steal tiles, examples, by_id;     /* work stealing for first-layer tiles, examples and distinct ids */
+    size_t max_rows, round_rows, chunk_rows; /* most rows of a lane, kept at once, and computed at once */
     /* `round` has the activations and their gradients for the rows that are computed between two barriers. `lane`
      * has the gradients of the model's inputs for the whole lane, which overwrite those inputs. It also has the
      * first layer's output, if projected embedding rows begin its sums. */

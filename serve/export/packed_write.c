@@ -210,8 +210,7 @@ enum status packed_source_subtract(struct packed_source *list, const struct mtps
 
 struct comparison {
     const struct packed_source *family;
-    const struct counter_states *
-        *theirs; /* [family->n] the model's states of each counter, to compare with; each may be NULL */
+    const struct counter_states **theirs; /* [family->n] the model's states of each counter; each may be NULL */
     struct state_finder finder;
     struct group_decoder decoder;
     uint64_t *words;

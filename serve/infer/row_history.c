@@ -86,7 +86,8 @@ static struct valid_times span_of(const struct row_history *h, const struct load
     double settled = fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
     double asked = h->times[c->clock];
     if (time > settled && settled <= h->model->counters.until) return (struct valid_times){settled, INFINITY};
-    /* A row without a time is outside the range, since it is read at a time that depends on the request's events. */
+    /* The range is empty for a row without a time, since that is read at a time which depends on the request's
+     * events. */
     return (struct valid_times){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
 }
 
@@ -192,10 +193,7 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
 
 void row_history_find_states(struct row_history *h, struct counter_choice counters, size_t n_rows)
 {
-    enum {
-        LINE = 64,
-        MOST_AHEAD = 12 * LINE
-    }; /* bytes of a cache line, and of a counter's state to prefetch: enough for a window's steps */
+    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* prefetches enough of a state for a window's steps */
     const struct packed_family *asked = NULL;
     for (const size_t *i = counters.v; i < counters.v + counters.n; i++) {
         struct text *states = h->batch_states + *i * HISTORY_BATCH;

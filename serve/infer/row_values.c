@@ -4,10 +4,7 @@
 #include "data/feature/cell_parts.h"
 #include "serve/infer/row_parser.h"
 
-enum {
-    VALUE_STEPS = 50,
-    COMPOSED_BYTE_STEPS = 25
-}; /* metered work of a value, and of each byte of a text that is built from values */
+enum { VALUE_STEPS = 50, COMPOSED_BYTE_STEPS = 25 }; /* metered work of a value, and of a byte of built text */
 
 static enum status misfit(const struct loaded_column *c, const struct mtps_value *v, struct error *err)
 {

@@ -22,8 +22,7 @@ enum { STACK_OF_DENSE, STACK_OF_CATALOGUE, STACK_OF_JOINS };
 struct side_parts {
     struct export *model;
     const struct version_folder *folder;
-    struct part_stack
-        *stacks; /* [n_stacks] the parts of each; if they are forgotten, the next version writes it whole */
+    struct part_stack *stacks; /* [n_stacks] lists of parts; the next version rewrites an emptied one */
     size_t n_stacks;
     struct key_set *files; /* [n_joins] hashes that tell the contents of the files last read */
     /* What the last side_parts_update() has found: */
@@ -37,8 +36,8 @@ enum status side_parts_open(struct side_parts *p, struct export *model, const st
 void side_parts_close(struct side_parts *p);
 /* Lets the next version build on the parts of the served one, after it has compared their contents. */
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
-/* Forgets the parts of whatever was published as changes, since its older parts still have rows that newer ones
- * hide. The next version writes it whole. */
+/* Forgets the parts that may have rows which newer parts hide: those of the dense parameters, of the catalogue, and
+ * of each side table that has several. The next version writes these whole. */
 void side_parts_drop_layers(struct side_parts *p);
 /* Forgets the parts of all side tables, so that the next version writes them whole. */
 void side_parts_drop_tables(struct side_parts *p);

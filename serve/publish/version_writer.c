@@ -24,15 +24,15 @@
 #include "serve/versions/admission.h"
 
 enum {
-    SLICED_BYTES = 4 << 20, /* fewer bytes of rows are not worth a file for each server */
-    MOST_SLICED_PARTS = 100 /* the most slices in a chain; the remaining room is for the leader's parts */
+    SLICED_BYTES = 4 << 20, /* fewer bytes of embedding rows are not worth a file for each server */
+    MOST_SLICED_PARTS = 100 /* the most parts in a chain that servers have written; the rest is room for the leader's */
 };
 _Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
 struct version_writer {
     struct erasures erased; /* owns model.erased */
-    uint64_t erased_hash;   /* a hash of the erased ids that the side tables lack */
-    double learnt_until;    /* the time up to which the staged version has learnt */
+    uint64_t erased_hash;   /* a hash of the erased ids that are left out of the published side tables */
+    double learnt_until;    /* the time up to which the version that awaits its commit has learnt the log */
     const char *build;
     struct destination destination;
     const struct version_folder *folder; /* the destination's folder of versions */
@@ -40,23 +40,23 @@ struct version_writer {
     struct staged_version staged; /* the version that awaits its commit; its folder is empty if there is none */
     struct compactor rows;
     struct part_watch watch;
-    bool has_adopted; /* the chain is the served version's, and may lack any change */
-    /* Whether the model has been described. The following members are from the last time. */
+    bool has_adopted; /* the parts of rows were taken over from the served version, and may lack any change */
+    /* Whether version_writer_describe() has been called. The following members are from its last call. */
     bool described;
     uint64_t description; /* a hash of the model's configuration and columns */
     struct export_spec spec;
     bool packs_states;
     struct export model;
-    const char *own_name; /* the configured name; the model has that of the served version, if there is one */
+    const char *own_name; /* the model's configured name; it is published under the served version's, if there is one */
     struct side_parts sides;
     /* The last version, if this writer has published it and has begun no other since. */
     struct last_version {
-        char extended[BUNDLE_ID]; /* the id that the version extends, or else its own; "": there is no such version */
+        char extended[BUNDLE_ID]; /* the version to which it only adds side table keys, or itself; "": none */
         double counted_until;
-    } last, same_model; /* same_model is `last` for a version that has the same model */
-    /* The hash of the withheld tasks for which `interface` holds. */
+    } last, same_model; /* same_model is `last` if the next version has the same model */
+    /* A hash of the tasks that were withheld from clients when `interface` was made. */
     uint64_t withheld;
-    struct buffer interface; /* what clients see, for every model card; empty: to be found out */
+    struct buffer interface; /* the model card's text on inputs and outputs; empty until it is made */
 };
 
 /* ---- the model ---- */
@@ -174,7 +174,7 @@ static void drop_damaged_parts(struct version_writer *w)
     }
 }
 
-/* The bytes of the parts that the staged version names and the served one does not. */
+/* Returns the bytes of the parts that the new version names and the served one does not. */
 static uint64_t new_part_bytes(const struct version_writer *w)
 {
     struct bundle *served = NULL;
@@ -209,8 +209,8 @@ static bool has_same_tables(const struct row_shape *shape, const struct mtps_mod
     return same;
 }
 
-/* Continues the served version's chain of parts, if it fits. It does not matter who has published that version,
- * because its rows are compared with the model's. */
+/* Takes over the served version's parts for the next version to build on, if they fit the model. It does not matter
+ * who has published that version, because its rows are compared with the model's. */
 static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
 {
     struct error why;
@@ -223,7 +223,8 @@ static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
     if (st != ST_OK) return;
     bool fits = bundle_whole(node_get(m->bundle->header, EXPORT_ERASURES), &theirs) && theirs == erasures &&
                 m->parts.n_of_rows < PARTS_MAX_OF_ROWS && has_same_tables(&w->rows.shape, m);
-    /* Packed states are in the version's own file, so those in older parts would only be a burden. */
+    /* Packed counter states are in the version's own file, so unpacked ones in the served version's parts would only
+     * be a burden. */
     if (w->packs_states && !packed_states_exist(m)) fits = false;
     for (size_t i = fits ? m->parts.n_of_rows : 0; i-- > 0;) {
         const struct shared_part *p = m->parts.v[i];
@@ -253,7 +254,8 @@ enum status version_writer_take_erased(struct version_writer *w, const struct er
     return ST_OK;
 }
 
-/* Notes the erased ids. Side tables are read again once other ids must be left out of them. */
+/* Reads which ids have been erased. If they have changed, the side tables are read again, since those ids must be
+ * left out of them. */
 static enum status note_erased(struct version_writer *w, struct error *err)
 {
     TRY(destination_read_erasures(&w->destination, err));
@@ -278,7 +280,7 @@ enum status version_writer_prepare(struct version_writer *w, const struct side_s
         side_parts_drop_layers(&w->sides);
     }
     w->model.published.erasures = erasures;
-    /* Every projected row changes with the dense parameters. */
+    /* With publish.project no parts are taken over, since every stored row changes with the dense parameters. */
     if (!c->n && !w->spec.project) adopt_served_parts(w, erasures);
     compactor_collect(c);
     drop_damaged_parts(w);
@@ -293,7 +295,8 @@ struct row_chain version_writer_chain(const struct version_writer *w)
     return (struct row_chain){w->folder, &w->rows.shape, w->rows.chain, w->rows.n};
 }
 
-/* Whether the servers may write slices. A projected version is one file, and so has none. */
+/* Whether each parameter server may write its embedding rows as a part of its own. With publish.project a version is
+ * one file, so they may not. */
 static bool may_slice(const struct version_writer *w, size_t n_servers, size_t n_parts)
 {
     return n_servers > 1 && n_parts + n_servers <= MOST_SLICED_PARTS && !w->spec.project;
@@ -323,8 +326,8 @@ static enum status subtract_states(const struct row_shape *shape, struct bundle 
     return ST_OK;
 }
 
-/* Leaves only the states that differ from the chain's parts. The servers have verified those while they compared
- * their rows. */
+/* Leaves only the counter states that differ from those in the published parts. The servers have verified those
+ * parts while they compared their embedding rows. */
 static enum status subtract_chain(const struct version_writer *w, struct state_lists *states, struct error *err)
 {
     char path[PATH_MAX];
@@ -407,7 +410,8 @@ static enum status write_rows(struct version_writer *w, const struct version_con
     w->has_adopted = false;
     w->rows.too_large = may_slice(w, v->n_servers, 0) ? SLICED_BYTES : 0;
     TRY(add_slices(w, v, err));
-    /* A reader looks for tables in any part, but for counters only outside slices. */
+    /* A full version needs the leader's part even without rows, unless the servers' parts have all sections. Those
+     * have the tables, but never the counters. */
     bool lacks_sections = v->has_all && (!v->n_slices || w->rows.shape.n_counters);
     if (!n_rows && !lacks_sections) return ST_OK;
     version_folder_temp(w->folder, temp);
@@ -439,8 +443,8 @@ static enum status write_bundle(const struct version_writer *w, const struct ver
     return export_write_bundle(&w->model, own, path, out, err);
 }
 
-/* Opens a bundle to describe what its clients see. For the first version of a model, that also proves that a server
- * can open it. */
+/* Opens a bundle to describe its inputs and outputs for the model card. For the first version of a model, that also
+ * proves that a server can open it. */
 static enum status describe_interface(struct version_writer *w, const char *bundle, struct error *err)
 {
     struct mtps_model *m;
@@ -464,8 +468,9 @@ static void discard_staged(struct version_writer *w)
     *w->staged.folder = '\0';
 }
 
-/* Commits the staged version, and with follow.publish sweeps erased ids from earlier ones. `mtps retrain` has no
- * follow.publish. It sweeps the folder itself, because it can renew versions. */
+/* Publishes the version that has been written. With follow.publish, it also removes earlier versions that have
+ * erased ids. `mtps retrain` has no follow.publish, and does that itself, because it can write such versions again
+ * without those ids. */
 static enum status commit_staged(struct version_writer *w, bool is_tried_again, struct error *err)
 {
     char bundle[PATH_MAX + 32];
@@ -536,7 +541,8 @@ static enum status write_version(struct version_writer *w, const struct version_
     w->withheld = withheld;
     if (!w->interface.n) {
         TRY(describe_interface(w, path, err));
-        /* The header lists the retired inputs, which only the opened model can tell. */
+        /* The header lists the removed inputs that the server still accepts. They are known only once the bundle has
+         * been opened, so it is written a second time. */
         if (published->retired) version_folder_discard(path);
         if (published->retired) TRY(write_bundle(w, v, path, &file, err));
     }
@@ -646,7 +652,7 @@ void version_writer_close(struct version_writer *w)
     bool has_written = w->rows.n > 0;
     discard_staged(w);
     forget_model(w);
-    /* No version may have come to use the last merged part. */
+    /* The result of the last merge may be a part that no version uses. */
     if (has_written) remove_old(w, false, NULL);
     destination_close(&w->destination);
     erasures_close(&w->erased);

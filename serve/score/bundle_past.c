@@ -20,7 +20,7 @@
 struct group_list {
     const struct counter_states *states;
     struct state_finder finder;
-    struct key_set keys; /* the groups met so far, since several layers may have one */
+    struct key_set keys; /* the keys of the counter groups met so far, since several files of a chain may have one */
     struct buffer groups;
 };
 
@@ -97,8 +97,8 @@ static enum status take_states(const struct mtps_model *m, struct carried *c, st
 
 /* ---- the files that the states lack ---- */
 
-/* Lists the files that the bundle has not counted, which are known by their later rows, since a bundle does not list
- * its files. One that cannot be read is listed too, so that counting it reports the fault. */
+/* Lists the files that the bundle's counters have not counted. They are known by having rows after `until`, since a
+ * bundle does not list its files. One that cannot be read is listed too, so that counting it reports the fault. */
 static enum status find_later_files(const struct carried *c, const struct source_cfg *source, double until,
                                     struct list_cfg *out, struct error *err)
 {
@@ -157,7 +157,8 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
         (!is_continued && !shares_files(source, &data->train)))
         return ST_OK;
     TRY(carried_create(data, settings->arena, &c, err));
-    /* More late labels may have arrived, but after a hot start the files may lack whole days. */
+    /* Counting the training files again is better if more late labels may have arrived. But not after a hot start,
+     * since those files may then lack whole days. */
     const bool prefers_files = !is_hot && stand_in_may_lack_events(data) && !stand_in_are_gone(&data->train);
     if (is_continued && model->counters.n && !prefers_files && !counter_lists_same_files(source, &data->train))
         TRY(stand_in(model, c, err));

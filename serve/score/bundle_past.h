@@ -6,11 +6,12 @@
 #include "common/config/settings.h"
 #include "serve/infer/include/mtps.h"
 
-/* Sets data.counter_past for scoring `source`. The settings' arena owns it. The states are copied to a
- * temporary file, one counter at a time. */
+/* Makes the counters of `source` go on from the bundle's states, by setting data.counter_past. The settings' arena
+ * owns that. The states are copied to a temporary file, one counter at a time. */
 enum status bundle_past_attach(const struct mtps_model *model, struct settings *settings,
                                const struct source_cfg *source, struct error *err) MUST_USE;
-/* Lets the bundle's states replace data.train and data.valid, which are then not read at all. */
+/* Makes counters start from the bundle's states instead of counting data.train and data.valid, which are then not
+ * read at all. */
 enum status bundle_past_replace_log(const struct mtps_model *model, struct settings *settings,
                                     struct error *err) MUST_USE;
 

@@ -25,7 +25,8 @@ enum status file_vectors_read(const struct mtps_model *m, size_t feature, const 
                               struct file_vectors *out, struct error *err) MUST_USE;
 void file_vectors_close(struct file_vectors *v);
 
-/* The input's value for this id: a list in room[dim], or missing if the bundle's vector holds. */
+/* Returns the vector to send for this id, as a list in room[dim]. It is missing if the bundle's own vector is still
+ * valid. */
 struct mtps_value file_vectors_find(const struct file_vectors *v, struct text id, struct mtps_value *room);
 
 #endif

@@ -5,10 +5,10 @@
 
 #include "serve/infer/recommend/items.h"
 
-/* Whether only this model has the item, and not the served one. An item that the model has learnt from positive rows
- * is not new, and must earn its places. */
+/* Whether an item is new: this model (`own`) has it, and the served one does not. An item that this model has learnt
+ * from positive rows never counts as new. */
 bool list_item_is_new(const struct item_index *own, const struct item_index *served, size_t item);
-/* Gives the ids of the new items in the arena, for the `excluded` of a query. */
+/* Gives the ids of the items that list_item_is_new() finds, in the arena, for the `excluded` of a query. */
 enum status list_new_items(const struct item_index *own, const struct item_index *served, struct arena *arena,
                            struct mtps_value **ids, size_t *n, struct error *err) MUST_USE;
 

@@ -162,7 +162,7 @@ static enum status send_events(const struct list_queries *q, const struct asking
     for (size_t i = 0; i < n; i++)
         memcpy(t->events + i * n_inputs, q->rows.v[query->first_event + i].event, n_inputs * sizeof *t->events);
     enum mtps_status st = mtps_scorer_set_events(t->scorer, t->events, n, &why);
-    /* After a refusal the scorer has no events, like a client that asks again without them. */
+    /* If the events are refused, the scorer goes on without any, like a client that asks again without them. */
     return st == MTPS_NOMEM ? error_set(err, ST_NOMEM, "%s", why.text) : ST_OK;
 }
 
@@ -185,7 +185,8 @@ enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void
     return ST_OK;
 }
 
-/* Leaves out times that are only positions, since those may start again with each user. */
+/* Leaves out times that are only positions in a sequence, and no timestamps, since those may start again with each
+ * user. */
 double list_queries_early_share(const struct list_queries *q)
 {
     const double end = q->spec->model->counters.until;

@@ -15,7 +15,7 @@ struct list_query {
     const struct mtps_value *request; /* [n_wide] the `user` of a struct mtps_query */
     size_t n_targets;
     size_t first, end;             /* the range of the query's rows, in the order of their items */
-    size_t first_event, end_event; /* the rows that are its events */
+    size_t first_event, end_event; /* the range of the user's earlier rows, which are sent as events */
 };
 
 struct list_queries {
@@ -23,38 +23,39 @@ struct list_queries {
     struct list_requests rows;
     struct list_query *v; /* [n] the queries, sorted by user and time */
     size_t n, capacity;
-    size_t n_thinned; /* users who have lost queries */
+    size_t n_thinned; /* the users with so many queries that some were dropped */
     const struct item_index *items;
     struct asking_thread *threads; /* [n_threads] private */
     size_t n_threads;
     struct arena arena;
 };
 
-/* Reads the files. The spec is borrowed. Close the result also after a failure. */
+/* Reads the test files, and groups their rows into requests for recommended lists (queries). The spec is borrowed.
+ * Close the result also after a failure. */
 enum status list_queries_open(const struct list_recall_spec *spec, struct list_queries *out,
                               struct error *err) MUST_USE;
 void list_queries_close(struct list_queries *q);
 
-/* Whether the item with this id, as a list gives it, is a target of the query. */
+/* Whether the item with this id, as a recommended list gives it, is in one of the query's positive rows. */
 bool list_queries_is_target(const struct list_queries *q, const struct list_query *query, const struct mtps_value *id);
 
-/* Returns the row that has the tasks of the query's target with this id, or NULL. */
+/* Returns the query's row for the item with this id, whose `tasks` say for which tasks it is positive; or NULL. */
 const struct logged_row *list_queries_target(const struct list_queries *q, const struct list_query *query,
                                              const struct mtps_value *id);
 
 /* The first query after query i that has another user, or q->n. */
 size_t list_queries_next_user(const struct list_queries *q, size_t i);
-/* Lends a scorer without events, until the queries are asked. */
+/* Lends a scorer that has no events. It may be used until list_queries_ask() is called. */
 struct mtps_scorer *list_queries_scorer(const struct list_queries *q);
 
 /* The share of the rows whose timestamps are before the end of the bundle's counters. */
 double list_queries_early_share(const struct list_queries *q);
 
-/* One query, ready to be asked. */
+/* One test request for a recommended list, with the scorer that is ready to answer it. */
 struct list_turn {
     const struct list_query *query;
     size_t index, thread;       /* the query's index (below n), and the asking thread (below n_threads) */
-    struct mtps_scorer *scorer; /* takes wide rows, and has the query's events */
+    struct mtps_scorer *scorer; /* takes rows with the optional inputs, and has the query's events */
 };
 typedef enum status list_asker(void *arg, const struct list_turn *turn, struct error *err);
 

@@ -1,5 +1,5 @@
-/* Asks for lists and judges them. Asking is most of the work, so no list is asked for twice, or if it cannot have a
- * target. */
+/* Asks a bundle for recommended lists and measures their recall. Asking is most of the work, so no list is asked for
+ * twice, or if it cannot contain a test item. */
 #include "serve/score/list_recall.h"
 
 #include <string.h>
@@ -11,7 +11,8 @@
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/own_items.h"
 
-/* The hits of a query: these four, and then those of the served list for each task and each K. */
+/* Indexes of the lists whose hits are counted for a query: these four, and then the served list for each task and
+ * each K. */
 enum slot { BUY_AGAIN, OWN_ITEMS, DISCOVER, POPULAR_OTHERS, FIRST_SERVED };
 
 struct measuring {
@@ -19,23 +20,23 @@ struct measuring {
     struct sizes_cfg top_k;
     size_t n_tasks, n_slots;
     struct user_pasts *pasts; /* the users' earlier items; NULL: repeats are not measured */
-    bool knows_all_seen;      /* the bundle has every item of a user */
-    enum slot served_as;      /* BUY_AGAIN or DISCOVER if the served lists are those too */
+    bool knows_all_seen;      /* the bundle stores every item that a user has had */
+    enum slot served_as;      /* BUY_AGAIN or DISCOVER if the served list is the same as that kind of list */
     struct list_hits *hits;   /* [queries.n, n_slots] */
-    bool *is_target;          /* [n_threads, items] whether each item of a list is a target */
+    bool *is_target;          /* [n_threads, items] whether each item of a list is one that the user went on to have */
     struct arena arena;
 };
 
 /* ---- one query ---- */
 
 struct targets {
-    uint64_t tasks;                 /* a bit for each task whose targets count */
-    const struct own_items *unless; /* items that do not count as targets; or NULL */
+    uint64_t tasks;                 /* a bit for each task whose positive items count as hits */
+    const struct own_items *unless; /* items that do not count as hits; or NULL */
 };
 
 struct target_count {
     size_t n;
-    bool is_reachable; /* the catalogue has one of the targets */
+    bool is_reachable; /* the catalogue has at least one of the items to find */
 };
 
 static bool counts(struct targets t, const struct logged_row *row)
@@ -77,8 +78,8 @@ static enum status ask_feed(const struct measuring *m, const struct list_turn *t
     return ST_OK;
 }
 
-/* Makes the query for a list without the user's items. If the bundle lacks some of those, an application has to send
- * them. */
+/* Makes the query for a list without the items that the user has had. If the bundle does not know all of those, an
+ * application has to send them. */
 static struct mtps_query query_for_new(const struct measuring *m, struct own_items *own)
 {
     if (m->knows_all_seen) return (struct mtps_query){.top_k = m->top_k.v[0], .keeps_seen = MTPS_DROP_SEEN};
@@ -86,8 +87,8 @@ static struct mtps_query query_for_new(const struct measuring *m, struct own_ite
     return (struct mtps_query){.top_k = m->top_k.v[0], .excluded = had.v, .n_excluded = had.n};
 }
 
-/* Judges the buy-again and discover lists, and their simple rivals. `list` is the served one at the first K. The
- * next request overwrites it. */
+/* Counts the hits of the lists with and without the user's past items (buy again, discover), and of their baselines.
+ * `list` is the served one at the first K. The next request overwrites it. */
 static enum status compare(const struct measuring *m, const struct list_turn *turn, struct id_list list,
                            struct error *err)
 {
@@ -133,7 +134,7 @@ static enum status ask(void *measuring, const struct list_turn *turn, struct err
 
 /* ---- means over users ---- */
 
-/* Sums the hits of one slot over the queries of a user, which begin at `first`. */
+/* Sums the hits of one kind of list (`slot`) over the queries of a user, which begin at `first`. */
 static struct list_hits sum_of_user(const struct measuring *m, size_t first, size_t slot)
 {
     struct list_hits sum = {0};
@@ -191,8 +192,8 @@ static void choose_requests(struct measuring *m)
         m->served_as = m->knows_all_seen ? DISCOVER : FIRST_SERVED;
 }
 
-/* Sets m->pasts and *share if users repeat. Training files that cannot be read are no error,
- * because only the comparison with own items needs them. */
+/* Sets m->pasts and *share if users come back to items that they have had. Training files that cannot be read are no
+ * error, because only the baseline of the user's own items needs them. */
 static enum status look_for_repeats(struct measuring *m, double *share, struct error *err)
 {
     const struct list_recall_spec *spec = m->queries.spec;

@@ -17,7 +17,8 @@
 
 enum { LIST_MOST_TASKS = 64 };
 
-/* Users count as repeating items from this share of the targets on. With retrieve.keep_seen, any repeat is enough. */
+/* Users count as repeating items if at least this share of their test items are ones that they have had before. With
+ * retrieve.keep_seen, any repeat is enough. */
 #define LIST_LEAST_REPEATS 0.05
 
 /* Up to this share, test rows that are older than training rows may just have come late. */
@@ -30,11 +31,11 @@ struct list_recall_spec {
     size_t task; /* the task whose positive rows are the requests, among all tasks */
     const struct source_cfg *source;
     uint64_t one_in; /* only the users whose hash is divisible by this are measured */
-    /* So many tasks after `task` make requests too, each for its own sample of the users. */
+    /* The number of tasks after `task` whose positive rows are requests too, each for its own sample of the users. */
     size_t n_later;
     uint64_t later_one_in[LIST_MOST_TASKS - 1];
-    /* The settings of the model's run, whose files tell what users have had. With NULL, repeats are not
-     * measured. Unless its counters go further, the model knows no row after trained_until. */
+    /* The settings of the model's run, whose training files tell which items users have had. With NULL, lists with
+     * repeated items are not measured. Unless its counters go further, the model knows no row after trained_until. */
     const struct settings *trained;
     double trained_until;
     size_t n_threads;

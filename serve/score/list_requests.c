@@ -23,10 +23,11 @@ struct reading {
     /* The columns that are kept: the item's, those of the time, those of `where`, and then any others. */
     const char **kept;
     size_t n_kept, user;   /* user: its index in `kept`, or SIZE_MAX if there is none */
-    size_t *event_columns; /* [mtps_n_event_inputs] each event input's place among the kept columns, or SIZE_MAX */
+    size_t *event_columns; /* [mtps_n_event_inputs] each event input's index among the kept columns, or SIZE_MAX */
     struct expr *time;     /* computes a row's time; NULL: the rows give no events */
-    /* The source's `where`, or NULL. Counters also count the rows that it leaves out. Only if the bundle lacks those
-     * is it set: all rows are then read as events, and it chooses the requests. */
+    /* The source's `where`, or NULL if the reader applies it. Counters also count the rows that it leaves out. If
+     * the bundle has not counted those, all rows are read as events, and this expression chooses the requests among
+     * them. */
     struct expr *where;
     struct source_cfg source;
     struct expr_scratch *scratch;
@@ -50,7 +51,8 @@ const char *list_user_column(const struct mtps_model *m)
     return m->schema->plan->columns[m->history.user].name;
 }
 
-/* The lists of a user may have a finer time than data.time, which may be that of the session. */
+/* Prefers the time of a user's list counters, which may be finer than data.time. That may be the time of a whole
+ * session. */
 const struct text_cfg *list_clock(const struct mtps_model *m)
 {
     for (size_t i = 0; i < m->history.n_counters; i++) {
@@ -195,7 +197,7 @@ static uint64_t guest_of(const struct reading *r)
     return hash;
 }
 
-/* A bit for each task whose sample has the user. */
+/* Returns a bit for each task whose sample of the users includes this one. */
 static uint64_t tasks_of_user(const struct list_recall_spec *spec, uint64_t user)
 {
     uint64_t tasks = hash_mix(user) % spec->one_in == 0;

@@ -14,8 +14,8 @@ struct logged_row {
     const struct mtps_value *event; /* [mtps_n_event_inputs] the row as an event, or NULL if it is none */
     uint64_t item;                  /* list_item_key() of the item's id, or 0 */
     bool is_positive;               /* the row is positive for spec.task, whether it is measured or not */
-    /* A bit for each task that has the row as a target, from spec.task on. Of a query's rows with one item, the last
-     * has the bits of all, and the others have none. */
+    /* A bit for each task for which the row is a positive one to find, from spec.task on. Of a query's rows with one
+     * item, the last has the bits of all, and the others have none. */
     uint64_t tasks;
     const struct mtps_value *request; /* [n_wide] the row as a request, or NULL if it is in no query */
     uint64_t request_hash;
@@ -32,7 +32,7 @@ enum status list_requests_read(const struct list_recall_spec *spec, struct list_
                                struct error *err) MUST_USE;
 void list_requests_close(struct list_requests *r);
 
-/* The column of the user, and the time of events. Either may be NULL. */
+/* Return the column that identifies the user, and the expression for the time of events. Either may be NULL. */
 const char *list_user_column(const struct mtps_model *m);
 const struct text_cfg *list_clock(const struct mtps_model *m);
 

@@ -1,5 +1,6 @@
-/* Weighs each user's items. A weight is kept as its logarithm, and grows with the time of its row. So nothing has to
- * fade, and no time is too late or too early for it. */
+/* Weighs each user's past items by how often and how recently the user has had them. A weight is kept as its
+ * logarithm, and grows with the time of its row. So nothing has to fade, and no time is too late or too early for
+ * it. */
 #include "serve/score/own_items.h"
 
 #include <assert.h>
@@ -17,7 +18,8 @@
 #define WHAT "the users' own items"
 
 static const double HALF_LIVES_OF_SPAN = 4;
-/* The weights of an item that only the bundle's lists tell of, and of one without a positive row. */
+/* The weights of a past item that is only known from the bundle's lists for the user, and of one that the user had
+ * without a positive label. */
 static const double ONLY_LISTED = -DBL_MAX, UNWANTED = -(double)INFINITY;
 
 enum entry_kind { ENTRY_POSITIVE, ENTRY_OTHER, ENTRY_LISTED };
@@ -36,9 +38,9 @@ struct weighed_item {
 
 struct own_items {
     const struct user_pasts *pasts;
-    struct weighed_item *v; /* [n] the user's past items, the heaviest first, and then those of events */
+    struct weighed_item *v; /* [n] the user's past items by falling weight, and then those of the request's events */
     size_t n;
-    uint32_t *places; /* [items.n] each item's place in v, plus 1; 0 if the user has not had it */
+    uint32_t *places; /* [items.n] each item's index in v, plus 1; 0 if the user has not had it */
     struct weighed_item *best;
     struct mtps_value *ids;
 };
@@ -53,7 +55,7 @@ struct user_pasts {
     struct entry *entries;
     size_t n_entries, max_entries;
     size_t *first_entry; /* [users.n + 1] */
-    double growth;       /* how much a weight's logarithm grows in a second */
+    double growth;       /* how much the logarithm of a row's weight grows for each second that the row is later */
     struct own_items *of_thread;
     struct arena arena;
 };
@@ -156,8 +158,8 @@ static int by_user_and_weight(const void *a, const void *b)
     return by_value(&y->weight, &x->weight);
 }
 
-/* Sets p->growth from the median time span of the users. Each user has one vote, so neither a bot nor a few wrong
- * times decide. */
+/* Sets p->growth, the rate at which later rows weigh more, from the median time span of the users' rows. Each user
+ * has one vote, so neither a bot nor a few wrong times decide. */
 static enum status choose_growth(struct user_pasts *p, struct error *err)
 {
     double *spans, first = INFINITY, last = -(double)INFINITY;
@@ -179,7 +181,7 @@ static enum status choose_growth(struct user_pasts *p, struct error *err)
     return ST_OK;
 }
 
-/* The weight after one more positive row. */
+/* Returns the logarithm of an item's weight after one more positive row at this time. */
 static double with_row(const struct user_pasts *p, double weight, double time)
 {
     double more = isfinite(time) ? p->growth * time : 0;
@@ -294,7 +296,8 @@ static int heaviest_first(const void *a, const void *b)
 struct id_list own_items_best(struct own_items *own, size_t k)
 {
     const struct user_pasts *p = own->pasts;
-    /* The items are nearly in order, so few are as heavy as the lightest of the first k. */
+    /* Only the items that weigh at least as much as the lightest of the first k are sorted. They are few, since the
+     * items are nearly in order. */
     double least = INFINITY;
     size_t n = 0;
     for (const struct weighed_item *w = own->v; w < own->v + own->n; w++) {

@@ -11,7 +11,7 @@
 
 #include "serve/score/list_queries.h"
 
-/* The past of all users of some queries, which are borrowed. Destroy it also after a failure. */
+/* The items that the users of some queries have had. The queries are borrowed. Destroy it also after a failure. */
 struct user_pasts;
 enum status user_pasts_create(const struct list_queries *queries, struct user_pasts **out, struct error *err) MUST_USE;
 void user_pasts_destroy(struct user_pasts *p);
@@ -30,7 +30,8 @@ struct id_list {
     size_t n;
 };
 struct id_list own_items_all(struct own_items *own);
-/* Returns the user's k heaviest items, filled up with those that are popular lately. Popularity also decides ties. */
+/* Returns the k items that the user has had most often and most recently, filled up with those that are popular
+ * lately. Popularity also decides ties. */
 struct id_list own_items_best(struct own_items *own, size_t k);
 /* The k items that are most popular lately, of those that the user has not had. */
 struct id_list own_items_popular_others(struct own_items *own, size_t k);

@@ -116,7 +116,8 @@ static enum status answer(const struct past_reader *r, enum question question, c
     return expr_eval(r->questions[question], r->inputs, r->scratch, out, err);
 }
 
-/* Evaluates one question for a row. *out keeps its value if the configuration has no such expression. */
+/* Evaluates the configured condition `question` on a row. *out keeps its value if the configuration has no such
+ * expression. */
 static enum status decide(const struct past_reader *r, enum question question, const struct raw_row *row, bool *out,
                           struct error *err)
 {

@@ -13,8 +13,8 @@
 /* An empty list of missing values, for the columns where the model decides what is missing. */
 static const struct list_cfg nothing;
 
-/* Adds a column to those that are read, unless it is there with the same texts for a missing
- * value. Returns its place in a row's fields. */
+/* Adds a column to those that are read, unless it is there with the same texts for a missing value. Returns its
+ * index in a row's fields. */
 static size_t need_column(struct row_scoring *s, const char *name, const struct list_cfg *missing)
 {
     for (size_t i = 0; i < s->n_names; i++)
@@ -84,7 +84,7 @@ static bool can_be_joined(const struct row_scoring *s, const char *name)
     return true;
 }
 
-/* Whether the column is a list without times, which cannot be computed from the scored files. */
+/* Whether the column is a list counter without times, which cannot be computed from the scored files. */
 static bool is_untimed(const struct row_scoring *s, const char *name)
 {
     const struct counter_cfg *c = counter_named(&s->model->settings->data, name);
@@ -96,8 +96,9 @@ static bool takes_states(const struct row_scoring *s, const char *name)
     return (s->spec->as_requests || is_untimed(s, name)) && is_counted(s, name);
 }
 
-/* Whether an input is read from the files and sent to the model. Side tables are the model's own, unless the files
- * are a table of users or items themselves. A column of the files wins over a counter's state. */
+/* Whether an input is read from the files and sent to the model. The columns of side tables come from the bundle,
+ * unless the files are a table of users or items themselves. A column of the files wins over a counter's state in
+ * the bundle. */
 static bool is_sent(const struct row_scoring *s, size_t place)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -138,7 +139,8 @@ static size_t column_of_states(const struct row_scoring *s, const char *name)
     return SIZE_MAX;
 }
 
-/* Warns that the bundle's vectors stay in use, since those of another encoder would spoil every score. */
+/* Warns that the bundle's vectors stay in use, since the side files' vectors come from another encoder and would
+ * spoil every score. */
 static enum status keep_stored_vectors(struct row_scoring *s)
 {
     char text[sizeof s->bad_vector.text + 64];
@@ -201,8 +203,8 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* Gives the columns that labels may read. A file of users or items has no labels in event logs or counters, and
- * lacks the time to look for them. */
+/* Gives the columns that labels may read. For a file of users or items, those of event logs and counters are left
+ * out: it has no such labels, and no time column to look them up by. */
 static enum status find_label_columns(struct row_scoring *s, struct raw_columns *out, struct error *err)
 {
     const struct raw_columns *all = &s->files.columns;
@@ -241,7 +243,8 @@ static enum status open_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* Returns the source of a column. A sparse file may have any column, even if its first rows do not show it. */
+/* Returns the data source that a column comes from. A sparse file may have any column, even if its first rows do not
+ * show it. */
 static struct loaded_origin origin_of(const struct row_scoring *s, const char *name)
 {
     const size_t i = name_index_find(&s->files.index, name);
@@ -250,7 +253,7 @@ static struct loaded_origin origin_of(const struct row_scoring *s, const char *n
     return (struct loaded_origin){.source = owner < 0 ? &s->files.source : &s->files.data.joins[owner].source};
 }
 
-/* Tells the model whose keys apply to each value that it gets from the files. */
+/* Tells the model which data source each input comes from, so that it is parsed with that source's settings. */
 static enum status name_origins(struct row_scoring *s, struct error *err)
 {
     struct loaded_origin *origins;

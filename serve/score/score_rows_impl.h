@@ -37,17 +37,17 @@ struct row_scoring {
     const char **names;
     const struct list_cfg **missing;
     size_t n_names;
-    size_t *keep, *inputs; /* places in `names`; SIZE_MAX for an optional input that is not read */
-    size_t *keep_states;   /* [n_keep] a kept counter's column, from column_of_states(); it has no place in `keep` */
-    size_t n_values;       /* values in a row of the model */
-    struct file_vectors *newer; /* [n_values]; where one has a model, `inputs` has the place of the id */
+    size_t *keep, *inputs; /* indexes in `names`; SIZE_MAX for an optional input that is not read */
+    size_t *keep_states; /* [n_keep] the model's column for a kept counter that the bundle computes, and `keep` lacks */
+    size_t n_values;     /* values in a row of the model */
+    struct file_vectors *newer; /* [n_values] side files' vectors; if in use, `inputs` has the id's index */
     struct error bad_vector;    /* why a column of vectors is joined as text instead */
     struct raw_followed followed;
     struct raw *raw;
     struct threads *threads;
     struct chunk_share shares[MOST_SHARES];
-    size_t n_shares, filling; /* the shares before `filling` wait to be scored */
-    /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
+    size_t n_shares, filling; /* the chunks of rows in `shares`; those before `filling` wait to be scored */
+    /* The scorer that parses the rows of all threads, so that its warnings cover all rows. It is that of shares[0]. */
     struct mtps_scorer *reader;
     struct mtps_value *row;   /* [n_values] */
     struct mtps_value *items; /* room for the items of the row's lists */
@@ -64,8 +64,8 @@ struct row_scoring {
     struct arena *texts; /* owns the texts of the current block */
     uint64_t rows;
     const struct row_slice *slice; /* the rows to score; NULL: all rows of the files */
-    uint64_t n_dealt;              /* the rows of all the slice's parts so far */
-    uint64_t n_own, n_own_bad;     /* the rows of this part, and its bad ones */
+    uint64_t n_dealt;              /* the rows of the slice's range so far, including those that others score */
+    uint64_t n_own, n_own_bad;     /* the rows that this process scores, and its bad ones */
     uint64_t n_read, *n_matched;   /* the rows that were read, and [n_joins] those with a match */
     struct score_warnings warnings;
 };

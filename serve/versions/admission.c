@@ -10,8 +10,8 @@ static enum status run_has_finished(UNUSED struct destination *d, struct new_ver
     return unfinished_run_refuse(v->run, err);
 }
 
-/* Refuses a place that is a single version. A server ignores the subfolders of a folder that has a model file of its
- * own. */
+/* Refuses a destination that is a single version and not a folder of versions. A server ignores the subfolders of a
+ * folder that has a model file of its own. */
 static enum status holds_versions(struct destination *d, UNUSED struct new_version *v, struct error *err)
 {
     char file[PATH_MAX];
@@ -30,8 +30,8 @@ static enum status folder_is_ours(struct destination *d, UNUSED struct new_versi
     return destination_lock(d, err);
 }
 
-/* Gives the new version the served one's name. A job's folder has the version that its address serves, but an
- * export's copy is empty. */
+/* Gives the new version the model name of the served one. For an address, a job finds that in its local folder, but
+ * an export's local folder is empty, so it asks the store. */
 static enum status keeps_served_name(struct destination *d, struct new_version *v, UNUSED struct error *err)
 {
     if (!v->name) return ST_OK;
@@ -54,8 +54,8 @@ static enum status number_is_free(struct destination *d, struct new_version *v, 
 
 enum { EXPORT = 1 << WRITER_EXPORT, REISSUE = 1 << WRITER_REISSUE, JOB = 1 << WRITER_JOB };
 
-/* The checks, each with its stage and its writers. A job's journal records each number before its version is
- * written, so a job takes destination_newest() + 1 itself. */
+/* The checks of a new version, each with its stage and the writers that it applies to. None numbers a job's version:
+ * its journal records each number before the version is written, so a job takes destination_newest() + 1 itself. */
 static const struct check {
     enum admission_stage stage;
     unsigned writers;

@@ -10,11 +10,12 @@
 
 enum admission_stage {
     ADMIT_WRITER, /* once, before any work; a job gets its folder here */
-    ADMIT_PLAN,   /* before each version is written; this may change its name and raise its number */
+    ADMIT_PLAN,   /* before each version is written; the checks may change its name and raise its number */
     ADMIT_FILES   /* when its files are written; destination_commit() calls this */
 };
 
-/* Makes the checks of this stage that apply to d->writer. A changed v->name is valid until the next call. */
+/* Runs the checks that a new version must pass at this stage to enter a served folder, as far as they apply to
+ * d->writer. A changed v->name is valid until the next call. */
 enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v,
                             struct error *err) MUST_USE;
 

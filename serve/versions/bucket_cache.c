@@ -67,8 +67,8 @@ static enum status check_presence(struct round *r, const struct bucket_version *
     return st;
 }
 
-/* Whether a local version may stay. Readers take the highest number, so one that the store has withdrawn or hidden
- * must not stay above those that it has. */
+/* Whether a local version may stay. Readers take the highest number, so a version that the store no longer offers
+ * must not stay above those that it does. */
 static bool is_not_in_the_way(void *round, uint64_t version)
 {
     const struct round *r = round;

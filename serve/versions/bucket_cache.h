@@ -12,8 +12,8 @@ struct bucket_cache {
     const char *address; /* borrowed */
     struct bucket_files files;
     uint64_t state;   /* the hash of the listing that the folder is up to date with, or 0 */
-    uint64_t newest;  /* the highest number in the last listing, usable or not */
-    uint64_t warm_up; /* the stamp of the rows for warming up, or 0 */
+    uint64_t newest;  /* the highest version in the last listing, usable or not */
+    uint64_t warm_up; /* a stamp of the downloaded file of rows for warming up a server, or 0 */
 };
 
 /* Opens `dir` as the cache of an address that bucket_index_find() takes. No request is made yet. ST_BUSY if another

@@ -13,7 +13,7 @@
 #include "common/base/os/shared_file.h"
 #include "serve/infer/loaded.h"
 
-/* Beside a model file: the stamp of the object that it copies. */
+/* The file beside a downloaded model file that identifies the object from which it was copied. */
 #define STAMP_FILE ".source"
 
 static void replace_text(char *text, size_t size, const char *from, const char *to)
@@ -76,7 +76,7 @@ static enum status fetch_part(struct bucket_files *f, const char *folder, const 
     return version_folder_add_part(&f->folder, temp, id, err);
 }
 
-/* Fetches the parts that a model file names, and tells its base. */
+/* Fetches the parts that a model file names. If the file is a delta, *base gets the version that it is based on. */
 static enum status fetch_parts(struct bucket_files *f, const char *model, const char *folder, uint64_t *base,
                                struct error *err)
 {
@@ -119,9 +119,9 @@ enum status bucket_files_note_source(const struct bucket_files *f, const struct 
     return file_write_atomic(path, &stamp, sizeof stamp, err);
 }
 
-/* Gives a temporary folder with a model file the version's number. If the store has replaced the
- * version, only that file is exchanged, so that readers never miss the number. A job reads from the
- * file's time which rows the version may have learnt. */
+/* Turns a temporary folder with a downloaded model file into the local version. If the store has replaced the
+ * version, only that file is exchanged, so that the number never vanishes for readers. A job reads from the file's
+ * time which rows the version may have learnt. */
 static enum status commit(const struct bucket_files *f, const struct bucket_version *v, const char *temp,
                           const char *model, struct error *err)
 {

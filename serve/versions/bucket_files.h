@@ -30,18 +30,17 @@ void bucket_files_close(struct bucket_files *f);
 /* Creates and locks the folder again if somebody has removed it, as a cleaner of caches may. */
 enum status bucket_files_restore(struct bucket_files *f, struct error *err) MUST_USE;
 
-/* Downloads what the folder lacks of this version. ST_NOINPUT if one of its objects is missing,
- * and ST_DATA if one is damaged. With is_alone, no base may have a higher number than the
- * version, since readers would take that base instead. */
+/* Downloads the files of this version that the folder lacks. ST_NOINPUT if one of its objects is missing, and
+ * ST_DATA if one is damaged. With is_alone, no base of a delta may have a higher number than the version, since
+ * readers would take that base instead. */
 enum status bucket_files_fetch(struct bucket_files *f, const struct bucket_version *v, bool is_alone,
                                struct error *err) MUST_USE;
 
-/* Notes that the folder's version of this number is the original of that object, which then need
- * not be downloaded. */
+/* Notes that the local version with v's number is what was uploaded as v, which then need not be downloaded. */
 enum status bucket_files_note_source(const struct bucket_files *f, const struct bucket_version *v,
                                      struct error *err) MUST_USE;
 
-/* Rewrites an error about a local copy so that it names the original. Gives st back. */
+/* Rewrites an error about a downloaded file so that it names the original in the object store. Gives st back. */
 enum status bucket_name_original(struct error *err, enum status st, const char *copy, const char *original);
 
 #endif

@@ -26,7 +26,8 @@ uint64_t bucket_generation_after(uint64_t generation)
     return ((generation >> 32) + 1) << 32 | unique_number();
 }
 
-/* The generation in whose folder the name lies, or 0. Only our own spelling counts. */
+/* Returns the number of the job's subfolder generation-G-R in which an object's name lies, or 0. Only the spelling
+ * that mtps writes counts. */
 static uint64_t parse_generation(const char *name)
 {
     char own[BUCKET_GENERATION_NAME], *end;
@@ -130,8 +131,8 @@ static int by_number(const void *a, const void *b)
     return order ? order : x->is_onnx - y->is_onnx;
 }
 
-/* Drops the versions that a later generation hides: from the latest generation back, the numbers of published
- * versions must fall. Exported versions compete by their numbers alone, as on disk. */
+/* Drops the versions that a later start of a job (a generation) has replaced: from the latest start back, the
+ * numbers of published versions must fall. Exported versions compete by their numbers alone, as on disk. */
 static void drop_hidden(struct bucket_index *x)
 {
     size_t n = 0;

@@ -18,9 +18,10 @@
 #include "common/remote/remote.h"
 
 #define BUCKET_ONNX_FILE "model.onnx"
-#define BUCKET_LEASE_FILE "STARTED" /* the lease's file in a generation's folder (bucket_lease.h) */
+#define BUCKET_LEASE_FILE "STARTED" /* a running job renews it in its subfolder (bucket_lease.h) */
 
-/* What the name of an object says. A generation is G << 32 | R, or 0 outside of any. */
+/* What the name of an object in a folder of versions says. Each start of a job writes into a subfolder of its own, a
+ * *generation*, numbered G << 32 | R with a count G and a random R. It is 0 for an object outside of any. */
 struct bucket_name {
     uint64_t generation;
     uint64_t version; /* the version whose folder has the object; otherwise 0 */
@@ -32,7 +33,8 @@ struct bucket_name bucket_name_parse(const char *name);
 
 enum { BUCKET_GENERATION_NAME = 32 };
 void bucket_generation_name(uint64_t generation, char out[BUCKET_GENERATION_NAME]);
-/* A new generation that follows this one, which may be 0. */
+/* Returns a new generation (the number of a job's own subfolder at an address) that follows this one, which may be
+ * 0. */
 uint64_t bucket_generation_after(uint64_t generation);
 
 /* Joins an address or a path and a name with one slash. */
@@ -50,18 +52,18 @@ uint64_t bucket_version_stamp(const struct bucket_version *v);
 
 struct bucket_index {
     struct remote_listing objects;
-    struct bucket_version *versions; /* the versions that are not hidden, newest first */
+    struct bucket_version *versions; /* the versions that no later start of a job has replaced, newest first */
     size_t n_versions, capacity;
-    uint64_t generation; /* the latest generation that has any object, or 0 */
-    uint64_t state;      /* a hash of the listing, apart from renewals of leases; never 0 */
+    uint64_t generation; /* the latest job's subfolder that has any object, as in struct bucket_name; or 0 */
+    uint64_t state;      /* a hash of the listing, apart from the leases that running jobs renew; never 0 */
     bool is_one_version; /* the address names a version, not a folder of them */
     struct arena arena;
 };
 
 /* Lists a folder of versions, usually with one request. Close *out also after a failure. */
 enum status bucket_index_read(const char *address, struct bucket_index *out, struct error *err) MUST_USE;
-/* Lists versions as bucket_index_read() does, but the address may also name one version: FOLDER/N in whichever
- * generation it lies, another folder with a model file, or a file NAME.mtps. The last two get the number 1. */
+/* Lists versions as bucket_index_read() does, but the address may also name one version: FOLDER/N in whichever job's
+ * subfolder it lies, another folder with a model file, or a file NAME.mtps. The last two get the number 1. */
 enum status bucket_index_find(const char *address, struct bucket_index *out, struct error *err) MUST_USE;
 void bucket_index_close(struct bucket_index *x);
 

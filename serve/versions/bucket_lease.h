@@ -9,7 +9,8 @@
 #include "common/base/background.h"
 #include "serve/versions/bucket_index.h"
 
-/* A job's lease. A zeroed one is not held. One that is held must not be moved. */
+/* A job's lease on an address in an object store, which keeps other jobs from publishing there. A zeroed one is not
+ * held. One that is held must not be moved. */
 struct bucket_lease {
     char object[PATH_MAX], owner[256];
     uint64_t renewals;
@@ -19,12 +20,12 @@ struct bucket_lease {
     atomic_bool stops;
 };
 
-/* Waits until the job of the latest generation in `index` has ended, or gives ST_BUSY if it still lives. `mirror` is
- * this job's checkpoint.mirror, or NULL. A job with the same mirror is an earlier start of the same run, and is
- * replaced at once. */
+/* Waits until the last job that has published at the address, according to `index`, has ended, or gives ST_BUSY if
+ * it still lives. `mirror` is this job's checkpoint.mirror, or NULL. A job with the same mirror is an earlier start
+ * of the same run, and is replaced at once. */
 enum status bucket_lease_await(const char *address, const struct bucket_index *index, const char *mirror,
                                struct error *err) MUST_USE;
-/* Writes the lease into the folder of a new generation, and keeps renewing it. */
+/* Writes the lease into the job's new subfolder at the address, and keeps renewing it. */
 enum status bucket_lease_take(struct bucket_lease *l, const char *folder, const char *mirror,
                               struct error *err) MUST_USE;
 /* Stops renewing the lease, and writes nothing. */

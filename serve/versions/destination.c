@@ -1,7 +1,7 @@
 /* Commits versions to a folder or a store. Each upload begins with a listing. It shows whether the number is still
  * free, which parts the store lacks, what there is to remove, and whether a later job has started. Nothing depends
- * on that last check being in time, since a job never writes outside its generation, and never removes anything from
- * a later one. */
+ * on that last check being in time, since a job never writes outside its own subfolder (its generation), and never
+ * removes anything from a later job's. */
 #include "serve/versions/destination.h"
 
 #include <errno.h>
@@ -33,7 +33,7 @@ static void *await_store(void *destination)
     work_stop_counting();
     remote_set_patience((struct remote_patience){INFINITY, &d->outage.stop});
     enum status ignored = bucket_index_read(d->address, &index, &why);
-    (void)ignored; /* a refusal is an answer too, and the next upload reports it */
+    (void)ignored; /* a refusal also shows that the store is back, and the next upload reports it */
     bucket_index_close(&index);
     atomic_store(&d->outage.is_over, true);
     return NULL;
@@ -42,10 +42,10 @@ static void *await_store(void *destination)
 static void begin_outage(struct destination *d, const struct error *why)
 {
     d->outage.why = *why;
-    *d->outage.why.hint = '\0'; /* the hint is about the patience of commands, not of a job */
+    *d->outage.why.hint = '\0'; /* the hint is about how long commands wait, and not for a job */
     atomic_store(&d->outage.is_over, false);
     atomic_store(&d->outage.stop, false);
-    /* Without the thread, the next upload asks the store itself. */
+    /* If the thread that waits for the store cannot start, the next upload tries the store itself. */
     enum status ignored = background_start(&d->outage.thread, "outage", "a thread", await_store, d, NULL);
     (void)ignored;
 }
@@ -235,8 +235,8 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 
 /* ---- uploading ---- */
 
-/* Runs the checks of ADMIT_FILES. At an address, this follows the listing, which shows whether the erasures have
- * changed. */
+/* Runs the checks on a version's finished files (ADMIT_FILES). At an address, this follows the listing, which shows
+ * whether the erased ids have changed. */
 static enum status admit_files(struct destination *d, const struct new_version *v, struct error *err)
 {
     struct new_version written = *v;
@@ -254,8 +254,8 @@ static enum status check_generation(struct destination *d, struct error *err)
                       "stop this job; to take the address back, stop the other one too, and restart this one");
 }
 
-/* Fails if the address has an export with a number as high as the candidate's, which servers take. It is fetched, so
- * that the job must match it like any version that another job has put into its folder. */
+/* Fails if somebody has exported a version to the address with at least this number, which servers would prefer.
+ * That version is fetched, so that the job treats it like any version that another has put into its folder. */
 static enum status check_exports(struct destination *d, uint64_t number, struct error *err)
 {
     const struct bucket_version *v = d->index.versions, *end = v + d->index.n_versions;
@@ -268,8 +268,8 @@ static enum status check_exports(struct destination *d, uint64_t number, struct 
                      v->number);
 }
 
-/* Whether somebody else has written a part. A job uploads a model file after its parts, so that holds for one that
- * is newer than the job's last upload. */
+/* Whether somebody else has overwritten a part in the store. A job uploads a model file after its parts, so that
+ * holds for a part that is newer than the job's last upload. */
 static bool was_overwritten(const struct destination *d, const struct remote_entry *part)
 {
     const struct bucket_version *last = bucket_index_version(&d->index, d->uploaded);
@@ -356,7 +356,7 @@ enum status destination_commit(struct destination *d, const struct new_version *
 {
     TRY(*d->address ? upload_unless_down(d, v, err) : admit_files(d, v, err));
     TRY(version_folder_commit(&d->folder, v->temp, v->number, err));
-    if (v->name == d->served.name) d->served.number = v->number; /* which spares the next version reading the name */
+    if (v->name == d->served.name) d->served.number = v->number; /* spares the next version reading the name */
     return ST_OK;
 }
 

@@ -37,19 +37,19 @@ struct destination {
     struct bucket_lease lease;   /* a job's lease on its address */
     struct lock *lock;           /* a job's lock on its folder */
     struct known_versions known; /* the versions in a job's folder */
-    bool is_temporary;           /* the folder is an export's copy of the address */
+    bool is_temporary;           /* `folder` is an export's temporary local copy of the address */
     struct bucket_cache cache;   /* fetches versions from the address into the folder */
     struct bucket_index index;   /* the listing from the start, or from just before the last upload */
-    uint64_t generation;         /* a job's generation at the address; 0 for an export */
-    char target[PATH_MAX];       /* the address, or the folder of the generation there */
-    uint64_t uploaded;           /* the number of the last upload */
+    uint64_t generation;   /* the number of a job's own subfolder at the address (bucket_index.h); 0 for an export */
+    char target[PATH_MAX]; /* where uploads go: the address, or the job's own subfolder there */
+    uint64_t uploaded;     /* the version that was uploaded last */
     struct named_version served; /* the newest bundle, when it was last looked for */
     struct store_outage outage;
-    uint64_t erasures_stamp; /* of the file that `erasures` were read from */
+    uint64_t erasures_stamp; /* a stamp of the file that `erasures` were read from, to notice changes */
 };
 
-/* Opens the destination of an export. A folder is not created yet, and the copy of an address lies in $TMPDIR. Close
- * *d also after a failure. */
+/* Opens the folder or address to which an export writes its version. A folder is not created yet, and the local copy
+ * of an address lies in $TMPDIR. Close *d also after a failure. */
 enum status destination_open(struct destination *d, const char *place, enum writer_kind writer,
                              struct error *err) MUST_USE;
 struct job_place {
@@ -57,8 +57,8 @@ struct job_place {
     const char *copy;   /* the local folder for an address; it is left with only the version that the store serves */
     const char *mirror; /* checkpoint.mirror, or NULL (bucket_lease.h) */
 };
-/* Opens the destination of a job, which holds its place alone; ST_BUSY if another job does. Close *d also after a
- * failure. */
+/* Opens the folder or address to which a job publishes, and claims it for this job alone; ST_BUSY if another job has
+ * it. Close *d also after a failure. */
 enum status destination_claim(struct destination *d, struct job_place job, struct error *err) MUST_USE;
 /* Whether a job could write versions into this folder. It changes nothing, and any address passes. */
 enum status destination_check(const char *place, struct error *err) MUST_USE;
@@ -67,7 +67,8 @@ void destination_close(struct destination *d);
 /* ---- for admission.c ---- */
 
 enum status destination_refuse_single_version(const char *place, struct error *err) MUST_USE;
-/* Ends the publishing of any earlier job at the address. ST_BUSY if that job still lives. */
+/* Gives the job a new subfolder of its own at the address, which ends the publishing of any earlier job there.
+ * ST_BUSY if that job still lives. */
 enum status destination_begin_generation(struct destination *d, struct error *err) MUST_USE;
 /* Creates and locks a job's folder, unless it has the lock. ST_BUSY if another job does. */
 enum status destination_lock(struct destination *d, struct error *err) MUST_USE;
@@ -91,7 +92,7 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 
 struct new_version {
     uint64_t number;
-    bool has_given_number;        /* the number stays, even if servers prefer another version */
+    bool has_given_number;        /* the number was asked for, and stays even if servers then prefer another version */
     const char *run;              /* the run directory or checkpoint that an export was given */
     const char *name;             /* the model's name in a bundle; NULL for an ONNX graph */
     const char *temp;             /* the temporary folder with the version's files, from version_folder_temp() */
@@ -111,14 +112,17 @@ enum status destination_commit(struct destination *d, const struct new_version *
  * It costs a listing, and a failure only costs that download. */
 void destination_note_upload(struct destination *d);
 
-/* The `keep` of destination_trim() that removes no version, and leaves an address alone. A job removes all but the
- * newest `keep` published versions after each commit, and passes this at any other time. Then it removes the parts
- * that neither a version nor in_use names; in_use may be NULL. Exported versions stay. */
+/* The `keep` of destination_trim() that removes no version, and leaves an address alone.
+ *
+ * destination_trim() removes all but the newest `keep` published versions, and then the parts that neither a version
+ * nor in_use names; in_use may be NULL. Exported versions stay. A job passes a real `keep` after each commit, and
+ * this one at any other time. */
 #define DESTINATION_KEEP_ALL SIZE_MAX
 enum status destination_trim(struct destination *d, size_t keep, const struct part_ids *in_use,
                              struct error *err) MUST_USE;
 
-/* Removes a version at once. Its parts go with the next trimming, or with the last version of an earlier generation. */
+/* Removes a version at once. Its parts go with the next destination_trim() or, if an earlier start of a job has
+ * uploaded them, with that start's last version. */
 enum status destination_remove(struct destination *d, uint64_t version, struct error *err) MUST_USE;
 
 /* ---- erased ids ---- */
@@ -130,16 +134,16 @@ enum status destination_read_erasures(struct destination *d, struct error *err) 
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 enum status destination_record_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 
-/* Somebody who can write some versions again, without the erased ids. */
+/* Callbacks that write some earlier versions again, without the erased ids. */
 struct version_renewer {
     bool (*owns)(void *arg, const struct destination *d, uint64_t version);
     /* Writes a version again that has been removed, but is still open as `old`. After a failure it stays removed. */
     void (*renew)(void *arg, uint64_t version, const struct mtps_model *old);
     void *arg;
 };
-/* Takes back the earlier versions that have newly erased ids, so that no rollback serves them: it renews or deletes
- * those that were published, and warns of exports. Call it once version `clean` has been committed. `renewer` may be
- * NULL. A failure is a warning, and the next call makes up for it. */
+/* Takes back the earlier versions that have newly erased ids, so that no rollback serves them. Published ones are
+ * written again by `renewer`, which may be NULL, or else deleted. Exported ones get a warning. Call it once version
+ * `clean`, which lacks those ids, has been committed. A failure is a warning, and the next call makes up for it. */
 void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
 
 /* Training waits for the store, so work that can be tried again later ends after this time. */

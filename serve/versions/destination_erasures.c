@@ -21,10 +21,10 @@ static const char *place_of(const struct destination *d)
 
 /* ---- the record ---- */
 
-/* A stamp that makes the record be read again, since the stamps of files are odd. */
+/* A stamp that no file has, since theirs are odd. It makes the file of erased ids be read again. */
 enum { UNKNOWN_STAMP = 2 };
 
-/* A number that changes with the file, or 0 if there is none. */
+/* Returns a number that changes with the folder's file of erased ids, or 0 if there is no such file. */
 static uint64_t stamp_of_record(const struct destination *d)
 {
     char path[PATH_MAX];
@@ -72,7 +72,8 @@ static enum status refuse_if_held(const struct destination *d, const char *bundl
     return st;
 }
 
-/* Compares no times for a followed job, whose rollback erases the ids again at an earlier time. */
+/* For a followed job, only the erased ids are compared and not the times of their erasure, since its rollback erases
+ * them again at an earlier time. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err)
 {
     struct arena arena = {0};
@@ -104,8 +105,8 @@ static bool has_generation(const struct bucket_index *index, uint64_t generation
     return false;
 }
 
-/* Removes a version from the store. The parts of an earlier generation go with its last version. The latest one may
- * be about to use its parts. */
+/* Removes a version from the store. The parts from an earlier start of a job go with that start's last version.
+ * Those of the latest start stay, since that job may be about to use them. */
 static enum status remove_at_address(struct destination *d, uint64_t number, struct error *err)
 {
     struct bucket_index *x = &d->index;
@@ -155,8 +156,8 @@ static enum status take_back(const struct sweep *s, uint64_t number, const struc
     return ST_OK;
 }
 
-/* Takes back one version if it has erased ids. A damaged one, which no server takes, is left alone, and so is an
- * ONNX graph, which is always an export. */
+/* Rewrites, deletes or warns of one earlier version if it has erased ids. A damaged one, which no server takes, is
+ * left alone, and so is an ONNX graph, which is always an export. */
 static enum status sweep_version(const struct sweep *s, uint64_t number, struct error *err)
 {
     struct destination *d = s->destination;
@@ -222,7 +223,7 @@ static enum status sweep(const struct sweep *s, uint64_t clean, struct error *er
     }
     mem_free(all.v);
     TRY(remove_unused_parts(d, err));
-    /* Somebody may have added ids meanwhile. */
+    /* Somebody may have erased more ids meanwhile. */
     if (!is_done || stamp_of_record(d) != stamp) return ST_OK;
     d->erasures.unswept.n = 0;
     return erasures_write(place_of(d), &d->erasures, err);

@@ -1,11 +1,11 @@
-/* Removes a job's old versions. The local folder is trimmed first, and then tells which parts the
- * job's generation at an address still needs. */
+/* Removes a job's old versions. The local folder is trimmed first, and then tells which of the parts that the job
+ * has uploaded to an address are still needed. */
 #include <string.h>
 
 #include "common/base/os/presence.h"
 #include "serve/versions/destination.h"
 
-/* The published versions from before the upload that stay. */
+/* The versions that were published before the latest upload and are not removed. */
 struct kept_versions {
     struct key_set numbers, generations;
 };
@@ -17,8 +17,9 @@ static bool is_in_local_folder(const struct destination *d, const char *object)
     return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || presence_may_exist(path);
 }
 
-/* Lists the earlier published versions that stay. The local folder vouches for the parts of this generation, so a
- * version that it lacks must go. That is one whose upload has succeeded after it was given up. */
+/* Lists the earlier published versions that stay in the store. Only the parts that the local folder has are kept for
+ * the running job, so a version of this job that the folder lacks must go. That is one whose upload has succeeded
+ * after it was given up. */
 static bool list_kept(const struct destination *d, size_t keep, struct kept_versions *out)
 {
     for (size_t i = 0; i < d->index.n_versions && out->numbers.n + 1 < keep; i++) {
@@ -33,8 +34,8 @@ static bool list_kept(const struct destination *d, size_t keep, struct kept_vers
     return true;
 }
 
-/* Whether an object must stay. Versions never share parts across generations, so those of an earlier one go with its
- * last version. */
+/* Whether an object must stay in the store. Versions from different starts of a job (generations) never share parts,
+ * so those of an earlier start go with its last version. */
 static bool is_needed(const struct destination *d, const struct kept_versions *kept, const char *object,
                       struct bucket_name name)
 {

@@ -1,4 +1,5 @@
-/* The file is a series of 8-byte words: the three lengths, the four arrays, and a hash of all that. */
+/* Reads and writes a folder's file of erased ids. It is a series of 8-byte words: the three lengths, the four
+ * arrays, and a hash of all that. */
 #include "serve/versions/erasures.h"
 
 #include <math.h>
@@ -110,7 +111,7 @@ static double until_at(const struct erased_ids *ids, size_t i)
     return ids->until ? ids->until[i] : (double)INFINITY;
 }
 
-/* Merges an id's stored time with an added one. `had` is NaN for a new id. */
+/* Merges the stored time up to which an id's rows are erased with an added one. `had` is NaN for a new id. */
 static double merge_until(double had, double added, double learnt_until)
 {
     if (isinf(added) && isfinite(learnt_until)) added = learnt_until;
@@ -123,7 +124,8 @@ static bool have_same_rows(const struct erased_ids *a, const struct erased_ids *
     return a->n_rows == b->n_rows && (!a->n_rows || !memcmp(a->rows, b->rows, a->n_rows * WORD));
 }
 
-/* Fills the arrays of *out, which have room for all ids. Returns whether any id or time is new. */
+/* Merges the stored and the added erased ids into the arrays of *out, which have room for all. Returns whether any
+ * id or time is new. */
 static bool merge(const struct erasures *old, const struct added_erasures *added, uint64_t *ids, double *until,
                   uint64_t *unswept, struct erasures *out)
 {
@@ -146,7 +148,8 @@ static bool merge(const struct erasures *old, const struct added_erasures *added
 
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed, struct error *err)
 {
-    /* The list of an id that is erased again is void. An id without a list loses all its rows. */
+    /* In a log without times, an erased id's old rows are listed. That list is void once the id is erased again, and
+     * an id without a list loses all its rows. */
     const struct erased_ids *listing = added->ids.n_rows || added->are_fresh ? &added->ids : &e->ids;
     const size_t most = e->ids.n + added->ids.n + 1;
     struct erasures all = {0};

@@ -11,7 +11,7 @@
 /* The erased ids of a folder. A zeroed struct has none. */
 struct erasures {
     struct erased_ids ids;     /* all erased ids; `until` is never NULL if there are any */
-    struct erased_ids unswept; /* the ids that earlier versions may still have */
+    struct erased_ids unswept; /* the erased ids that earlier versions in the folder may still have */
     struct arena arena;
 };
 void erasures_close(struct erasures *e);
@@ -25,16 +25,16 @@ enum status erasures_write(const char *folder, const struct erasures *e, struct 
 
 struct added_erasures {
     struct erased_ids ids;
-    double learnt_until; /* replaces an infinite `until`, unless it is NaN */
+    double learnt_until; /* replaces an infinite time in ids.until, unless it is NaN */
     bool are_fresh;      /* the ids have just been erased, perhaps for a second time */
 };
-/* Adds erased ids. One that is there already keeps the later of its finite times. A list of old rows replaces the
- * earlier one. *has_changed may be NULL. */
+/* Adds erased ids. An id that is there already keeps the later of its finite times in `until`. For a log without
+ * times, the added list of the ids' old rows replaces the stored one. *has_changed may be NULL. */
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed,
                          struct error *err) MUST_USE;
 
-/* Gives the ids of `wanted` that `had` lacks. With `by_time`, it also gives those of which `had` takes fewer rows for
- * old. The result is in the arena. */
+/* Gives the erased ids of `wanted` that `had` lacks. With `by_time`, it also gives those for which the erasure in
+ * `had` covers fewer of the id's rows. The result is in the arena. */
 enum status erasures_lacking(const struct erased_ids *wanted, const struct erased_ids *had, bool by_time,
                              struct arena *arena, struct erased_ids *out, struct error *err) MUST_USE;
 

@@ -50,7 +50,7 @@ static uint64_t unmix(uint64_t x)
     return x ^ x >> 30 ^ x >> 60;
 }
 
-/* The part that counter_key_add_part() has added to `seed` to give this key. */
+/* Inverts counter_key_add_part(): returns the hashed value of `of` that was mixed into `seed` to give this key. */
 static uint64_t part_of_key(uint64_t seed, uint64_t key)
 {
     const uint64_t rotated = unmix(key) - unmix(hash_pair(seed, 0));

@@ -147,7 +147,7 @@ enum status version_folder_commit(const struct version_folder *f, const char *te
 void version_folder_discard(const char *temp)
 {
     enum status st = file_remove_tree(temp, NULL);
-    (void)st; /* the next sweep tries again */
+    (void)st; /* the next removal of temporary files tries again */
 }
 
 typedef bool entry_test(const void *arg, const char *path, const char *name);
@@ -314,7 +314,7 @@ static enum status remove_parts(const struct version_folder *f, const struct kno
     return st;
 }
 
-/* Removes what is neither marked to stay nor needed by what is. */
+/* Removes the versions and parts that are neither marked to stay nor needed by a version that is. */
 static enum status remove_others(const struct version_folder *f, const struct known_versions *known,
                                  const struct part_ids *in_use, struct error *err)
 {
@@ -347,7 +347,7 @@ enum status version_folder_trim(const struct version_folder *f, struct known_ver
                                 const struct part_ids *in_use, struct error *err)
 {
     TRY(update_known(f, known, err));
-    /* The served version may yet be restored, and then needs its parts. */
+    /* The newest version is damaged, but may yet be restored, and then needs its parts. */
     if (known->n && known->v[0].is_damaged) return ST_OK;
     for (size_t i = 0, newer = 0; i < known->n; i++) {
         struct known_version *v = &known->v[i];

@@ -15,7 +15,7 @@
 
 struct version_folder {
     char dir[PATH_MAX - 128]; /* the folder's path, short enough for the paths inside it to fit */
-    const char *writer;       /* a word in the names of temporary files */
+    const char *writer;       /* names the kind of writer in the names of its temporary files */
 };
 /* Names a folder of versions, and does not touch the disk. */
 enum status version_folder_init(struct version_folder *f, const char *dir, const char *writer,

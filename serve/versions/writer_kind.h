@@ -4,7 +4,7 @@
 
 enum writer_kind {
     WRITER_EXPORT,  /* `mtps export` */
-    WRITER_REISSUE, /* a published model is exported again, as for a removal */
+    WRITER_REISSUE, /* a published model is exported again, without erased ids or withdrawn items */
     WRITER_JOB,     /* `train --publish`, `retrain` or a followed job */
     WRITER_SCRATCH  /* a command that writes a bundle only to read it itself */
 };

@@ -84,12 +84,8 @@ struct fm_spec {
     size_t b;       /* biases [K]; NET_NONE: none */
 };
 
-enum {
-    OUT_Z,
-    OUT_SUMS,
-    OUT_MADE
-};                 /* the results; the sums s and pair terms p; the vectors of numeric and one-hot fields */
-enum { TILE = 8 }; /* floats that are summed in a register */
+enum { OUT_Z, OUT_SUMS, OUT_MADE }; /* results; sums and pair terms; vectors of numbers and levels */
+enum { TILE = 8 };                  /* floats that are summed in a register */
 
 /* Computes one row's sums s_j and pair terms p_j. A field's vector begins at base[made] + at. */
 VECTOR_CLONES

@@ -12,9 +12,8 @@ static const int64_t WORD = INT64_C(1) << 32;
 struct drawn {
     size_t n, widest;
     size_t *input;
-    const char **keys, **places,
-        **table; /* graph values for each input: its keys, their row numbers (-1: unknown) and its table */
-    int64_t *key_a, *key_c, *stream; /* the keys and the stream of each table's random generator */
+    const char **keys, **places, **table; /* graph values of each input: keys, row numbers (-1: unknown), table */
+    int64_t *key_a, *key_c, *stream;      /* the keys and the stream of each table's random generator */
     double *normal, *uniform; /* the scale of each table's initial distribution; 0 in the array that does not apply */
 };
 

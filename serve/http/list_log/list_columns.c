@@ -149,8 +149,7 @@ static enum status add_time(struct list_columns *c, const struct text_cfg *time,
     if (!strpbrk(time->text, "(*/+`")) return add_time_column(c, time->text, ticks_by_name(time->text), err);
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st == ST_NOMEM) return st;
-    if (st != ST_OK)
-        return add_time_column(c, time->text, 1, err); /* a column's name after all, such as "time (UTC)" */
+    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* a name, such as "time (UTC)" */
     if (expr_n_columns(e) == 1) st = find_ticks(e, &ticks, err);
     if (ticks)
         st = add_time_column(c, expr_column(e, 0), ticks, err);

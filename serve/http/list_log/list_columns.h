@@ -27,12 +27,11 @@ struct list_columns {
     /* The logged columns. The model's inputs come first, in the order of a request's row with its optional inputs.
      * The catalogue's columns and the times follow, unless they are inputs too. */
     struct list_column *v;
-    struct text_set names; /* the columns' names, numbered like v */
-    struct text
-        own[N_OWN_COLUMNS];  /* JSON keys of the columns that the server adds; served_at's is empty if v has it */
-    size_t *cells;           /* [catalogue.cells.n_cells] the index in v of each catalogue column */
-    struct logged_form text; /* how values are written that have no column in v */
-    struct text *scores;     /* [names_n_outputs()] the JSON key of each score */
+    struct text_set names;          /* the columns' names, numbered like v */
+    struct text own[N_OWN_COLUMNS]; /* JSON keys of the server's columns; served_at's is empty if v has it */
+    size_t *cells;                  /* [catalogue.cells.n_cells] the index in v of each catalogue column */
+    struct logged_form text;        /* how values are written that have no column in v */
+    struct text *scores;            /* [names_n_outputs()] the JSON key of each score */
     /* Two findings for warnings, each NULL if there is none. */
     const char *clash;         /* a column of the server that was renamed, since the model uses its name */
     const char *unfilled_time; /* a time expression of the model for which the server cannot log its own time */

@@ -179,11 +179,7 @@ size_t list_rows_count(const struct ask *a)
 
 struct logged_list *list_rows_create(const struct answered_list *answer)
 {
-    enum {
-        USUAL_COMMON = 256,
-        USUAL_ITEM = 56,
-        USUAL_SCORE = 28
-    }; /* typical bytes of a row's shared beginning, of its item and of a score */
+    enum { USUAL_COMMON = 256, USUAL_ITEM = 56, USUAL_SCORE = 28 }; /* typical bytes of a logged row's parts */
     struct logged_list *list = mem_zeroed(1, sizeof *list);
     if (!list) return NULL;
     struct buffer *out = &list->text;

@@ -21,8 +21,7 @@ struct fresh_item {
 
 struct ranker {
     struct arena arena;
-    struct roles
-        roles; /* which features were the user's, the item's or the pair's in the last request; else split is NULL */
+    struct roles roles;         /* the last request's user, item and pair features; split is NULL without any */
     struct item_reader *reader; /* reads the features of many items at once, for `roles`; or NULL */
     struct item_groups groups;  /* the items' cached counter keys, for `roles` */
     /* The items' partial results of the forward pass. They do not depend on which other inputs vary between
@@ -363,9 +362,7 @@ static enum status add_pair(struct job *j, size_t i)
     enum status st = deferred ? deferred_features_add(deferred, &s->parser, j->r->row, parts, &s->chunk, j->err)
                               : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    if (deferred)
-        s->parser.history.batch_row =
-            SIZE_MAX; /* the states that were looked up for all candidates lack the deferred counters */
+    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* the states found in advance lack deferred counters */
     st = blame(j, deferred ? deferred_features_whole_part(deferred) : &j->r->roles.parts[ROLE_PAIR], st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;

@@ -30,10 +30,9 @@ struct roles {
     /* The features and columns that are parsed for the user, for an item, and for each pair of them. The last also
      * has the columns that turn logits into scores. */
     struct row_part parts[N_ROLES];
-    bool *reads[N_ROLES]; /* [n_wide] the inputs that are read for the user, an item or a pair */
-    bool has_pairs;       /* something must be parsed for each pair of the user and a candidate */
-    struct deferred_features
-        *deferred; /* the features of user-item pairs that are computed for a whole chunk; or NULL */
+    bool *reads[N_ROLES];               /* [n_wide] the inputs that are read for the user, an item or a pair */
+    bool has_pairs;                     /* something must be parsed for each pair of the user and a candidate */
+    struct deferred_features *deferred; /* user-item features computed for a whole chunk; or NULL */
     /* The counters that are read row by row for each user-item pair. `groups` selects the columns of their `of`,
      * which are parsed first. */
     struct counter_choice pair_counters;

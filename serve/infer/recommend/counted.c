@@ -38,8 +38,7 @@ struct ordering {
     struct raw_field *fields; /* [n_reader_columns] the counter's inputs; each holds `id`, which is all that is read */
     struct text id;           /* the id of the current item */
     struct valued_item *valued; /* [items->n] */
-    bool *
-        was_queued; /* [n_trained] the trained items that the previous version listed, which alone can qualify; NULL: all can */
+    bool *was_queued;           /* [n_trained] only those that the previous version listed can qualify; NULL: all */
     size_t n_valued;
     struct arena arena;
 };

@@ -40,12 +40,11 @@ struct item_index {
     uint32_t **rows;     /* [catalogue.n_tables][n] each item's row in each table; UINT32_MAX: none */
     /* The number of *unfit* items, which have a value that does not fit its feature, and are never recommended. */
     size_t n_unfit;
-    struct error unfit;        /* a warning about the items with invalid values, and what is wrong with the first */
-    uint32_t *popular;         /* [n - n_unfit] the valid items, in falling order of recent popularity */
-    struct scan_items vectors; /* the items' vectors, of model_retrieval_width() numbers; see item_source.h */
-    float *biases;             /* [retrieval tasks, n]; the first task's is NaN for an item with an invalid value */
-    struct item_numbers
-        *demand; /* [n_demand] the items in the order of each counter in retrieve.candidates (counted.h) */
+    struct error unfit;          /* a warning about the items with invalid values, and what is wrong with the first */
+    uint32_t *popular;           /* [n - n_unfit] the valid items, in falling order of recent popularity */
+    struct scan_items vectors;   /* the items' vectors, of model_retrieval_width() numbers; see item_source.h */
+    float *biases;               /* [retrieval tasks, n]; the first task's is NaN for an item with an invalid value */
+    struct item_numbers *demand; /* [n_demand] the items, sorted by each counter in retrieve.candidates */
     size_t n_demand;
     /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
     uint64_t network, *inputs; /* inputs: [n], or NULL */

@@ -40,8 +40,8 @@ struct item_cell {
 /* A list of the user's items, which a request sends or gets from the bundle. */
 struct user_list {
     size_t column; /* the list's index among the schema's columns */
-    /* Whether the items in this list count as seen. That holds for the list of retrieve.seen or, in a bundle that
-     * stores the seen items, for the longest list, which a request may send with newer items than the bundle has. */
+    /* Whether the items in this list count as seen. That holds for the list of retrieve.seen, and for the longest
+     * list beside the stored seen items, which a request may send with newer items than the bundle has. */
     bool is_seen;
     bool adds_candidates;
     bool is_unscored; /* only recommending reads it */
@@ -53,8 +53,7 @@ struct loaded_catalogue {
     const uint32_t *counts;
     const uint64_t *erased; /* [n_erased] */
     size_t n_erased;
-    const float *
-        lately; /* each item's recent popularity; if NULL, unknown users get the lists that the bundle's release gave */
+    const float *lately; /* items' recent popularity; if NULL, unknown users get an older release's lists */
     size_t *places;   /* [cells.n_cells] each column's index in a request's row; SIZE_MAX: the model does not read it */
     size_t id_column; /* the item id's index among the schema's columns */
 

@@ -560,8 +560,8 @@ static size_t searching_output(const struct mtps_model *m)
 }
 
 /* Chooses the user whose vector is searched with, and the user for whom candidates are ranked. For related items,
- * the first is made up from the request's items (related.h), and so is the second unless the model knows the real
- * user. */
+ * the first is made up from the request's items (related.h). So is the second, unless the request is for a real user
+ * whom the model knows. */
 static void choose_users(struct job *j, const struct mtps_related *related)
 {
     const struct asking_user *user = &j->r->user;

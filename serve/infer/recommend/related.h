@@ -16,11 +16,10 @@ struct related_items {
     struct asking_user imagined;
     /* This member and those after it are private. */
     struct row_part item_side;
-    struct mtps_value *row; /* [n_wide] */
-    float *vector, *sum;    /* [mtps_vector_width()] */
-    uint32_t *trained;      /* [MTPS_MAX_RELATED] those of the request's items that occurred in training */
-    struct history_list
-        *lists; /* [n_lists] the user's history features, which those items fill; none unless one lists ids */
+    struct mtps_value *row;     /* [n_wide] */
+    float *vector, *sum;        /* [mtps_vector_width()] */
+    uint32_t *trained;          /* [MTPS_MAX_RELATED] those of the request's items that occurred in training */
+    struct history_list *lists; /* [n_lists] the user's history features; none unless one lists ids */
     size_t n_lists;
     struct arena arena;
 };

@@ -29,9 +29,8 @@ struct item_rules {
     struct item_filter kept[RULES_KEPT_FILTERS];
     size_t next_kept;           /* the index of the cached filter that is replaced next */
     struct item_filter *filter; /* the current request's filter, or NULL */
-    struct item_filter
-        new_if;      /* the compiled `new_if` of the last request that had one, which says which items are new */
-    bool has_new_if; /* the current request has set `new_if` */
+    struct item_filter new_if;  /* tells which items are new; from the last request that had a `new_if` */
+    bool has_new_if;            /* the current request has set `new_if` */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
     struct pages pages;    /* the earlier pages; the caller begins them after rules_begin() */

@@ -14,18 +14,18 @@
 
 enum { MOST_USERS = 4000, FEWEST_LISTS = 20 };
 
-static const double LEAST_KNOWN = 0.25; /* the share of known users that asking by the id alone needs */
+static const double LEAST_KNOWN = 0.25; /* if the model knows a smaller share of the users, requests also send events */
 
 struct fitting {
     const struct list_recall_spec *spec;
     const struct summands *blend;
     struct list_queries queries; /* one for each user; it borrows the rows and the threads */
-    struct choice *choices;      /* [queries.n] */
-    double *wanted;              /* [queries.n] the weight of all targets; 0 for a user who is left out */
-    double *times;               /* [queries.rows.n] the rows' times, ascending */
+    struct choice *choices;      /* [queries.n] each user's candidates, and which of them the user chose */
+    double *wanted; /* [queries.n] the weight of all a user's held-out items; 0 for a user who is left out */
+    double *times;  /* [queries.rows.n] the rows' times, ascending */
     struct blend_problem problem;
     bool has_pairs;
-    bool *is_time; /* [n_places] the inputs that the clocks read */
+    bool *is_time; /* [n_places] the inputs that a row's time is read from */
     struct arena arena;
 };
 
@@ -59,7 +59,8 @@ static enum status sort_times(struct fitting *f, struct error *err)
     return ST_OK;
 }
 
-/* Returns the weight of a target at this time. It halves with each quarter of the rows, and is about 1 in the mean. */
+/* Returns the weight of a held-out item at this time. It halves with each quarter of the rows, and is about 1 in the
+ * mean. */
 static double weight_at(const struct fitting *f, double time)
 {
     size_t n_earlier = 0;
@@ -113,8 +114,8 @@ static const float *named_scores_of(const struct fitting *f, const struct mtps_r
     return list->scores + i * mtps_n_scores(f->spec->model) + f->spec->model->outputs.n;
 }
 
-/* Whether a candidate's score equals the weighted sum of its terms. The text alone does not tell, since `a * x - y`
- * also begins with a parameter. */
+/* Whether a candidate's named score equals the weighted sum of its terms. The expression's text alone does not tell,
+ * since `a * x - y` also begins with a parameter. */
 static bool is_sum_of_terms(const struct fitting *f, const float *named)
 {
     double sum = 0, size = 0;
@@ -128,7 +129,7 @@ static bool is_sum_of_terms(const struct fitting *f, const float *named)
 
 struct targets {
     struct key_set items;
-    double *weights, total; /* [items.n] the targets' weights, and their sum */
+    double *weights, total; /* [items.n] the weights of a user's held-out items, and their sum */
 };
 
 static enum status find_targets(const struct fitting *f, const struct list_query *q, struct targets *t,
@@ -157,7 +158,8 @@ static void close_choice(struct choice *c)
     *c = (struct choice){0};
 }
 
-/* Copies a list's candidates into a choice. One without a score is left out, since it comes last with any weights. */
+/* Copies the terms of a list's candidates into `c`, for fitting. A candidate without a score is left out, since it
+ * comes last with any weights. */
 static enum status add_candidates(const struct fitting *f, const struct mtps_recommendations *list,
                                   const struct targets *targets, struct choice *c, struct error *err)
 {
@@ -183,8 +185,8 @@ static enum status add_candidates(const struct fitting *f, const struct mtps_rec
     return ST_OK;
 }
 
-/* Asks for one user's candidates. Terms of the pair matter only for repeats. Leaving those out does not change the
- * order of the rest. */
+/* Asks the model for one user's candidates. Seen items are included only if the score has terms about the user-item
+ * pair, which matter only for those. Leaving them out does not change the order of the rest. */
 static enum status ask(void *fitting, const struct list_turn *turn, struct error *err)
 {
     const struct fitting *f = fitting;
@@ -233,7 +235,8 @@ static enum status collect_choices(struct fitting *f, const struct list_queries 
 
 /* ---- judging the weights ---- */
 
-/* Adds a user to the sums in `out`, where `error` sums the squared gains. */
+/* Adds one user's recall, with the configured and the fitted weights, to the sums in `out`. There, `error` sums the
+ * squared differences. */
 static void add_user(const struct fitting *f, const struct choice *c, const double *weights, struct blend_fit *out)
 {
     const struct blend_recall fitted = blend_recall_of(&f->problem, c, weights);

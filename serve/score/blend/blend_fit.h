@@ -17,15 +17,17 @@
 struct blend_fit {
     double weights[CHOICE_MOST_TERMS];
     size_t n_users;
-    /* The weighted recall of the users' lists at the first of metrics.top_k. For `fitted`, each half of the users
-     * gets weights that were fitted on the other half. `error` is the standard error of the difference. */
+    /* The weighted recall of the users' lists at the first of metrics.top_k, with the configured and with the fitted
+     * weights. For `fitted`, each half of the users gets weights that were fitted on the other half. `error` is the
+     * standard error of the difference. */
     double configured, fitted, error;
-    double repeats; /* the share of `fitted` that is due to items with a term of the pair */
-    double early;   /* the share of rows from before the end of the bundle's counters */
+    double repeats; /* the share of `fitted` that is due to items which the user has had before */
+    double early;   /* the share of held-out rows that are older than the end of the bundle's counters */
 };
 
-/* Fits a blend's weights. spec->model was opened with blend->ranking. ST_DATA if too few users have a target among
- * their candidates. The result does not depend on the threads. */
+/* Fits the weights of a named score that is a weighted sum of terms (a blend), on held-out rows. spec->model was
+ * opened with blend->ranking. ST_DATA if too few users have a held-out item among their candidates. The result does
+ * not depend on the threads. */
 enum status blend_fit(const struct list_recall_spec *spec, const struct summands *blend, struct blend_fit *out,
                       struct error *err) MUST_USE;
 

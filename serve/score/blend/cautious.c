@@ -3,9 +3,9 @@
 #include <math.h>
 #include <string.h>
 
-static const double LEAST_GAIN_OF_TERM = 0.02; /* what a term must gain to be kept, in nats for each choice */
-/* The factor by which the item's terms must beat the model. The model wins a close contest, because only its lists
- * are personal. */
+static const double LEAST_GAIN_OF_TERM = 0.02; /* nats for each user's choice that a term must gain to stay */
+/* The factor by which the recall of the score's terms about the item must beat that of the model's predictions. The
+ * model wins a close contest, because only its lists are personal. */
 static const double MARGIN = 1.03;
 
 /* ---- recall ---- */
@@ -62,7 +62,8 @@ static struct fitted without_term(struct fitted f, size_t term)
     return f;
 }
 
-/* Sets the weight of the least useful term of the item to 0, or returns false if each is worth having. */
+/* Sets to 0 the weight of the least useful of the score's terms about the item, or returns false if each is worth
+ * having. */
 static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, double least_gain)
 {
     struct fitted best = {.loss = INFINITY};
@@ -79,8 +80,8 @@ static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, dou
     return true;
 }
 
-/* Halves the weights of the model or of the item's terms, whichever recalls less. The terms of the pair are then
- * fitted again, so that repeats keep their share of a list. */
+/* Halves the weights of the model's predictions or of the terms about the item, whichever recall less alone. The
+ * terms about the user-item pair are then fitted again, so that items the user has had keep their share of a list. */
 static void halve_weaker_side(const struct blend_problem *p, struct fitted *f)
 {
     const bool is_model_weaker =

@@ -21,13 +21,13 @@ struct blend_problem {
     size_t top_k;
 };
 
-/* Fits cautious weights[n_terms]. */
+/* Fits the weights[n_terms] of a score's terms, and then drops or halves those that may not hold in the next period. */
 void cautious_fit(const struct blend_problem *p, double *weights);
 
-/* The weight of the chosen candidates that are listed. An unchosen one wins a tie. */
+/* The summed weight of the candidates that a user chose and that get into the top k. An unchosen one wins a tie. */
 struct blend_recall {
-    double all, repeats; /* the recall of a list of any candidates, and the part due to repeats */
-    double discovered;   /* the recall of a list of new items alone */
+    double all, repeats; /* for a list of any candidates, and the part of that from items the user has had */
+    double discovered;   /* for a list of only the items that are new to the user */
 };
 struct blend_recall blend_recall_of(const struct blend_problem *p, const struct choice *c, const double *weights);
 

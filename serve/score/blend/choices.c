@@ -1,4 +1,4 @@
-/* Newton's method, in which a weight rests at its bound while the gradient pushes it outwards. */
+/* Fits the weights by Newton's method. A weight stays at its lower bound while the gradient pushes it outwards. */
 #include "serve/score/blend/choices.h"
 
 #include <assert.h>
@@ -9,8 +9,8 @@
 
 enum { MOST_STEPS = 50, MOST_HALVINGS = 20, N = CHOICE_MOST_TERMS };
 
-static const double PENALTY = 2;       /* the L2 penalty, in choices: the prior has a variance of 1/2 */
-static const double LEAST_GAIN = 0.01; /* the fit ends below this gain, in nats over all choices */
+static const double PENALTY = 2; /* the L2 penalty on the weights, against the summed loss: a prior of variance 1/2 */
+static const double LEAST_GAIN = 0.01; /* the fit ends once a step lowers the summed loss by fewer nats */
 
 struct point {
     double weights[N], loss, gradient[N];
@@ -24,7 +24,7 @@ double choice_weight(const struct choice *c)
     return sum;
 }
 
-/* Sums over a choice's candidates, each weighted by exp(score - top). */
+/* Sums over the candidates of one user's choice, each weighted by exp(score - top). */
 struct moments {
     double top, total, first[N], second[N * N];
 };
@@ -67,7 +67,7 @@ static void add_choice(const struct choice *c, size_t d, struct point *at)
     }
 }
 
-/* Fills in all that follows from at->weights. */
+/* Computes the loss, its gradient and its Hessian at at->weights. */
 static void evaluate(const struct choice_problem *p, struct point *at)
 {
     const size_t d = p->n_terms;
@@ -83,7 +83,7 @@ static void evaluate(const struct choice_problem *p, struct point *at)
         if (p->choices[i].n_chosen) add_choice(&p->choices[i], d, at);
 }
 
-/* Solves for Newton's step, which is subtracted, for the weights that do not rest at a bound. */
+/* Solves for Newton's step, which is subtracted from the weights. The weights that `rests` marks do not move. */
 static void solve_without(struct point at, const bool *rests, size_t d, double *step)
 {
     for (size_t j = 0; j < d; j++) {
@@ -94,7 +94,8 @@ static void solve_without(struct point at, const bool *rests, size_t d, double *
     cholesky_solve(at.hessian, d, step);
 }
 
-/* Finds the next step. Similar terms can make it leave a bound that the gradient would not. Such a weight rests too. */
+/* Finds the next Newton step. A weight at its bound is held there if the gradient pushes it outwards, or if the step
+ * does, as can happen with similar terms. */
 static void find_step(const struct choice_problem *p, const struct point *at, double *step)
 {
     bool rests[N] = {false};
@@ -108,7 +109,8 @@ static void find_step(const struct choice_problem *p, const struct point *at, do
     }
 }
 
-/* Goes along the step as far as the first bound, or less if that raises the loss. False at the optimum. */
+/* Moves the weights along Newton's step as far as the first bound, or less if that raises the loss. False at the
+ * optimum. */
 static bool improve(const struct choice_problem *p, struct point *at)
 {
     double step[N] = {0}, length = 1, expected_gain = 0;

@@ -10,7 +10,7 @@
 enum { CHOICE_MOST_TERMS = 40 };
 
 struct choice {
-    float *terms; /* [n, n_terms] the candidates' terms, the chosen ones first; all are finite */
+    float *terms; /* [n, n_terms] each candidate's terms of the score, those the user chose first; all are finite */
     size_t n, n_chosen;
     double *weights; /* [n_chosen] */
 };
@@ -26,7 +26,8 @@ struct choice_problem {
     bool is_fixed[CHOICE_MOST_TERMS];
 };
 
-/* Moves weights[n_terms], which are within their bounds, to the least loss, and returns that. */
+/* Fits the weights[n_terms] of a score's terms to the users' choices, and returns the least loss. The weights start
+ * within their bounds, and stay there. */
 double choices_fit(const struct choice_problem *p, double *weights);
 
 static inline double choice_score(const float *terms, const double *weights, size_t n_terms)

@@ -1,4 +1,5 @@
-/* Finds where to cut a blend's text into terms. The score has been parsed already, and its terms are parsed again. */
+/* Cuts the text of a named score that is a weighted sum into its terms. The score has been parsed already, and its
+ * terms are parsed again. */
 #include "serve/score/blend/summands.h"
 
 #include <string.h>
@@ -41,7 +42,8 @@ static bool parses(const struct text_cfg *text)
     return st == ST_OK;
 }
 
-/* Takes a term off the text. It ends at the first plus before which it is whole, so not within brackets or quotes. */
+/* Takes one term of a sum off the text. It ends at the first plus before which it is a whole expression, so not
+ * within brackets or quotes. */
 static enum status take_term(struct summands *s, const char **text, struct error *err)
 {
     struct ranking_cfg *r = &s->ranking;

@@ -8,22 +8,22 @@
 #include "serve/score/blend/cautious.h"
 
 struct summands {
-    /* The configured scores, and then one for each term. A model that is opened with them gives the
-     * terms of its candidates. */
+    /* The configured named scores, and then one for each term of the weighted sum. A model that is opened with them
+     * gives each candidate's terms. */
     struct ranking_cfg ranking;
-    size_t score, first_term; /* indices in `ranking` of the blend and of its first term */
+    size_t score, first_term; /* indices in `ranking` of the weighted sum and of its first term */
     size_t n;
     size_t params[CHOICE_MOST_TERMS]; /* the parameter that weighs each term; SIZE_MAX: it has none */
     enum term_kind kinds[CHOICE_MOST_TERMS];
     struct arena arena;
 };
 
-/* Splits a named score into its terms. ST_USAGE if it is no blend. The result borrows from the settings. Close it
- * also after a failure. */
+/* Splits a named score of the form `a * TERM + b * TERM + ...` into its terms. ST_USAGE if it has another form. The
+ * result borrows from the settings. Close it also after a failure. */
 enum status summands_open(const struct settings *s, size_t score, struct summands *out, struct error *err) MUST_USE;
 void summands_close(struct summands *s);
 
-/* Sets the error that a score is no blend, if it turns out not to be the sum of its terms. */
+/* Sets the error for a named score that turns out not to be the weighted sum of its terms. */
 enum status summands_refuse(const struct summands *s, struct error *err) MUST_USE;
 
 #endif
