@@ -7,10 +7,10 @@
 #include "common/base/hash.h"
 #include "data/counters/arithmetic/rows.h"
 
-/* The largest shares of the rows that are believed to be late, and to continue the time at which the
- * earlier run's files were cut. */
+/* The largest share of the rows that is believed to arrive late, and the largest that is believed to be new although
+ * it has the very time at which the earlier run's files ended. */
 static const double MOST_LATE = 0.25, MOST_AT_CUT = 0.05;
-/* Late rows come at less than this share of the rate of the later ones. */
+/* Rows that really arrive late come at less than this share of the rate of the rows after the stored states. */
 static const double LATE_RATE = 0.2;
 
 static enum status no_memory(struct error *err)
@@ -66,7 +66,8 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, 
     return !o->are_new && known <= counter_state_folded(g->states[era]);
 }
 
-/* Returns the era of a time. A late row meets its group's present state, as it does within a followed job. */
+/* Returns the era (overlap.h) in which a group's row of this time is counted. A late row gets the group's latest
+ * state, as it does within a followed job. */
 static size_t era_of(const struct overlap *o, const struct overlap_group *g, double time)
 {
     return overlap_era_at(o, g, o->are_new ? (double)INFINITY : time);
@@ -137,7 +138,7 @@ static enum status list_pending(struct overlap *o, size_t era, uint64_t key, str
     return ST_OK;
 }
 
-/* Counts a pending event with this mark as repeated. False if none is left. */
+/* Counts a stored pending event with this event and row fingerprint as repeated. False if no such event is left. */
 static bool take_pending(struct overlap_pending *p, struct counter_mark mark)
 {
     uint32_t i = key_set_find(&p->identities, counter_mark_identity(mark));
@@ -154,13 +155,14 @@ static bool take_repeated(struct overlap *o, size_t era, const struct counter_ro
     return !o->are_new && take_pending(p, (struct counter_mark){event, 0});
 }
 
-/* Notes a row that changes a pending event, and returns whether it does. An absent label never replaces a known one.
- * An unchanged row without an event has only lost its event log or side row, so its event stays too. */
+/* Notes a row that comes again with other labels, and so replaces its stored pending event; returns whether it does.
+ * An absent label never replaces a known one. An unchanged row without an event has only lost its event log or side
+ * row, so its event stays too. */
 static bool note_changed(struct overlap *o, size_t era, const struct counter_row *row)
 {
     if (row->lacks_outcome) return false;
     struct overlap_marked_row *m = find_marked_row(&o->pending[era], row->key, row->fingerprint);
-    /* In a large group, a later row may have the same identity by chance. */
+    /* In a large group, a later row may have the same fingerprint_identity() by chance. */
     if (!m || row->event.time > m->known || row->event.time < o->again.from) return false;
     if (isnan(row->event.known) && m->version == fingerprint_version(row->fingerprint)) return false;
     m->n_changed++;
@@ -211,8 +213,8 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
     g->has_last_folded = true;
 }
 
-/* Whether an old row may have counted although no state has it. A followed job forgets groups, and the snapshots
- * that stem from one have no origin. A finished run forgets only groups from its folded time. */
+/* Whether an earlier run may have counted a row of this time, although no stored state has its group. A followed job
+ * forgets groups, and its snapshots have no times.origin. A finished run forgets only groups from its folded time. */
 static bool may_be_forgotten(const struct overlap *o, double time)
 {
     const struct snapshot_times *t = &overlap_newest(o)->times;
@@ -237,7 +239,7 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row, struc
     overlap_note_later(o, event->time);
     o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
     struct overlap_group *g = &o->groups[out->group];
-    bool is_changed = false; /* in the newest snapshot, which comes last */
+    bool is_changed = false; /* whether the row replaces an event of the newest snapshot, which comes last */
     for (size_t e = 1; e <= newest; e++) {
         const bool is_folded = overlap_has_folded(o, g, e, event->known);
         out->repeats[e] = !isnan(event->known) && !is_folded && take_repeated(o, e, row);
@@ -274,8 +276,9 @@ static bool are_few_old(const struct overlap_evidence *all, double share)
     return (double)all->n_old_rows <= share * (double)all->n_rows;
 }
 
-/* Whether rows that begin at the snapshot's latest time are new. A log is often cut into files within one second or
- * date, and then rows on both sides look alike. They repeat either all of the snapshot's rows of that time, or none. */
+/* Whether rows that begin at the latest time of the stored states are new. A log is often cut into files within one
+ * second or date, and then rows on both sides look alike. They repeat either all of the stored rows of that time, or
+ * none. */
 static bool continue_latest_time(const struct overlap *o, const struct overlap_evidence *all)
 {
     const struct counter_snapshot *s = overlap_newest(o);
@@ -291,8 +294,8 @@ static bool are_old_rows_sparse(const struct overlap_evidence *all, double secon
     return are_few_old(all, MOST_AT_CUT) && old_rate < LATE_RATE * new_rate;
 }
 
-/* Files that are read again, and go on beyond the snapshot, have each group's last folded event. A
- * late row has that very time only by chance. But a busy group has rows on both sides of a cut, so
+/* Files that are read again, and go on beyond the stored states, have each group's last folded event. A late row has
+ * that very time only by chance. But a busy group has rows of one time on both sides of a boundary between files, so
  * there the rate of the rows must tell. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all, double first)
 {

@@ -21,54 +21,60 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 #define OVERLAP_NO_ERA SIZE_MAX
 
 struct overlap_group {
-    struct text states[OVERLAP_ERAS];      /* the state with which each era begins; empty: the group lacks that era */
-    const uint64_t *marks[OVERLAP_ERAS];   /* the marks of each state's pending events, or NULL */
-    double last_events;                    /* counter_state_last_events() that no row has repeated yet */
+    struct text
+        states[OVERLAP_ERAS]; /* the group's stored state at the start of each era; empty: the group lacks that era */
+    const uint64_t *marks[OVERLAP_ERAS]; /* the row fingerprints of each state's pending events, or NULL */
+    double
+        last_events; /* how many of the group's last folded events no row has repeated yet (counter_state_last_events()) */
     bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
 };
 
-/* What the noted rows have in common with the newest snapshot. Those of different groups add up. */
+/* What the rows given to overlap_note() have in common with the newest stored states. The figures of different
+ * groups add up. */
 struct overlap_evidence {
     uint64_t n_rows;
-    uint64_t n_old_rows;      /* rows that are no later than the snapshot's latest */
-    uint64_t n_repeated;      /* the snapshot's pending events that rows repeat */
-    uint64_t n_folded_groups; /* groups that have an event no later than their last folded one */
-    uint64_t n_last_folded;   /* groups that have an event at just the time of their last folded one */
-    uint64_t n_last_at_cut;   /* the groups of n_last_folded for which that is the snapshot's latest time */
-    double seconds_ahead;     /* from the snapshot's latest row to the latest noted row */
+    uint64_t n_old_rows;      /* rows that are no later than the latest row in the stored states */
+    uint64_t n_repeated;      /* the stored pending events that rows repeat */
+    uint64_t n_folded_groups; /* groups with a row whose event is no later than the last one in their stored totals */
+    uint64_t n_last_folded; /* groups with a row whose event has just the time of the last one in their stored totals */
+    uint64_t n_last_at_cut; /* the groups of n_last_folded for which that is the latest time of the whole snapshot */
+    double seconds_ahead;   /* from the latest row in the stored states to the latest row read now */
 };
 
-/* The pending events of one era, in the groups that have been noted. */
+/* The pending events in one stored snapshot, of the groups that overlap_note() has met. */
 struct overlap_pending {
     struct key_set identities;
-    uint32_t *unrepeated; /* [identities.n] the events of each identity that no row has repeated */
+    uint32_t *unrepeated; /* [identities.n] for each counter_mark_identity(), the events that no row has repeated */
     size_t capacity;
-    /* If rows replace events: the marks' rows, by their group and fingerprint_identity(). */
+    /* The rows behind the stored pending events, by their group and fingerprint_identity(). It is used only if rows
+     * with changed labels replace their events. */
     struct key_set rows;
     struct overlap_marked_row {
         double known;
         uint32_t version;
-        uint32_t n_changed; /* rows that have come with this identity, and repeat no event */
+        uint32_t n_changed; /* the rows read now that have this identity, but repeat no stored event */
     } * marked;             /* [rows.n] */
     size_t max_marked;
 };
 
-/* Whether the rows deliver a period again, and the time at which the first such period begins. */
+/* Whether the rows deliver a period again that an earlier run has counted, and when the first such period begins. */
 struct redelivery {
     bool happens;
     double from;
 };
 
-/* Compares one counter's rows with its snapshots. Set the first members, and zero the rest. */
+/* Compares one counter's rows with the states that earlier runs have stored, so that no row counts twice. Set the
+ * first members, and zero the rest. */
 struct overlap {
     const struct counter_cfg *cfg;
     struct counter_snapshots snapshots; /* the stored counter states; at least one */
-    const struct group_table *tables;   /* [snapshots.n] with the groups of the rows, the newest first */
-    size_t counter;                     /* the counter's index in `tables` */
-    struct text columns;                /* the columns of the rows' fingerprints */
-    bool are_new;                       /* the verdict of overlap_are_new(); false while it is not known */
+    const struct group_table
+        *tables;         /* [snapshots.n] the stored states of the rows' groups, the newest snapshot first */
+    size_t counter;      /* the counter's index in `tables` */
+    struct text columns; /* the columns of the rows' fingerprints */
+    bool are_new;        /* old rows are late ones, and not repeats (overlap_are_new()); false until that is known */
     struct redelivery again;
-    struct buffer *replaced; /* gets the marks of the replaced events; or NULL */
+    struct buffer *replaced; /* gets the marks (stored/marks.h) of the stored events that rows replace; or NULL */
 
     struct key_set keys;
     struct overlap_group *groups; /* [keys.n] */
@@ -77,7 +83,7 @@ struct overlap {
     struct overlap_evidence evidence;
 };
 void overlap_close(struct overlap *o);
-/* Forgets the groups that have been noted, but not the evidence. */
+/* Forgets the groups that overlap_note() has met, but keeps o->evidence. */
 void overlap_clear(struct overlap *o);
 
 static inline const struct counter_snapshot *overlap_newest(const struct overlap *o)
@@ -88,22 +94,25 @@ static inline const struct counter_snapshot *overlap_newest(const struct overlap
 /* ---- eras ---- */
 
 struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key, const uint64_t *parts);
-/* The latest era that has folded nothing from this time on. INFINITY gives the last era. */
+/* Returns the latest of a group's eras whose starting state has folded no event from this time on. Era e starts from
+ * snapshot e - 1, and era 0 from nothing. INFINITY gives the last era. */
 size_t overlap_era_at(const struct overlap *o, const struct overlap_group *g, double time);
-/* Whether the state with which an era begins has folded the event that is known at this time. */
+/* Whether the group's stored state at the start of an era already has the event that is known at this time in its
+ * totals. */
 bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, size_t era, double known);
 
-/* The eras that give a row its value and take its event. An event that becomes known late may belong to a later era
- * than its row. */
+/* The era that gives a row its value, and the one that takes its event. Era e continues from stored snapshot e - 1,
+ * and era 0 from nothing. An event that becomes known late may belong to a later era than its row. */
 struct overlap_eras {
-    size_t of_value, of_event; /* each is an era, or OVERLAP_NO_ERA */
-    bool is_surplus;           /* the event is as old as the last folded events, which have all been repeated */
+    size_t of_value, of_event; /* each is the index of an era, or OVERLAP_NO_ERA */
+    bool
+        is_surplus; /* the event is new, although it has the time of the last folded ones: rows have repeated all of those */
 };
-/* Finds the eras of a row's value and event. Call it once for each row of the group. */
+/* Finds from which stored states a row's value and its event continue. Call it once for each row of the group. */
 struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g, const struct counter_row *row,
                                     uint64_t tag);
-/* The callback with which overlap_divide() gives a row to its eras. Each era gets only its own part: the tag, the
- * event, or both. */
+/* The callback with which overlap_divide() gives a row to its eras. The era that computes the row's value gets the
+ * tag, and the one that counts its event gets that; one era may get both. */
 typedef enum status overlap_taker(void *arg, size_t era, const struct counter_row *row, uint64_t tag,
                                   struct error *err);
 enum status overlap_divide(struct overlap_eras eras, const struct counter_row *row, uint64_t tag, overlap_taker *take,
@@ -113,29 +122,32 @@ enum status overlap_divide(struct overlap_eras eras, const struct counter_row *r
 
 struct overlap_row {
     size_t group;               /* the index in o->groups */
-    bool repeats[OVERLAP_ERAS]; /* the row repeats a pending event of that era */
-    bool adds_to_prior;         /* the newest snapshot's prior lacks the row's event */
+    bool repeats[OVERLAP_ERAS]; /* the row repeats a pending event of the stored state that begins that era */
+    bool adds_to_prior;         /* the newest stored prior lacks the row's event */
 };
 enum status overlap_note(struct overlap *o, const struct counter_row *row, struct overlap_row *out,
                          struct error *err) MUST_USE;
 
-/* Adds a row after counter_snapshot_end() to the evidence. Such a row needs no state, and is new to the prior. */
+/* Adds a row that is later than counter_snapshot_end() to o->evidence. Such a row needs no stored state, and its
+ * event is new to the prior. */
 void overlap_note_later(struct overlap *o, double time);
-/* Iterate over the pending events of a noted group that no row has repeated or replaced. Each comes once. */
+/* Iterate over a group's stored pending events that no row given to overlap_note() has repeated or replaced. Each
+ * comes once. */
 struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era, uint64_t key);
 bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept, struct counter_event *out);
 
 /* ---- the verdict ---- */
 
-/* Whether rows from this time on need the verdict of overlap_are_new(). */
+/* Whether rows from this time on reach back into the stored states, so that overlap_are_new() must decide if they
+ * are late or repeated. */
 bool overlap_needs_verdict(const struct counter_snapshot *newest, double first);
 void overlap_evidence_add(struct overlap_evidence *to, const struct overlap_evidence *from);
-/* Whether the rows that cannot be recognised are new ones that come late. Otherwise the earlier run
+/* Whether the old rows that match no stored event one by one are new rows that come late. Otherwise the earlier run
  * is taken to have counted them. `first` is the time of the earliest row. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all, double first);
 
-/* Says why the counter may not be exact for rows that begin so, or returns NULL. `first_row` is as in
- * struct snapshot_times. */
+/* Says why a counter that continues from `newest` may not be exact for rows that begin at the time `first`, or
+ * returns NULL. `first_row` is as in struct snapshot_times. */
 const char *overlap_warning(const struct counter_snapshot *newest, double first, uint64_t first_row,
                             struct text columns);
 

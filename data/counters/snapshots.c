@@ -122,7 +122,7 @@ bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text 
     return columns.n && columns.n == s->columns.n && !memcmp(columns.s, s->columns.s, columns.n);
 }
 
-/* Rows that begin where an earlier run has begun are taken to be all of that run's. */
+/* Rows that begin at the same time as an earlier run's are taken to include all rows of that run. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time)
 {
     return time <= s->times.folded && time != s->times.first && time != s->times.origin;

@@ -19,24 +19,25 @@
 #include "data/counters/arithmetic/past.h"
 #include "data/counters/arithmetic/state.h"
 
-/* Whether a row of the group with these parts[cfg->of.n] does not count, because its id is erased. The past may be
- * NULL. */
+/* Whether a row does not count because one of its `of` values is an erased id. parts[cfg->of.n] are the hashes of
+ * these values. `past` may be NULL. */
 bool counter_past_skips(const struct counter_past *past, const struct counter_cfg *cfg, const uint64_t *parts,
                         double time);
 
 /* ---- reading ---- */
 
-/* The times of a snapshot's rows. Each is NaN if it is not known. */
+/* The times of the rows in a snapshot, which is one counter's stored states. Each is NaN if it is not known. */
 struct snapshot_times {
     double origin; /* the time of the earliest row that the snapshot holds */
-    double first;  /* the time of the earliest row that the snapshot's own run has read */
+    double first;  /* the time of the earliest row read by the run that wrote the snapshot */
     double latest; /* the time of the latest row that the snapshot holds */
-    double folded; /* when the latest folded event became known; -INFINITY: none is folded */
+    double folded; /* when the latest event that is no longer pending became known; -INFINITY: there is none */
     /* The smallest fingerprints of the rows at the times `origin` and `first`; 0: not known. */
     uint64_t origin_row, first_row;
 };
 
-/* The groups from the position `first` to `last` (stored/group_table.h), for one or more counters. */
+/* Where a state file has the groups whose hashes' upper halves are from `first` to `last` (stored/group_table.h),
+ * for one or more counters. */
 struct snapshot_block {
     uint64_t file, offset, bytes, checksum;
     uint32_t first, last;
@@ -48,29 +49,29 @@ struct snapshot_period {
     uint64_t n_pending;
 };
 
-/* What is known of a snapshot's states without reading them. The totals of different groups add up. */
+/* What is known of a counter's stored states without reading them. The totals of different groups add up. */
 struct snapshot_totals {
     uint64_t n_groups, state_bytes, n_marks;
-    uint64_t n_pending; /* pending events that are no later than times.latest */
-    uint64_t n_latest;  /* pending events at exactly times.latest */
-    double unmarked;    /* the time of the latest pending event without a mark, or -INFINITY */
-    double reach;       /* the latest time of a row or a folded event, even beyond times.latest */
+    uint64_t n_pending; /* events still held one by one that are no later than times.latest */
+    uint64_t n_latest;  /* events still held one by one whose time is exactly times.latest */
+    double unmarked;    /* the time of the latest pending event without a row fingerprint, or -INFINITY */
+    double reach;       /* the latest time of any row or totalled event, even beyond times.latest */
 };
 
 struct counter_snapshot {
     uint64_t definition; /* the counter's counter_definition() */
     struct snapshot_times times;
     struct snapshot_totals totals;
-    size_t slot;                         /* which of a group's states is this counter's */
-    bool is_by_key;                      /* a group's name is its key, as in struct group_table */
-    const struct snapshot_block *blocks; /* [n_blocks] ascending */
+    size_t slot;    /* this counter's index among the states stored for each group */
+    bool is_by_key; /* groups are stored under their keys, and not under their `of` values' hashes */
+    const struct snapshot_block *blocks; /* [n_blocks] in the order of their groups' hashes */
     const struct snapshot_period *periods;
     size_t n_blocks, n_periods;
     struct text prior;   /* the prior's state, if the counter learns one */
-    struct text columns; /* the columns of the marks' fingerprints, each name with its zero */
+    struct text columns; /* the columns that the stored row fingerprints cover, each name ended by a zero byte */
 };
 
-/* Returns the snapshot of a run without rows. */
+/* Returns the stored counter states of a run without rows. */
 struct counter_snapshot counter_snapshot_empty(void);
 
 enum { COUNTER_MOST_SNAPSHOTS = 2 };
@@ -79,33 +80,35 @@ struct counter_snapshots {
     size_t n;
 };
 
-/* Whether untrusted bytes are safe for the functions below. Blocks are checked when they are read. */
+/* Whether untrusted bytes are a series of snapshots that is safe for the functions below. The blocks of states that
+ * they point to are checked when they are read. */
 bool counter_past_is_valid(struct text past);
 /* Takes the first snapshot off the bytes. False if they do not begin with a whole one. */
 bool counter_past_next(struct text *rest, struct counter_snapshot *out);
 bool counter_past_uses_file(struct text past, uint64_t file);
 struct counter_snapshots counter_past_find(struct text past, const struct counter_cfg *cfg);
-/* Appends a snapshot to `past` as one of the counter that continues it (arithmetic/continued.h). */
+/* Appends a snapshot to `past`, relabelled for `heir`, the counter that takes its states over
+ * (arithmetic/continued.h). */
 void counter_past_hand_on(const struct counter_snapshot *s, const struct counter_cfg *heir, struct buffer *past);
 
-/* The columns of the marks in the last snapshot. */
+/* Returns the columns that the row fingerprints cover in the last snapshot of `past`. */
 struct text counter_past_columns(struct text past);
 
-/* Whether a snapshot's marks have fingerprints of these columns. */
+/* Whether the row fingerprints in a counter's stored states cover just these columns. */
 bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text columns);
 
-/* Returns the time after which a row repeats none of the snapshot's, and may see all that it has folded. */
+/* Returns the time after which a row repeats none of those in the stored states, and may see all their totals. */
 double counter_snapshot_end(const struct counter_snapshot *s);
-/* Whether rows from this time on leave out some of the snapshot's folded events, while they are too
- * early to be served by it. */
+/* Whether rows that begin at this time fall in the middle of a snapshot: they lack some of the events in its totals,
+ * but are too early to get their values from it. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time);
 
-/* Whether rows begin at a time at which the snapshot's have begun, but with another row, and it
- * cannot tell which of them are new. `row` is as snapshot_times.first_row. */
+/* Whether rows begin at the same time as the snapshot's did, but with a different row, and the snapshot cannot tell
+ * which of them are new. `row` is as snapshot_times.first_row. */
 bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double time, uint64_t row);
 
-/* Whether rows from this time on, with fingerprints of these columns, meet pending events that can
- * only be compared by their group, time and value. */
+/* Whether rows from this time on, with fingerprints of these columns, overlap stored pending events that lack such
+ * fingerprints. Those can only be compared by their group, time and value. */
 bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text columns, double time);
 
 /* ---- writing ---- */

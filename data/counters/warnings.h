@@ -9,9 +9,9 @@
  * label may also read something known in advance, such as a video's length. */
 void counter_warn_labels(const struct schema *schema);
 
-/* ST_USAGE if the files hold only a sample of the negatives, and a counter would miss the others. A sum of labels
- * does not, and a `where` that reads a label is taken to choose positive rows. `then` is NULL, or the settings of a hot
- * start's checkpoint, whose counters of sampled files may go on. */
+/* ST_USAGE if the files hold only a sample of the negatives, and a counter would be wrong without the rest. A sum of
+ * labels is not, and a `where` that reads a label is taken to choose positive rows. `then` is NULL, or the settings
+ * of a hot start's checkpoint, whose counters of sampled files may go on. */
 enum status counter_check_sampling(const struct schema *schema, const struct settings *then,
                                    struct error *err) MUST_USE;
 
@@ -19,7 +19,8 @@ enum status counter_check_sampling(const struct schema *schema, const struct set
  * error: a log may hold the values that requests carried. */
 void counter_warn_hidden(const struct schema *schema);
 
-/* Warns if the source shares no file with data.train. Call it only with `data.eval_counters: separate`. */
+/* Warns that counters start from nothing if the source shares no file with data.train. Call it only with
+ * `data.eval_counters: separate`. */
 void counter_warn_restart(const struct schema *schema, const struct source_cfg *source,
                           const struct raw_columns *columns);
 

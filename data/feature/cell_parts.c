@@ -3,7 +3,8 @@
 #include "data/feature/item_weights.h"
 #include "data/feature/values/spelling.h"
 
-/* The separator of a list's items. It is NULL if data.decimal has no say in the cell, as in brackets. */
+/* Returns the separator of a list's items, or NULL if data.decimal does not apply to the cell, as for a list in
+ * brackets. */
 static const char *separator_of(const struct feature_cfg *f, struct text cell)
 {
     if (cell_has_any(cell, "[({")) return NULL;

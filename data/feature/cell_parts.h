@@ -15,13 +15,16 @@ static inline bool cell_has_any(struct text t, const char *bytes)
 
 struct cell_parts {
     struct text rest;
-    const char *split, *pair; /* separators of parts and of weights; NULL: one part; no weights */
+    const char *split,
+        *pair; /* the separators of list items and of their weights; NULL if there is no list, or no weights */
 };
-/* A list in brackets has no parts, because data.decimal has no say in it. */
+/* Begins to iterate over the parts of a cell that may be numbers: its text, its list's items, or their weights. A
+ * list in brackets has none, because data.decimal does not apply to it. */
 struct cell_parts cell_parts_of(const struct column_kind *kind, struct text cell);
 bool cell_parts_next(struct cell_parts *i, struct text *out);
 
-/* Whether data.decimal makes thousands of a number in the cell, such as 2.375, that the other sign reads as a fraction. */
+/* Whether the cell has a number, such as 2.375, that data.decimal reads with a thousands separator, but that would
+ * be a fraction with the other decimal sign. */
 bool cell_reads_thousands(const struct values_cfg *cfg, const struct column_kind *kind, struct text cell);
 
 #endif

@@ -12,7 +12,7 @@ static const struct column_kind an_id = {.id = true}, a_number = {.number = true
 static const struct column_kind a_time = {.number = true, .time = true};
 
 struct survey {
-    struct name_index index; /* the first place of each name */
+    struct name_index index; /* finds the first index of each column name */
     struct column_kind *kinds;
     bool *has_feature; /* per column: a feature names it, so patterns skip it */
     bool no_memory;
@@ -32,8 +32,8 @@ static size_t note(struct survey *s, const char *name, struct column_kind kind)
     return i;
 }
 
-/* Records the kinds of the columns that an expression reads. A column that it hands on as a text has the kind of its
- * result. */
+/* Records how an expression reads its columns. A column whose text it passes on unchanged is read as its `result`
+ * is. */
 static void note_expression(struct survey *s, const struct text_cfg *text, struct column_kind result)
 {
     struct expr *e;

@@ -9,7 +9,8 @@
 #include "common/base/mem.h"
 #include "data/feature/schema_plan.h"
 
-/* A set of source columns. To begin, set `schema`, which is borrowed, and zero the rest. */
+/* A set of the input columns from which features or expressions are computed. To begin, set `schema`, which is
+ * borrowed, and zero the rest. */
 struct column_sources {
     const struct schema *schema;
     const char **names; /* [n] each once, in the order in which they were found */
@@ -34,8 +35,8 @@ static inline bool column_sources_have(const struct column_sources *c, const cha
     return name_index_find(&c->index, name) != SIZE_MAX;
 }
 
-/* Returns the source that provides a column, coded as `owner` in struct raw_columns. A column of sparse text belongs
- * to the log. */
+/* Returns where a column comes from: the log, a side table or a counter, coded as `owner` in struct raw_columns. A
+ * column of sparse text belongs to the log. */
 int column_owner(const struct schema *s, const char *name);
 
 static inline bool column_is_of_log(const struct schema *s, const char *name)
@@ -44,7 +45,7 @@ static inline bool column_is_of_log(const struct schema *s, const char *name)
     return owner < 0 && owner != COLUMN_OF_COUNTER;
 }
 
-/* The first feature that reads this column as it is, and that scoring has; or SIZE_MAX. */
+/* Returns the first feature that reads this column unchanged and is not for training only, or SIZE_MAX. */
 size_t column_plain_feature(const struct schema *s, const char *name);
 
 /* The column whose ids are the keys of the feature's embedding rows, or NULL. */

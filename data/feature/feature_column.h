@@ -17,13 +17,13 @@ struct feature_column {
     size_t feature;
     const size_t *columns; /* [n_inputs] indices among the schema's columns */
     size_t n_inputs;
-    struct expr_range *ranges;   /* [n_inputs] the values with which a row can be deferred */
+    struct expr_range *ranges; /* [n_inputs] a row is left to the vector code only if its inputs lie in these ranges */
     struct expr_numbers *inputs; /* [n_inputs] the values of the block's rows */
 };
 
-/* Prepares a feature for computing by blocks. *out is NULL if none of its rows can be deferred, and else lives in
- * the arena. is_counted[n_columns], which may be NULL, marks the counters whose values come later and so must fit
- * whatever they are. */
+/* Prepares a numeric feature for being computed for many rows at once. *out is NULL if no row of it can be computed
+ * so, and else lives in the arena. is_counted[n_columns], which may be NULL, marks the counters: their values come
+ * later, so the result must fit a float whatever they are. */
 enum status feature_column_open(const struct schema *s, size_t feature, const bool *is_counted, struct arena *arena,
                                 struct feature_column **out, struct error *err) MUST_USE;
 
@@ -49,8 +49,8 @@ static inline bool feature_input_put_value(const struct feature_input *in, size_
     return expr_numbers_set(to, row, v) && !(to->x[row] < in->range.low || to->x[row] > in->range.high);
 }
 
-/* Stores the input of a row, from the fields of the schema's columns. Returns false if the row cannot be deferred to
- * the block. */
+/* Stores one input of a row for feature_column_compute(), from the fields of the schema's columns. Returns false if
+ * the value might make the row bad, so that the row must be computed at once. */
 static inline MUST_USE bool feature_input_put(const struct feature_input *in, size_t row,
                                               const struct raw_field *fields)
 {
@@ -63,8 +63,8 @@ static inline MUST_USE bool feature_input_put(const struct feature_input *in, si
 /* Stores one input of n rows from a counter's values, of which NaN is missing. */
 void feature_column_put_counts(struct feature_column *c, size_t input, const double *values, size_t n);
 
-/* Computes the feature for the block into out[n], with NaN for a missing value. A row that was not deferred gets any
- * number. */
+/* Computes the feature for a block of rows into out[n], with NaN for a missing value. A row whose inputs
+ * feature_input_put() has refused gets any number. */
 enum status feature_column_compute(const struct feature_column *c, size_t n, struct expr_block *block, float *out,
                                    struct error *err) MUST_USE;
 

@@ -31,7 +31,8 @@ static bool cut(struct feature_scratch *x, struct text t, const char *separator,
     return true;
 }
 
-/* Splits the normalized texts v[n] into items. x->room holds the items with escapes, and pairs. */
+/* Splits the normalized texts v[n] into list items. x->room holds the text of items that had escapes or were
+ * id-weight pairs. */
 static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n, const struct feature_cfg *c,
                       bool skips_items, size_t *n_pieces)
 {
@@ -63,7 +64,8 @@ static bool add_typed(const struct values_cfg *values, const struct datum *list,
         if (datum_is_list(&item)) datum_as_pair(&item, pair);
         struct text id = values_trim(datum_text(values, pair[0], x->room + i * VALUES_ID));
         if (values_missing(id) && !pair[1]) continue;
-        if (!id.n) id = raw_text_of("null"); /* a pair keeps its position until its weight is read */
+        if (!id.n)
+            id = raw_text_of("null"); /* an id-weight pair without an id keeps its position until its weight is read */
         x->items[(*n)++] = (struct list_item){id, pair[1]};
     }
     return true;
@@ -128,7 +130,8 @@ static enum status written_pieces(const struct schema *s, size_t feature, const 
     return ok ? ST_OK : mem_error(err, "items of a list", *n * sizeof(struct text));
 }
 
-/* Sets x->gaps for a list that follows another. */
+/* Sets x->gaps to the positions that this list must skip to stay aligned with its sequence's leading list
+ * (missing_items.h). */
 static enum status find_gaps(const struct schema *s, size_t feature, const struct raw_field *fields,
                              struct feature_scratch *x, struct error *err)
 {

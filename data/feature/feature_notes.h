@@ -6,8 +6,8 @@
 #include "data/feature/feature.h"
 
 void feature_note_check_id(const struct schema *s, struct feature_scratch *x, size_t column, struct text t);
-/* Checks a text that is hashed as an id. column is SIZE_MAX if it comes from several. The
- * first values of a column are all checked, later ones only in part: a file with such
+/* Checks whether data.values: as_written probably misreads a text that is hashed as an id. column is SIZE_MAX if the
+ * text comes from several. The first values of a column are all checked, later ones only in part: a file with such
  * values has many of them. */
 static inline void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t column, struct text t)
 {

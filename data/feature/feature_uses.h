@@ -6,7 +6,7 @@
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema.h"
 
-/* The form in which all users of a column accept it. Text is always accepted. */
+/* The typed form that suits all features and tasks that read a column. Text always does. */
 enum column_use {
     COLUMN_TEXT,
     COLUMN_FLOAT,  /* a number that is only rounded to float32 */

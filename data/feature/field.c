@@ -37,8 +37,8 @@ static bool may_be_marked(const struct field_form *form, const struct datum *d)
 
 /* ---- values that stay typed ---- */
 
-/* Whether a number can stay typed in this column. Stored models may have hashed the comma of a fraction, and they
- * read large floats by their digits. */
+/* Whether a number can be passed on in this column without becoming a text. Some stored models need the text: they
+ * have hashed the comma of a fraction, and they read large floats by their digits. */
 static bool takes_number(const struct field_form *form, const struct datum *d)
 {
     const struct values_cfg *cfg = form->values;
@@ -56,7 +56,7 @@ bool field_takes_lists(const struct field_form *form)
     return form->use == COLUMN_VECTOR || form->use == COLUMN_ITEMS || form->use == COLUMN_WEIGHTED;
 }
 
-/* Rounds a list of numbers to float32, into the room. Any other list is left to the parser of vectors. */
+/* Rounds a list of numbers to float32, into room->list. Any other list is left to the parser of vectors. */
 static bool take_vector(const struct datum *d, struct field_room *room)
 {
     if (d->kind != DATUM_LIST) return d->kind == DATUM_FLOATS;
@@ -82,7 +82,7 @@ static bool take_typed(const struct field_form *form, const struct datum *d, str
 
 /* ---- values as texts ---- */
 
-/* Whether the items are found again in a text that only has `split` between them. */
+/* Whether joining the list's items with `split` gives a text that splits into the same items again. */
 static bool can_be_joined(const struct field_form *form, const struct datum *list)
 {
     if (form->keeps_gaps || list->kind == DATUM_MAP) return false;

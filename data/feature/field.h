@@ -14,11 +14,12 @@ struct field_form {
     const struct values_cfg *values;
     enum column_use use;
     const struct list_cfg *missing;
-    bool alone, is_numeric;   /* the arguments of these names for values_present_as() */
-    bool has_comma_items;     /* commas separate its items despite data.decimal: comma, so -1,0 is not the marker -1 */
+    bool alone, is_numeric; /* passed on to values_present_as() */
+    bool
+        has_comma_items; /* commas separate list items despite data.decimal: comma, so -1,0 is not the missing marker -1 */
     const char *split, *pair; /* the `split` and `weight_split` of its lists, or NULL */
     bool keeps_gaps;          /* the column is a list of numbers, whose missing elements keep their positions */
-    bool joins;               /* the text of a list is a|b where that is unambiguous, and not JSON */
+    bool joins;               /* a list is written as a|b where that is unambiguous, instead of as JSON */
 };
 
 /* The memory of one field. A zeroed struct is ready. */
@@ -30,7 +31,7 @@ struct field_room {
 };
 void field_room_close(struct field_room *room);
 
-/* Trims a text, and returns whether it is a value. */
+/* Trims a text, and returns false if it stands for a missing value. */
 static inline bool field_text_is_present(const struct field_form *form, struct text *t)
 {
     if (!form->has_comma_items) return values_present_as(form->values, form->missing, form->alone, form->is_numeric, t);
@@ -40,7 +41,7 @@ static inline bool field_text_is_present(const struct field_form *form, struct t
 }
 /* Whether one of the column's markers of missing values may be a number. */
 bool field_marks_numbers(const struct field_form *form);
-/* Whether a flat list stays typed. */
+/* Whether a flat list in this column is passed on as typed values, instead of being turned into a text. */
 bool field_takes_lists(const struct field_form *form);
 
 /* Turns a datum into the field *out, which then points into the room and into the datum's bytes and items. Returns

@@ -14,8 +14,8 @@
 
 struct fit; /* what is fitted to the data: transforms, bucket boundaries, levels, base and presence rates */
 void fit_destroy(struct fit *f);
-/* Statistics that stand in for those of rows, so that a model's structure can be checked. Each
- * one_hot feature has this many levels, without keys. */
+/* Makes placeholder statistics without reading rows, so that a model's structure can be checked. Each one_hot
+ * feature has this many levels, without keys. */
 enum status fit_assume(const struct schema *s, size_t levels, struct fit **out, struct error *err) MUST_USE;
 /* The task's presence rate: the sum of the weights of rows with a label (funnel.h), divided by all rows. */
 double fit_presence(const struct fit *f, size_t task);
@@ -24,7 +24,8 @@ double fit_base(const struct fit *f, size_t task);
 /* What turns the task's output into the unit of its label. Call fit_relist() after setting it. */
 struct label_scale fit_label_scale(const struct fit *f, size_t task);
 void fit_set_label_scale(struct fit *f, size_t task, struct label_scale scale);
-/* About the loss of an error of one standard unit; without a scale, loss_unit() or 1. */
+/* Returns about the task's loss for an error of one standard deviation of its labels. For a task without a label
+ * scale, it is loss_unit() or 1. */
 double fit_loss_unit(const struct fit *f, size_t task);
 /* With this weighted loss, a standardised regression has the gradients of a balanced binary task. */
 #define FIT_EVEN_LOSS 0.25
@@ -33,30 +34,33 @@ double fit_loss_unit(const struct fit *f, size_t task);
 double fit_task_weight(const struct fit *f, size_t task);
 /* Whether the training rows had usable labels for the task, none, or only one class. */
 enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
-/* Returns which labels the task had. Unless the result is GIVEN, the base rate comes from an earlier training. With
- * ABSENT the presence rate does, too. */
+/* Returns which labels the task had. Unless the result is FIT_LABELS_GIVEN, the base rate comes from an earlier
+ * training. With FIT_LABELS_ABSENT the presence rate does, too. */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
-/* The limits for outliers of a task. Training and the metrics treat a label as missing if its row weight reaches the
- * limit, or if it is a placeholder that does (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
+/* A task's limits for outliers. Training and the metrics treat a label as missing if its row weight reaches
+ * `weight`, or if it is a placeholder that reaches `label` (data/prepared/fit/extremes.h). Without a limit they are
+ * INFINITY. */
 struct fit_limits {
     float label, weight;
-    bool were_reached; /* by a fitted row; false if the statistics were loaded */
+    bool were_reached; /* a training row has reached a limit; false if the statistics were loaded */
 };
 const struct fit_limits *fit_limits(const struct fit *f, size_t task);
-/* Whether a label that reaches the limit stands for "unknown", rather than for a rare amount. */
+/* Whether a label that reaches the outlier limit stands for "unknown", rather than for a rare large value. */
 bool fit_is_placeholder(float label, float limit);
 static inline bool fit_is_extreme(const struct fit_limits *l, float label, float weight)
 {
     bool is_far = label >= l->label || -label >= l->label;
     return (is_far && fit_is_placeholder(label, l->label)) || weight >= l->weight;
 }
-/* Row counts of a later funnel step; all 0 when the statistics were loaded. */
+/* Returns the row counts of a task that requires an earlier one in a funnel. All are 0 if the statistics were
+ * loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);
-double fit_distinct_share(const struct fit *f, size_t id); /* distinct keys per row of a lane batch: U_f / B */
-double fit_mean_per_row(const struct fit *f, size_t id);   /* ids per row: N / B */
-/* The users' lists without times (data/prepared/retrieval/histories.h), from which batches take their ids. A fit
- * borrows them, and fit_arrays() leaves them out. */
+double fit_distinct_share(const struct fit *f,
+                          size_t id); /* an id feature's distinct keys per row of one lane's batch: U_f / B */
+double fit_mean_per_row(const struct fit *f, size_t id); /* an id feature's mean number of ids per row: N / B */
+/* The users' lists of items, for list counters without times (data/prepared/retrieval/histories.h). Batches take
+ * their ids from them. The statistics only borrow them, and fit_arrays() leaves them out. */
 struct histories;
 void fit_set_histories(struct fit *f, const struct histories *h);
 /* Converts to named arrays for a checkpoint (valid until fit_destroy), and back. find
@@ -78,7 +82,7 @@ struct fit_spread {
     double count;    /* the number of values that were not missing */
     double extreme;  /* the raw value that is farthest from the mean */
     double distance; /* of `extreme` from the mean, after the earlier transforms */
-    double values;   /* so many extremes would explain the whole deviation */
+    double values;   /* how many values like `extreme` would explain the whole standard deviation */
 };
 /* Gives the spread of dense column k. Returns false if it is not standardized, is constant, or its values were not
  * recorded. */

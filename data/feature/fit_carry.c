@@ -13,10 +13,10 @@
 enum {
     FEW_VALUES = 30,    /* statistics of fewer values may be refitted */
     MORE_VALUES = 10,   /* a refit needs this many times as many values */
-    MOVED_SCALES = 10,  /* factor or distance by which a fitted scale has moved */
-    MOVED_RANGES = 100, /* factor or distance for a range, which one outlier decides */
+    MOVED_SCALES = 10,  /* a mean or scale has moved if it changes by this factor, or by so many scales */
+    MOVED_RANGES = 100, /* like MOVED_SCALES, for a minmax range, which one outlier decides */
     MOVED_BUCKETS = 4,  /* new buckets that fall into one old bucket, on average */
-    SPAN_REACH = 2,     /* widths of a span by which a constant may lie outside it */
+    SPAN_REACH = 2,     /* a constant may lie outside the range of earlier runs' constants by so many widths of it */
     FEW_EXTREMES = 10   /* a deviation that fewer values explain comes from outliers */
 };
 
@@ -40,7 +40,7 @@ static struct fit_column *column(const struct fit *f, size_t feature, size_t j)
     return &f->columns[feature_of(f, feature)->place + j];
 }
 
-/* Why the old values were too poor a basis, compared with the new ones; or NULL. */
+/* Returns why the old statistics rest on too few or too uniform values, compared with the new ones; or NULL. */
 static const char *poor_values(const struct fit_observed *old, const struct fit_observed *now)
 {
     if (old->count == FIT_COUNT_UNKNOWN || now->count == 0) return NULL;
@@ -51,15 +51,16 @@ static const char *poor_values(const struct fit_observed *old, const struct fit_
 
 /* ---- one value for each run ---- */
 
-/* Whether the new values continue a *span*. A number such as a day's discount is constant in each run of a chain.
- * Its statistics then come from a span: the lowest and highest constant, which count as two values. */
+/* Whether the new values continue a *span*. A number such as a day's discount is constant within each run of
+ * incremental training. Its statistics then come from a span: the lowest and highest constant so far, which count as
+ * two values. */
 static bool continues_span(const struct fit_observed *old, const struct fit_observed *now)
 {
     return now->count > 0 && now->low == now->high && old->count > 0 && (old->count == 2 || old->low == old->high);
 }
 
-/* Makes `now` a wider span and returns why, unless the old one serves. Each widening restarts the
- * feature's weights, but at least triples the span, so there are few. */
+/* Widens the range of a number that is constant within each run, into `now`, and returns why, unless the old range
+ * serves. Each widening restarts the feature's weights, but at least triples the range, so there are few. */
 static const char *widen_span(const struct fit_observed *old, struct fit_observed *now)
 {
     const double x = now->low, reach = SPAN_REACH * (old->high - old->low);
@@ -165,7 +166,7 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     return constant && !same ? "a constant" : NULL;
 }
 
-/* Returns why the column's old statistics give way to those that it has now, or NULL. */
+/* Returns why the old model's statistics of the feature's column j are replaced by the new ones, or NULL. */
 static const char *refit_column(const struct fit_pair *p, size_t j, bool keep)
 {
     struct fit_column *now = column(p->now, p->feature, j);
@@ -212,8 +213,8 @@ static size_t n_boundaries(const struct fit_pair *p)
     return feature_of(p->now, p->feature)->cfg->bucketize - 1;
 }
 
-/* Whether the values go on where the old ones end, as times do. They then belong to the last bucket. Another unit
- * would multiply them. */
+/* Whether the new values begin where the old model's end, as times do. They then belong to the last bucket. A change
+ * of unit would multiply the values instead. */
 static bool advances_like_time(const struct fit_pair *p)
 {
     const struct fit_observed *then = observed(p->old, p->old_feature, 0);
@@ -301,7 +302,8 @@ bool fit_has_usable_buckets(const struct fit_pair *p)
     return !buckets_have_moved(p);
 }
 
-/* Returns why the old bucket boundaries give way to new ones, or NULL. The buckets divide a span evenly. */
+/* Returns why the old model's bucket boundaries are replaced by new ones, or NULL. For a number that is constant
+ * within each run, the buckets divide the range of those constants evenly. */
 static const char *refit_buckets(const struct fit_pair *p, bool keep)
 {
     struct fit_observed *values = observed(p->now, p->feature, 0);
@@ -352,7 +354,7 @@ static enum status append_levels(const struct fit_pair *p, const struct key_set 
         if (key_set_find(old, now.keys[i]) != SET_NONE) continue;
         if (n < f->cfg->max_levels)
             keys[n++] = now.keys[i];
-        else /* values come and go at the rare end every day */
+        else /* rare levels come and go every day */
             out->full_levels += 2 * i < f->cfg->max_levels;
     }
     p->now->levels[f->place] = keys;

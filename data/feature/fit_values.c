@@ -11,7 +11,7 @@ struct sorted {
     size_t n;
 };
 
-/* The examples that have the value at *at. Moves *at to the next larger value. */
+/* Returns how many examples have the sorted value at *at, and moves *at to the next larger value. */
 static double take_value(const struct sorted *s, size_t *at)
 {
     uint64_t count = 0;

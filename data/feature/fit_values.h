@@ -1,4 +1,4 @@
-/* The step from what was counted in the training rows to fitted values. */
+/* Turns what was counted in the training rows into bucket boundaries and the scales of transforms. */
 #ifndef MTPS_DATA_FEATURE_FIT_VALUES_H
 #define MTPS_DATA_FEATURE_FIT_VALUES_H
 

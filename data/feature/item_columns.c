@@ -39,7 +39,7 @@ static bool changes_with_time(const struct schema *s, int owner)
 static void add(struct item_columns *c, const struct schema *s, const char *name)
 {
     size_t i = find(s->plan->known, s->plan->n_known, name);
-    int owner = i == SIZE_MAX ? -1 : s->plan->known_owner[i]; /* slot text may have any column */
+    int owner = i == SIZE_MAX ? -1 : s->plan->known_owner[i]; /* data in a sparse text format may have any column */
     if (find(c->names, c->n, name) != SIZE_MAX || changes_with_time(s, owner)) return;
     c->names[c->n] = name;
     c->owner[c->n++] = owner;

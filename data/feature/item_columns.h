@@ -18,7 +18,7 @@ struct item_columns {
     int *owner;         /* [n] the source of each column, as in struct raw_columns */
     size_t n;
     size_t table;      /* with `catalogue: table` or `both`: the table's index in data.joins */
-    bool keeps_logged; /* an item with a positive row need not be in the catalogue's table */
+    bool keeps_logged; /* an item with a positive training row is in the catalogue even if the side table lacks it */
     struct arena arena;
 };
 

@@ -13,7 +13,7 @@
  * feature's name. */
 enum status item_weight_split(const struct values_cfg *values, const char *feature, const char *split,
                               struct text *item, float *weight, struct error *err) MUST_USE;
-/* Reads the weight of an item that came as a pair. It fails as item_weight_split() does. */
+/* Reads the weight of a list item that came as a typed pair of id and weight. It fails as item_weight_split() does. */
 struct datum;
 enum status item_weight_read(const struct values_cfg *values, const char *feature, struct text item,
                              const struct datum *typed, float *weight, struct error *err) MUST_USE;

@@ -54,8 +54,8 @@ static double slope_at(const struct task_cfg *t, label_slope_fn slope, const voi
     return (above + fabs(slope(arg, z, mean - distance))) / 2;
 }
 
-/* The root mean square of the derivative of the rarest binary task, which is the first to drown.
- * Below 2 % of positives it is held, because the amount would then learn too little. */
+/* Returns the root mean square of the loss's derivative for the rarest binary task, which is the first to be drowned
+ * by a regression. It falls no further below 2 % of positives, because the regression would then learn too little. */
 static double slope_of_rarest_task(const struct fit *f)
 {
     static const double LEAST = 0.14;
@@ -82,7 +82,7 @@ static double factor_for_slope(const struct fit *f, size_t task, double slope)
     const struct label_facts *facts = &f->label_facts[task];
     const bool is_known = facts->slope > 0 && isfinite(facts->slope + facts->far_slope);
     if (!is_known || label_rules_is_rating(t->loss, facts)) return 0;
-    /* The second limit keeps a few huge labels from filling the optimisers' sums of squares. */
+    /* The limit 1 / far_slope keeps a few huge labels from filling the optimisers' sums of squares. */
     const double factor = fmin(slope / facts->slope, 1 / facts->far_slope);
     /* An output in the label's unit magnifies the gradients by the spread, through its scale or
      * through the weights that it learns. */
@@ -133,23 +133,23 @@ double label_rules_rise(const struct fit *f, size_t task, double slope)
     return factor_with_cap(f, task, wider * f->weight_caps[task]) / label_rules_unit_factor(f, task);
 }
 
-/* Treats a Tweedie loss without its cap as unscaled, since it is always divided by its unit. */
+/* A Tweedie loss is always divided by its labels' unit, so here it counts as unscaled when only its cap is left out. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
     return loss_outputs_label(t->loss) ? label_rules_unit_factor(f, task) : fmin(f->weight_caps[task], 1);
 }
 
-/* The relative weight if `weight` multiplies the unscaled loss. */
+/* Returns label_rules_relative_weight() for the case that `weight` multiplies the unscaled loss. */
 static double unscaled_weight(const struct fit *f, size_t task)
 {
     return f->schema->settings->tasks[task].weight / label_rules_highest_raw_weight(f, task);
 }
 
-/* Turns the written `weight` into the relative one. A weight below 1 may have been chosen for the unscaled loss of
- * large labels. It then multiplies that loss, but never counts more than a weight of 1. The same holds for weights
- * above 1 and small labels. Only `standardize: true` on mse or huber rules that out, because released files have it
- * beside weights for the other losses' raw values. */
+/* Turns the configured `weight` into a multiple of what `weight: 1` gives. A weight below 1 may have been chosen for
+ * the unscaled loss of large labels. It then multiplies that loss, but never counts more than a weight of 1. The
+ * same holds for weights above 1 and small labels. Only `standardize: true` on mse or huber rules that out: with
+ * other losses, configurations of earlier releases have it beside weights for the unscaled loss. */
 double label_rules_relative_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -158,8 +158,8 @@ double label_rules_relative_weight(const struct fit *f, size_t task)
     return t->weight <= 1 ? fmax(t->weight, fmin(unscaled, 1)) : fmin(t->weight, fmax(unscaled, 1));
 }
 
-/* Finds the `weight` that gives this multiple of the balanced factor. With other losses than mse and huber, a weight
- * below 1 multiplies the unscaled loss. */
+/* Finds the `weight` that gives this multiple of label_rules_balanced_factor(). With other losses than mse and
+ * huber, a weight below 1 multiplies the unscaled loss. */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];

@@ -1,12 +1,11 @@
 /* How the statistics of a task's labels decide the weight of its loss.
  *
- * The loss of an amount grows with its labels, and would decide alone what the shared layers learn.
- * A *unit factor* makes up for that, and the task's `weight` multiplies it. It has two parts. The
- * first takes the unit out of a standardised or Tweedie loss. The second, the *cap*, applies beside
- * other tasks, and limits the gradients. It is one rule for every loss of amounts, which asks the
- * loss's entry only for its derivative (docs/spec/formulas.md).
+ * The loss of a regression grows with its labels, and would decide alone what the shared layers learn. A *unit
+ * factor* makes up for that, and the task's `weight` multiplies it. It has two parts. The first takes the unit out
+ * of a standardised or Tweedie loss. The second, the *cap*, applies beside other tasks, and limits the gradients. It
+ * is one rule for every regression loss, which needs only the loss's derivative (docs/spec/formulas.md).
  *
- * A file may also have made up for the unit itself, with a small `weight`. fit.h declares
+ * A configuration may also have made up for the unit itself, with a small `weight`. fit.h declares
  * fit_task_weight(), which gives the result. */
 #ifndef MTPS_FEATURE_LABEL_RULES_H
 #define MTPS_FEATURE_LABEL_RULES_H
@@ -27,10 +26,10 @@ struct label_facts {
     /* The mean and the deviation of the targets, whether or not the output gets this scale. They are not set for a
      * binary task, or for constant labels. */
     struct label_scale measured;
-    double distance; /* about the targets' mean distance from their mean; 0 without a scale */
+    double distance; /* about the targets' mean distance from their mean; 0 if `measured` is not set */
     double labelled; /* the share of the rows that have a label, or less if their weights differ */
-    /* The sizes of the loss's derivative at the best constant, for targets that lie `distance` and
-     * one standard deviation away. They are 0 until label_rules_decide() has measured them. */
+    /* The sizes of the loss's derivative at the best constant prediction, for targets that lie `distance` and one
+     * standard deviation away. They are 0 until label_rules_decide() has measured them. */
     double slope, far_slope;
     double low, high; /* the range of the labels */
     uint64_t n_placeholders;
@@ -41,7 +40,7 @@ struct label_facts {
 };
 const struct label_facts *label_rules_facts(const struct fit *f, size_t task);
 
-/* Whether the task's labels are amounts of any sign, rather than classes or items. */
+/* Whether the task is a regression, whose labels are quantities of any sign, rather than classes or items. */
 bool label_rules_apply_to(const struct task_cfg *t);
 
 /* Whether labels of this scale are learnt well as they are, as ratings are. */
@@ -51,23 +50,24 @@ bool label_rules_is_usual_size(struct label_scale s);
  * it are usually its thresholds. They gain from its full weight, so scaling it down would harm both. */
 bool label_rules_is_rating(enum loss_kind loss, const struct label_facts *l);
 
-/* The factor of the raw loss with which the task learns, and leaves the other tasks alone. It is 0
- * for a rating, and if the facts do not tell. */
+/* Returns the factor of a regression's unscaled loss with which it still learns, but does not drown the other tasks.
+ * It is 0 for a rating, and if the labels' statistics do not tell. */
 double label_rules_balanced_factor(const struct fit *f, size_t task);
 
 /* The derivative of a task's loss by the output z, for this target. */
 typedef double (*label_slope_fn)(const void *arg, double z, double target);
 
-/* Sets the scale of the task's output and its cap, from its facts and the bases of all tasks. A task
- * with a loss_expression gets its cap only from a second call, whose `of_formula` is not NULL. */
+/* Sets the scale of the task's output and the cap on its loss weight, from the statistics of its labels and the base
+ * rates of all tasks. A task with a loss_expression gets its cap only from a second call, whose `of_formula` is not
+ * NULL. */
 void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula, const void *arg);
 
 /* Returns the factor that makes up for the unit of the task's labels in its loss. It is 1 for a binary task, and
  * with `standardize: false`. */
 double label_rules_unit_factor(const struct fit *f, size_t task);
 
-/* How many times larger the task's unit factor would be if the weakest binary task had the derivative `slope`; at
- * least 1. */
+/* Returns how many times larger label_rules_unit_factor() would be if the weakest binary task had the derivative
+ * `slope`; at least 1. */
 double label_rules_rise(const struct fit *f, size_t task, double slope);
 
 /* The task's weight in training, as a multiple of the one that `weight: 1` would give. */
@@ -76,13 +76,15 @@ double label_rules_relative_weight(const struct fit *f, size_t task);
 /* The highest `weight` below 1 that still multiplies the unscaled loss. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task);
 
-/* The `weight` with which the task, beside `standardize: true`, gets this multiple of its balanced factor. */
+/* Returns the `weight` that a configuration with `standardize: true` must give the task to get this multiple of
+ * label_rules_balanced_factor(). */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple);
 
-/* Whether the task's `weight` multiplies neither its scaled loss nor its unscaled one. */
+/* Whether the task's `weight` is limited, so that it multiplies neither its scaled loss nor its unscaled one. */
 bool label_rules_limit_weight(const struct fit *f, size_t task);
 
-/* The loss that learnt balancing takes as 1, so that it does not make up for the unit again. */
+/* Returns the size of the task's loss that learnt task weights take as 1, so that they do not make up for the
+ * labels' unit again. */
 double label_rules_usual_loss(const struct fit *f, size_t task);
 
 /* The weight of a task whose checkpoint does not store one. */

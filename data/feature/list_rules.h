@@ -21,8 +21,8 @@ bool list_is_personal(const struct schema *s, size_t feature);
  * a stored row, as a share of its largest value. */
 bool list_is_learnt(const float *row, const float *initial, size_t dim, float rounding);
 
-/* Returns the key that orders items by popularity, the largest first; ties go by their places. `lately` is the
- * weight of an item's latest rows, and `count` the number of all. */
+/* Returns the key that orders items by popularity, the largest first; ties go by their positions in the catalogue.
+ * `lately` is the weight of an item's latest rows, and `count` the number of all its rows. */
 uint64_t list_popularity(float lately, uint64_t count);
 
 #endif

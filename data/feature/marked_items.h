@@ -1,14 +1,15 @@
-/* Splits a list whose items may be markers with brackets of their own, as in `[PAD] 5 [PAD]`. */
+/* Splits a list whose items may be markers of missing values with brackets of their own, as in `[PAD] 5 [PAD]`. */
 #ifndef MTPS_DATA_FEATURE_MARKED_ITEMS_H
 #define MTPS_DATA_FEATURE_MARKED_ITEMS_H
 
 #include "data/feature/values/values.h"
 
-/* Whether the first or the last bracket of the text belongs to one of the markers, and not to the list. */
+/* Whether the first or the last bracket of the text belongs to a marker of missing values, such as [PAD], and not to
+ * the list. */
 bool marked_items_end(const struct list_cfg *markers, struct text t);
 
-/* Returns the iterator of values_items(), or that of values_pairs() if `pair` is set. It also gives the markers as
- * items. `markers` may be NULL. */
+/* Returns an iterator over a list's items, as values_items() does, or values_pairs() if `pair` is set. A marker of
+ * missing values in brackets, such as [PAD], is given as an item. `markers` may be NULL. */
 static inline struct values_items marked_items(struct text t, const char *split, const char *pair,
                                                const struct list_cfg *markers)
 {

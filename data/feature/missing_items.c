@@ -57,8 +57,8 @@ static struct named_items *find_named(struct schema *s, size_t feature)
     return named->n ? named : NULL;
 }
 
-/* Whether t is one of the named ids. Padding is short and frequent, so a call of memcmp() would cost more than this
- * loop. */
+/* Whether t is one of the ids that `missing` names. Padding is short and frequent, so a call of memcmp() would cost
+ * more than this loop. */
 ALWAYS_INLINE bool is_listed(const struct named_items *named, struct text t)
 {
     for (const struct text *id = named->ids; id < named->ids + named->n; id++) {
@@ -88,12 +88,12 @@ ALWAYS_INLINE bool is_named(const struct named_items *named, struct list_item it
 
 /* ---- lists side by side ---- */
 
-/* The lists that blocks put side by side form a *group*. */
+/* Finds which list features must stay aligned. Those that the model's blocks read side by side form a *group*. */
 struct grouping {
     const struct schema *schema;
     /* The features that blocks read as sequences, in the order in which they name them. */
     size_t *order, n_lists;
-    /* For each feature, a feature of the same group, or SIZE_MAX if it is not in `order`. */
+    /* For each feature, another that it stays aligned with, or SIZE_MAX if it is not in `order`. */
     size_t *group;
     /* For each block, its first list, or SIZE_MAX if it gives no sequence. */
     size_t *first;
@@ -117,7 +117,8 @@ static bool is_list_of_log(const struct schema *s, size_t feature)
     return s->features[feature].multi && !(p->from == FROM_COLUMN && schema_column_is_list(s, p->column));
 }
 
-/* Joins the lists and the earlier sequences that one entry of the block's `of` names. */
+/* Puts the list features and earlier sequence blocks that one entry of the block's `of` names into one group of
+ * aligned lists. */
 static void join_inputs(struct grouping *g, size_t block, const char **entry)
 {
     const struct schema *s = g->schema;
@@ -147,7 +148,7 @@ static void join_block(struct grouping *g, size_t block)
     if (!b->of.n && !block) join_inputs(g, block, &all);
 }
 
-/* Sets the `leader` of each list that a block puts beside others. */
+/* Sets the `leader` of each list feature that a block reads beside others, and that must stay aligned with them. */
 static enum status find_leaders(struct schema *s, struct error *err)
 {
     const struct settings *settings = s->settings;
@@ -274,7 +275,8 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
     return cell.n && gaps->leader == leader && raw_text_equal(cell, (struct text){gaps->cell.text, gaps->cell.n});
 }
 
-/* An empty leader counts as one gap, because a cell with nothing but one missing item is itself missing. */
+/* An empty leading list counts as one skipped position, because a cell with nothing but one missing item is itself
+ * missing. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out, struct error *err)
 {
@@ -282,7 +284,7 @@ enum status missing_items_find_gaps(const struct schema *s, size_t leader, const
     const struct text cell = cell_of(s, leader, fields);
     buffer_clear(&out->cell);
     TRY(ARRAY_NEED(out->is_skipped, out->capacity, n + 1, WHAT, err));
-    /* If this copy fails for lack of memory, the followers split the cell again. */
+    /* If this copy fails for lack of memory, the lists aligned with this one split the cell again. */
     if (cell.n) buffer_add(&out->cell, cell.s, cell.n);
     out->leader = leader;
     out->is_skipped[0] = true;

@@ -16,34 +16,39 @@ struct list_item {
     const struct datum *weight; /* the item's typed weight, or NULL */
 };
 
-/* The positions that a leader skips in one row. Its memory is kept between rows. */
+/* The positions that the leading list of a sequence skips in one row, and so the lists aligned with it too. Its
+ * memory is kept between rows. */
 struct list_gaps {
     bool *is_skipped; /* [n] */
     size_t n, n_kept, capacity;
-    /* The text in which the gaps were found, so that followers need not split it again. Empty if it was no single
-     * text. */
+    /* The leading list's text in which these positions were found, so that the aligned lists need not split it
+     * again. Empty if that list was not a single text. */
     struct buffer cell;
     size_t leader;
 };
 void list_gaps_close(struct list_gaps *gaps);
 
-/* Sets `skipped`, `follows` and `leader` of the placed features, and the plan's `lists_warning`. */
+/* Decides for each list feature which missing items it skips, and with which list it stays aligned: sets `skipped`,
+ * `follows` and `leader`, and the plan's `lists_warning`. Call it after schema_place_features(). */
 enum status missing_items_plan(struct schema *s, struct error *err) MUST_USE;
 
 /* Whether a feature of `a` and one of `b` skip the same items of the same row. */
 bool missing_items_are_alike(const struct schema *a, size_t a_feature, const struct schema *b, size_t b_feature);
 
-/* Whether some list follows this one, whose `skipped` is set. */
+/* Whether other lists stay aligned with this one, by skipping the positions that it skips. Its `skipped` must be
+ * set. */
 bool missing_items_leads(const struct feature_plan *p);
-/* Whether `gaps` are already those of the leader in this row. */
+/* Whether `gaps` already has the positions that the list feature `leader` skips in this row. */
 bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                             const struct list_gaps *gaps);
-/* Finds the positions that a leading list skips in this row. `items` are all its items, with their weights. */
+/* Finds the positions of missing items in this row of the list feature `leader`, which the lists aligned with it
+ * skip too. `items` are all its items, with their weights. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out,
                                     struct error *err) MUST_USE;
-/* Removes items of the feature in place, and returns the number of those that stay. It may also remove items that
- * `max_len` would cut. `items` has room for at least one. `gaps` are those of its leader, and are read only if it follows one. */
+/* Removes a list feature's skipped items in place, and returns the number of those that stay. It may also remove
+ * items that `max_len` would cut. `items` has room for at least one. `gaps` is read only if the list stays aligned
+ * with another, and has the positions which that one skips. */
 size_t missing_items_skip(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct list_item *items,
                           size_t n);
 

@@ -1,6 +1,6 @@
-/* Sampled negatives (data.negatives). A row is *negative* if none of the decisive tasks has a
- * label above 0 on it. Where only a share of these rows is present, each stands for 1 / share
- * rows in the loss of every task, so all tasks keep their calibration. */
+/* Sampled negatives (data.negatives). A row is *negative* if none of the tasks in negatives_cfg.decisive has a label
+ * above 0 on it. Where only a share of these rows is present, each stands for 1 / share rows in the loss of every
+ * task, so all tasks keep their calibration. */
 #ifndef MTPS_DATA_FEATURE_NEGATIVES_H
 #define MTPS_DATA_FEATURE_NEGATIVES_H
 

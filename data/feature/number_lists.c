@@ -38,8 +38,8 @@ static const struct list_cfg *markers_of(const struct schema *s, size_t feature)
     return join < 0 ? &data->train.missing : &data->joins[join].source.missing;
 }
 
-/* Makes the elements that equal a marker missing. A marker such as -1 is compared as a number, because typed lists
- * have no spelling. */
+/* Makes the elements that equal a marker of missing values missing. A marker such as -1 is compared as a number,
+ * because typed lists have no spelling. */
 static void blank_markers(const struct list_cfg *markers, struct feature_keys *list)
 {
     for (size_t k = 0; k < markers->n; k++) {
@@ -74,7 +74,7 @@ static enum status invalid_element(const struct schema_feature *f, size_t positi
                                               : values_why(result, false));
 }
 
-/* The elements from position `first` on, without those that the list's leader skips. */
+/* The elements of a list from position `first` on, without those that it skips to stay aligned with another list. */
 struct kept_elements {
     size_t first;
     const bool *is_skipped; /* per position; NULL if none is skipped */
@@ -104,7 +104,7 @@ static enum status parse_elements(const struct schema *s, size_t feature, const 
     return ST_OK;
 }
 
-/* Leaves out the gaps, and the first `n_cut` of the other elements. */
+/* Selects a list's elements without the positions in `gaps`, and without the first `n_cut` of the rest. */
 static struct kept_elements keep_beside(const struct list_gaps *gaps, size_t n_cut)
 {
     struct kept_elements kept = {0, gaps->is_skipped};

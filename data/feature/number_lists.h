@@ -26,7 +26,8 @@ static inline float number_list_number(uint64_t item)
     return x;
 }
 
-/* Where the statistics of a feature's numbers begin. Lists follow the single numbers. */
+/* Returns the index of a numeric feature's first statistics among those of all numbers. Lists of numbers follow the
+ * single numbers. */
 static inline size_t number_list_statistics_at(const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];
@@ -36,8 +37,8 @@ static inline size_t number_list_statistics_at(const struct schema *s, size_t fe
 /* The separator of a list of numbers that reads this column, or NULL if none does. */
 const char *number_list_split(const struct schema *s, const char *column);
 
-/* Gives the items that the feature keeps of a field. ST_DATA if one of them is no number. `gaps` are those of
- * its leader, or NULL if it follows none. */
+/* Reads the numbers that a list feature keeps of a field, as their bits. ST_DATA if an item is no number. `gaps` has
+ * the positions to skip so as to stay aligned with another list, or is NULL. */
 enum status number_list_read(const struct schema *s, size_t feature, const struct raw_field *field,
                              const struct list_gaps *gaps, struct feature_keys *out, struct error *err) MUST_USE;
 

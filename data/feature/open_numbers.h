@@ -10,7 +10,8 @@
 
 #include "data/feature/fit_carry.h"
 
-/* Whether the feature is a single dense number that leaves out this key. */
+/* Whether the feature is a single dense number whose configuration leaves out this setting, so that training chooses
+ * it. */
 bool open_numbers_has_key(const struct schema *s, size_t feature, const char *key);
 
 /* Turns the standardization of a feature without transforms on or off. Its statistics stay. */
@@ -22,11 +23,12 @@ enum status open_numbers_begin(struct fit *f, struct error *err) MUST_USE;
 /* Gives a number the mean of its values as its default, if its feature leaves out `default` and all rows have a
  * value. */
 void open_numbers_offer_mean(struct fit *f, size_t feature, double mean, uint64_t rows);
-/* After fitting, leaves the numbers of about unit size as they are. */
+/* After fitting, takes the automatic standardization back from the numbers that have about unit size. */
 void open_numbers_settle(struct fit *f);
 
-/* For a hot start: the keys that the feature leaves out take the choices of the old model, whose weights depend on
- * them. `keeps_default` says whether the two features count as having the same `default`. */
+/* For a hot start: where a dense number's configuration leaves out `transform` or `default`, it takes the choice of
+ * the old model, whose weights depend on it. `keeps_default` says whether the two features count as having the same
+ * `default`. */
 enum status open_numbers_inherit(const struct fit_pair *p, bool keeps_default, struct error *err) MUST_USE;
 /* Whether the two dense features have the same transforms, chosen or written. A number that was constant may gain
  * its scale, which fit_carry() then reports as a refit. */

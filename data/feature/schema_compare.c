@@ -58,7 +58,7 @@ static bool is_declared_same(const struct settings *now, const struct counter_cf
            counter_fate_of(now, cfg, then, &no_columns).earlier;
 }
 
-/* The list behind an indicator or a rate of `in`, or NULL. */
+/* Returns the list column from which `items` derives this column as an indicator or a rate of `in`, or NULL. */
 static const char *list_of(const struct items_cfg *items, const char *column)
 {
     for (size_t i = 0; i < items->in.n; i++)

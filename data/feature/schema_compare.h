@@ -16,8 +16,8 @@ const char *schema_other_label(const struct schema *a, size_t i, const struct sc
 /* Compares which examples task i of a and task j of b learn from: `present` and `row_weight`. */
 const char *schema_other_examples(const struct schema *a, size_t i, const struct schema *b, size_t j);
 
-/* Compares the keys that decide how texts become values. Whether a difference matters
- * depends on the texts. */
+/* Returns a setting of how texts become values that differs between the schemas, or NULL. Whether the difference
+ * matters depends on the texts. */
 const char *schema_other_reading(const struct schema *a, const struct schema *b);
 
 /* Compares the `missing` lists of two features. */

@@ -108,8 +108,8 @@ static const char *task_of_outcome(const struct schema *s, const char *column)
     return NULL;
 }
 
-/* Checks that an expression by which a row queries a counter does not depend on the row's outcome. One that cannot
- * be parsed is reported when the counter is computed. */
+/* Checks that an expression which selects a row's counter value, such as `of` or `time`, does not depend on the
+ * row's outcome. One that cannot be parsed is reported when the counter is computed. */
 static enum status check_query(const struct schema *s, const struct counter_cfg *c, const char *key,
                                const char *expression, struct error *err)
 {
@@ -137,8 +137,8 @@ enum status schema_check_counters(const struct schema *s, struct error *err)
     if (data->n_counters)
         for (size_t i = 0; i < s->n_features; i++) TRY(check_list_feature(s, i, err));
     for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++) {
-        /* A plain counter is not refused here. It only gets a warning, as in the releases that have only plain
-         * counters. */
+        /* A counter for which counter_is_plain() holds is not refused, but only gets a warning, because earlier
+         * releases accept it. */
         if (counter_is_plain(c) || !s->plan->has_features || !schema_computes(s, c->name)) continue;
         for (size_t k = 0; k < c->of.n; k++) TRY(check_query(s, c, "of", c->of.v[k], err));
         if (c->time.text) TRY(check_query(s, c, "time", c->time.text, err));

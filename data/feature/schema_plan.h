@@ -39,11 +39,11 @@ struct feature_plan {
     enum feature_store store;
     size_t at;    /* index among the single ids, lists or one-hots; STORE_NUMBER: its first number */
     size_t width; /* STORE_NUMBER: how many numbers it has */
-    int owner;    /* join that alone decides the value, or -1 */
+    int owner;    /* the index in data.joins of the side table that alone decides the value, or -1 */
     /* The ids that a list skips (data/feature/missing_items.h), or NULL. */
     const struct named_items *skipped;
-    /* Whether this list skips the positions that the feature `leader` skips. Its value then also depends on that
-     * feature's inputs. */
+    /* Whether this list skips the positions that the list feature `leader` skips, to stay aligned with it. Its value
+     * then also depends on that feature's inputs. */
     bool follows;
     size_t leader;
 };
@@ -74,7 +74,7 @@ struct schema_plan {
     size_t n_known;
     struct schema_index *index; /* finds names (data/feature/schema_index.h) */
     const char *text;           /* schema_describe(); part of the cache key */
-    const char *lists_warning;  /* about lists that keep their missing items, or NULL */
+    const char *lists_warning;  /* a warning about lists that keep their missing items, or NULL */
     struct expr **exprs;        /* all parsed expressions, to be destroyed */
     size_t n_exprs;
 };
@@ -85,13 +85,13 @@ size_t schema_column_add(struct schema *s, const char *name, const struct list_c
 /* Returns the join that provides a column; -1 for main columns and unknown ones. */
 int schema_owner(struct schema_plan *p, const char *name);
 
-/* Finds the parts of crosses and the targets of attention, once all features are placed. */
+/* Finds the two features of each cross, and the target of each attention. Call it after schema_place_features(). */
 enum status schema_link_features(struct schema *s, struct error *err) MUST_USE;
 /* Whether one of the schema's columns is a counter's list, be it computed or given. */
 bool schema_column_is_list(const struct schema *s, size_t column);
 /* Whether the schema reads the counter of this name, and the data has no such column. */
 bool schema_computes(const struct schema *s, const char *counter);
-/* Returns the list without times that the schema computes for this feature, or NULL. */
+/* Returns the list counter without a `time` that the schema computes for this feature, or NULL. */
 const struct counter_cfg *schema_untimed_list(const struct schema *s, size_t feature);
 /* Whether a counter that the schema computes may read the event log data.joins[join]. */
 bool schema_counts_events(const struct schema *s, size_t join);

@@ -27,8 +27,8 @@ double side_gaps_stored_share(const struct schema *s, size_t join, const struct 
     return least;
 }
 
-/* Allows for sampling error. In a sorted log, all rows of one place of the profile's sample may be alike. So the
- * share of a sparse table has the standard error of that few observations. */
+/* Allows for sampling error. The training share comes from a few stretches of the data, and in a sorted log all rows
+ * of one stretch may be alike. So it has the standard error of that few observations. */
 bool side_gaps_have_grown(struct side_gaps g)
 {
     const double error = sqrt(g.in_training * (1 - g.in_training) / SKEW_FEWEST_PLACES);

@@ -12,15 +12,16 @@ enum { SIDE_GAPS_TEXT = 1024 };
 
 struct side_gaps {
     size_t join;
-    uint64_t rows, lacking; /* all rows, and those that get no values from the table */
-    double in_training;     /* upper bound of the share of lacking rows; NaN if unknown */
+    uint64_t rows, lacking; /* all rows, and those that get no values from the side table */
+    double in_training;     /* at most this share of the training rows lacked the table's values; NaN if unknown */
 };
 
-/* Whether the profile counts this feature as missing in every row without a match in the side table
+/* Whether the skew statistics (skew.h) count this feature as missing in every row without a match in the side table
  * data.joins[join]. */
 bool side_gaps_show_in(const struct schema *s, size_t feature, size_t join);
 
-/* Gives `in_training` from the arrays of a checkpoint or a bundle. */
+/* Returns at most which share of the training rows had no match in the side table, from the arrays of a checkpoint
+ * or a bundle. */
 double side_gaps_stored_share(const struct schema *s, size_t join, const struct fit_source *stored);
 
 bool side_gaps_have_grown(struct side_gaps g);

@@ -1,5 +1,5 @@
-/* Counts values into a profile, and reads a stored one. Subjects are found by their names, so a
- * profile outlives a change of the features. */
+/* Adds values to the statistics that detect skew, and reads stored ones. Features and tasks are found by their
+ * names, so stored statistics outlive a change of the features. */
 #include "data/feature/skew.h"
 
 #include <string.h>
@@ -43,7 +43,7 @@ static enum status find_blank(const struct schema *s, size_t feature, const stru
     } else if (plan->store == STORE_NUMBER && plan->width == 1) {
         st = feature_numbers(s, feature, none, x, &blank.number, &why);
     }
-    /* If a row without any of the feature's columns is a bad row, no counted row is like it. */
+    /* If a row without any of the feature's columns is a bad row, no measured row can have that value. */
     if (st == ST_OK) *out = blank;
     return st == ST_NOMEM ? mem_error(err, WHAT, sizeof blank) : ST_OK;
 }

@@ -55,16 +55,16 @@ enum { SKEW_FEWEST_PLACES = 8 }; /* stretches of the data from which training ta
 
 struct skew_profile {
     const struct schema *schema;
-    size_t n;                                /* subjects: the schema's features, and then its tasks */
-    uint64_t *subjects;                      /* [n] hashes of the subjects' names */
+    size_t n;           /* the number of the schema's features and tasks; the arrays have the features first */
+    uint64_t *subjects; /* [n] hashes of the features' and tasks' names */
     struct skew_sums (*sums)[SKEW_MEASURES]; /* [n] */
     struct skew_blank *blanks;               /* [n_features] each feature's value on a row without columns */
     struct named_array arrays[SKEW_ARRAYS];  /* views of `subjects` and `sums` */
     struct arena arena;
 };
 
-/* Makes a profile in which nothing is measured. The schema is borrowed. Close the profile also
- * after a failure. */
+/* Makes empty statistics of the schema's features and tasks, for comparing requests with training. The schema is
+ * borrowed. Close the profile also after a failure. */
 enum status skew_open(const struct schema *s, struct skew_profile *out, struct error *err) MUST_USE;
 void skew_close(struct skew_profile *p);
 void skew_clear(struct skew_profile *p);

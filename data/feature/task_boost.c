@@ -51,8 +51,8 @@ static bool is_learnt_binary(const struct fit *f, size_t task)
     return loss_is_binary(t->loss) && t->weight > 0;
 }
 
-/* Returns the largest slope among the tasks, which boosts catch up with. A written weight above 1 is meant to favour
- * its task, so the others do not catch up with it. */
+/* Returns the largest typical derivative among the tasks' losses, up to which boosts raise the others. A configured
+ * weight above 1 is meant to favour its task, so the others do not catch up with it. */
 static double largest_slope(const struct fit *f)
 {
     const struct settings *s = f->schema->settings;
@@ -62,9 +62,9 @@ static double largest_slope(const struct fit *f)
     return largest;
 }
 
-/* Returns the slope by which the task's boost is chosen. A loss is a mean over the labelled rows, so each of few
- * such rows counts more. That adds noise rather than signal, so it lowers the boost only where the gradients would
- * be over twice the largest. */
+/* Returns the typical derivative of the task's loss, by which its boost is chosen. A loss is a mean over the
+ * labelled rows, so each of few such rows counts more. That adds noise rather than signal, so it lowers the boost
+ * only where the gradients would be over twice the largest. */
 static double own_slope(const struct fit *f, size_t task)
 {
     const double labelled = fmin(4 * f->label_facts[task].labelled, 1);
@@ -82,7 +82,7 @@ void task_boost_decide(struct fit *f)
         weakest = fmin(weakest, s->tasks[k].weight * f->boosts[k] * task_boost_slope(f->base[k]));
         if (learns_by_itself(s, k)) f->boosts[k] = 1;
     }
-    /* A regression task was scaled down to the rarest task, so it rises with that one. */
+    /* A regression's loss was scaled down to suit the rarest binary task, so it rises when that task is boosted. */
     for (size_t k = 0; k < s->n_tasks; k++)
         if (f->weight_caps[k] != FIT_NO_CAP && may_boost(s, k)) f->boosts[k] = label_rules_rise(f, k, weakest);
 }

@@ -10,10 +10,10 @@
 
 /* The typical derivative of the loss of a binary task with this rate of positives. */
 double task_boost_slope(double rate);
-/* The boost of a binary task with the slope `own`, beside one with the slope `largest`. */
+/* Returns the boost of a binary task whose task_boost_slope() is `own`, if the largest among the tasks is `largest`. */
 double task_boost_beside(double own, double largest);
-/* Returns task_boost_beside() as a `weight` to write into a configuration. That holds in every epoch, so it is
- * rounded down, and at most 10. */
+/* Returns task_boost_beside() as a `weight` to write into a configuration. Unlike a boost, a weight applies in every
+ * epoch, so it is rounded down, and at most 10. */
 double task_boost_as_weight(double own, double largest);
 
 /* Sets all boosts from the statistics of the labels, after label_rules_decide(). */

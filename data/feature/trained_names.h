@@ -1,4 +1,4 @@
-/* The features that the patterns of a trained model stand for. */
+/* Finds the features that the name patterns in a trained model's `features` stand for. */
 #ifndef MTPS_DATA_FEATURE_TRAINED_NAMES_H
 #define MTPS_DATA_FEATURE_TRAINED_NAMES_H
 
@@ -10,8 +10,8 @@ struct trained_names {
     size_t n;
 };
 
-/* Lists the trained model's features that no entry of `features` names itself. The schema needs only
- * its columns. out->v is NULL unless the settings belong to a trained model with patterns. */
+/* Lists the trained model's features that come from a pattern, and that no entry of `features` names itself. The
+ * schema needs only its columns. out->v is NULL unless the settings belong to a trained model with patterns. */
 enum status trained_names_list(const struct schema *s, struct trained_names *out, struct error *err) MUST_USE;
 
 #endif

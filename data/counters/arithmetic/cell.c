@@ -1,4 +1,4 @@
-/* Makes fields of values, without a text where a typed value will do. */
+/* Turns counters' values into the fields of a row. It formats no text where a typed number will do. */
 #include "data/counters/arithmetic/cell.h"
 
 #include <math.h>

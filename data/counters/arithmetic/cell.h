@@ -7,7 +7,7 @@
 
 enum { COUNTER_DIGITS = 48 };
 
-/* The memory of a field. A zeroed struct is ready. */
+/* The memory behind the field that holds one counter's value for a row. A zeroed struct is ready. */
 struct counter_cell {
     struct datum typed;
     struct text text, *items;
@@ -16,13 +16,14 @@ struct counter_cell {
 };
 void counter_cell_close(struct counter_cell *cell);
 
-/* Makes the field that features read. A number is typed if its column's use allows that, and else
- * a text. A fraction that needs a text is typed too, because with data.decimal: comma
- * its text could be read as another number. A list has one text for each id, which is never split
- * again, and points into the value. */
+/* Turns a counter's value into the field that features read. A number is stored as a typed value if its column's use
+ * allows that, and else as a text. A fraction that needs a text is also stored typed, because with data.decimal:
+ * comma its text could be read as another number. A list has one text for each id, which is never split again, and
+ * points into `value`. */
 enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value, enum column_use use,
                              struct raw_field *out, struct error *err) MUST_USE;
-/* Makes the field of a list of COLUMN_KEYS from the hashes of its n ids, at least one. */
+/* Makes the field of a list that is only read as embedding keys (COLUMN_KEYS), from the hashes of its n ids. n is at
+ * least 1. */
 void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n, struct raw_field *out);
 
 /* Whether the field is a counter's list. */

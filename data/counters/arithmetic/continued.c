@@ -22,15 +22,16 @@ static bool same_expressions(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* Whether a list has only become longer, so that its latest items still serve. Aligned lists must keep their
- * lengths. */
+/* Whether a list counter's length has only been raised, so that its stored latest items still serve. The aligned
+ * lists of a sequence must keep their lengths. */
 static bool has_grown(const struct counter_cfg *now, const struct counter_cfg *then)
 {
     return then->last && now->last > then->last && !counter_is_untimed(now) && !now->beside.n;
 }
 
-/* Returns a changed key that shapes the states, so that no declaration can save them, or NULL. `smooth` and `prior`
- * apply only when a value is taken, but a prior that is learnt has a state of its own. */
+/* Returns a setting that differs between two counters and changes what their states store, so that no rename can
+ * keep those states; or NULL. `smooth` and `prior` apply only when a value is computed, but a prior that is learnt
+ * has a state of its own. */
 static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!same_expressions(&a->of, &b->of)) return "of";
@@ -45,7 +46,7 @@ static const char *other_shape(const struct counter_cfg *a, const struct counter
     if (a->delay != b->delay) return "delay";
     if (counter_learns_prior(a) != counter_learns_prior(b))
         return a->prior_from_log == b->prior_from_log ? "smooth" : "prior";
-    /* The lists of a sequence would no longer be aligned if only some of them went on. */
+    /* The lists of a sequence would no longer be aligned if only some of them kept their stored items. */
     return same_expressions(&a->beside, &b->beside) ? NULL : "the lists of its sequence";
 }
 
@@ -107,8 +108,8 @@ static const char *other_column(const struct comparison *c, const char *name)
     return NULL;
 }
 
-/* Returns the key that has changed a column of the expression, or NULL. The expression cannot be parsed if the files
- * had the counter as a column, and lacked its inputs. */
+/* Returns the setting that has changed the meaning of a column of the expression since the earlier run, or NULL. The
+ * expression cannot be parsed if that run's files had the counter as a column, and lacked its inputs. */
 static const char *other_inputs(const struct comparison *c, struct text_cfg text)
 {
     struct expr *e;

@@ -1,21 +1,24 @@
-/* Decides whether a counter's states still mean the same under another configuration. Every way of
- * going on asks here: a hot start, a followed job that is changed, and the plans of both.
+/* Decides whether a counter's stored states still mean the same under a new configuration. Hot starts, followed jobs
+ * with changed settings, and the plans of both all ask here.
  *
- * Keys that say how the files are spelt change no state, and neither do those that choose the rows
- * for training (docs/spec/counter-rules.md). */
+ * Settings that say how the files are spelt change no state, and neither do those that choose the rows for training
+ * (docs/spec/counter-rules.md). */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_CONTINUED_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_CONTINUED_H
 
 #include "data/feature/schema.h"
 
 struct counter_fate {
-    const struct counter_cfg *earlier; /* the counter whose states are taken over; NULL: it starts empty */
-    const char *changed_key;           /* the key that makes it start empty; NULL if the counter is new */
-    bool may_be_declared;              /* hot_start.rename could excuse the change (common/config/same_meaning.h) */
+    const struct counter_cfg
+        *earlier;            /* the earlier run's counter whose states are taken over; NULL: the counter starts empty */
+    const char *changed_key; /* the changed setting that makes the counter start empty; NULL if the counter is new */
+    bool
+        may_be_declared; /* hot_start.rename could declare that the changed setting means the same (common/config/same_meaning.h) */
 };
 
-/* Decides whether `cfg`, a counter of `now`, continues one of `then`. `columns` are those of the earlier run; if it
- * has none, the sources of columns are not compared. */
+/* Decides whether `cfg`, a counter of the settings `now`, can take over the states of a counter of the earlier
+ * settings `then`. `columns` are those of the earlier run; if it has none, it is not compared which table each
+ * column comes from. */
 struct counter_fate counter_fate_of(const struct settings *now, const struct counter_cfg *cfg,
                                     const struct settings *then, const struct raw_columns *columns);
 

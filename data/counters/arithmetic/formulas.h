@@ -1,5 +1,5 @@
-/* What a row sees of a group's totals, for data/counters/arithmetic alone. The functions suit both one
- * group and a loop that becomes vector code. */
+/* The formulas that turn a group's totals into a counter's value for a row, for data/counters/arithmetic alone. The
+ * functions suit both one group and a loop that becomes vector code. */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_FORMULAS_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_FORMULAS_H
 
@@ -7,7 +7,8 @@
 #include "data/counters/arithmetic/layout.h"
 #include "data/counters/arithmetic/totals.h"
 
-/* Whether a row at this time sees none of the events up to `last`. */
+/* Whether a group's counter starts from nothing at this time: it has no events, or it has a `gap`, and more seconds
+ * than that have passed since the `last` event. */
 ALWAYS_INLINE bool counter_starts_anew(double gap, double last, double time)
 {
     return (last == -(double)INFINITY) | ((gap > 0) & (time - last > gap));
@@ -20,7 +21,7 @@ ALWAYS_INLINE double counter_log_decay(double half_life, double seconds)
     return halvings > HALF_LIVES_KEPT ? -(double)INFINITY : -M_LN2 * halvings;
 }
 
-/* A mean of events with this weight and sum. */
+/* Returns the mean of events with the total weight n and this sum, smoothed towards the prior. */
 ALWAYS_INLINE double counter_mean(double smooth, double prior, double n, double sum)
 {
     const bool is_smoothed = (smooth > 0) & !isnan(prior);
@@ -47,7 +48,7 @@ ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap, struct 
     return time == t.last ? t.sum : counter_seconds_since(t.last, time);
 }
 
-/* walk.c: counter_walk_value() for times[n] that ascend, of a counter with totals. n <= TOTALS_ROWS. */
+/* walk.c: counter_walk_value() for times[n] that ascend, if counter_has_totals(). n <= TOTALS_ROWS. */
 void counter_walk_values(struct counter_walk *w, const double *times, const double *priors, size_t n, double *values);
 
 #endif

@@ -4,11 +4,11 @@
 
 #include "common/base/smaller.h"
 
-/* The first code of each kind. */
+/* The one-byte codes that stand for 64-bit words: the first code of each kind. */
 enum {
     CODE_LITERAL = 0, /* the word follows the code, and goes into the register that the code names */
     CODE_REGISTER = 64,
-    CODE_NAME = 128,  /* a word of the group's name */
+    CODE_NAME = 128,  /* stands for the hash of one of the group's `of` values */
     CODE_WHOLE = 136, /* stands for a double that is a whole number from 0 on */
     CODE_HIGH = 224,  /* stands for an integer from 1 on, times 2^32 */
     CODE_NEVER = 255  /* stands for -INFINITY */
@@ -40,7 +40,7 @@ static unsigned char *put_number(unsigned char *to, uint64_t n)
     return to;
 }
 
-/* The code of a word that needs no register, or 0. */
+/* Returns the one-byte code of a word that has a fixed one, or 0 if the word must go into a register. */
 static inline uint64_t fixed_code(const struct encoder *e, uint64_t word)
 {
     double x;

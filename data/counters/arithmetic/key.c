@@ -1,4 +1,4 @@
-/* Hashes definitions and the values of `of`, and reads times. */
+/* Hashes counters' settings and the values of `of`, and reads the times of rows. */
 #include "data/counters/arithmetic/key.h"
 
 #include <math.h>

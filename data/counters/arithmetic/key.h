@@ -6,7 +6,7 @@
 #include "common/base/hash.h"
 #include "data/feature/expr/expr.h"
 
-/* A hash of the keys that decide a counter's values. */
+/* A hash of the settings that decide a counter's values. */
 uint64_t counter_definition(const struct counter_cfg *cfg);
 
 /* The hash of one value of `of`, which is not missing. It is a *part* of the group's key. */
@@ -14,8 +14,8 @@ uint64_t counter_part(const struct values_cfg *values, const struct value *v);
 /* Returns counter_part() of an id in its canonical spelling. */
 uint64_t counter_part_of_id(struct text id);
 
-/* Begins the key of a group, as the hash of the counter's name. The key then takes each part in the order of `of`,
- * and is never 0. */
+/* Begins the key of a group, as the hash of the counter's name. The hash of each `of` value is then added in order.
+ * A key is never 0. */
 uint64_t counter_key_begin(const char *name);
 static inline uint64_t counter_key_add_part(uint64_t key, uint64_t part)
 {

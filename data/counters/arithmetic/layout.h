@@ -28,22 +28,23 @@ struct counter_head {
     uint16_t n_folded, is_prior;
     uint32_t n_pending;
     double latest; /* the time of the latest row that gave an event */
-    double last;   /* when the latest folded event became known; -INFINITY: none is folded */
-    double n, sum; /* the weight and sum of the folded events since the last gap; with a half-life, as of `last` */
+    double last;   /* when the latest event in the totals became known; -INFINITY: they have none */
+    double n,
+        sum; /* the weight and sum of the events since the last gap, without pending ones; with a half-life, as of `last` */
 };
 
 struct counter_pending {
     double known, number;
 };
 
-/* The rows of one time, added to those before it. The sum is a 128-bit integer in units of 2^-32,
- * so that it does not depend on the order of adding. */
+/* The running total of a prior's events, up to and including the rows of one time. The sum is a 128-bit integer in
+ * units of 2^-32, so that it does not depend on the order of adding. */
 struct counter_moment {
     double time;
     uint64_t n, sum_low, sum_high;
 };
 
-/* Where the sections of a state lie. */
+/* Pointers to the sections in the bytes of a group's counter state. */
 struct counter_layout {
     const struct counter_head *head;
     const uint64_t *parts;
@@ -52,7 +53,8 @@ struct counter_layout {
     const struct counter_pending *pending;
     struct text ids; /* the ids of a list, with the zeros after them */
 };
-/* Finds the sections of a state that is not a prior's. An empty one has an empty head, and no parts. */
+/* Finds the sections of a group's counter state, which must not be a prior's. An empty state gives an empty head,
+ * and no key parts. */
 struct counter_layout counter_layout_of(const struct counter_cfg *cfg, struct text state);
 
 static inline size_t counter_n_parts(const struct counter_cfg *cfg)
@@ -65,9 +67,9 @@ static inline double counter_step_length(const struct counter_cfg *cfg)
     return cfg->window / COUNTER_WINDOW_STEPS;
 }
 
-/* Whether a counter is a count without weights, which keeps in `sum` the value that the rows at the time `last` got.
- * Its events of that time need not stay pending, so its state is small even if many rows have one time. An age keeps
- * there the time of the first event since the last gap. */
+/* Whether a counter is a count without a window or half-life. Its state keeps in `sum` the value that the rows at
+ * its latest time got. So the events of that time need not be stored one by one, and the state is small even if many
+ * rows have one time. A counter of ages keeps in `sum` the time of the first event since the last gap. */
 static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 {
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;
@@ -75,9 +77,10 @@ static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 
 /* walk.c: the factor by which a half-life shrinks weights in so many seconds. */
 double counter_decay(const struct counter_cfg *cfg, double seconds);
-/* walk.c: folds the events that are known before a time. */
+/* walk.c: folds the events that are known before a time into the group's totals or list. */
 void counter_walk_fold(struct counter_walk *w, double before);
-/* walk.c: takes the next event that is not folded. False if none is known before the time. */
+/* walk.c: takes the group's next event that is not yet in its totals or list. False if none is known before the
+ * time. */
 bool counter_walk_next(struct counter_walk *w, double before, struct counter_event *out);
 /* prior.c: whether a state that begins with the head of a prior is well-formed. */
 bool counter_prior_is_valid(struct text state);

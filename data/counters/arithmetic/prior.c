@@ -38,7 +38,7 @@ double counter_prior(const struct counter_cfg *cfg, struct text state, double ti
     if (!counter_learns_prior(cfg)) return cfg->prior;
     size_t n_known = 0, end;
     const struct counter_moment *m = moments_of(state, &end);
-    /* The search tries the last moment first, since nearly all rows are later than it. */
+    /* The search tries the prior's latest time first, since nearly all rows are later than it. */
     for (size_t i = end - 1; n_known < end; i = (n_known + end) / 2) {
         if (m[i].time + cfg->settles < time)
             n_known = i + 1;
@@ -83,7 +83,7 @@ static int compare_moments(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
-/* Sorts the moments, joins those of one time, and drops those that are not needed. */
+/* Sorts the totals of events by time, joins those of one time, and drops those that are later than the prior needs. */
 static void compact(struct counter_first_events *f)
 {
     struct counter_moment *m = f->moments;

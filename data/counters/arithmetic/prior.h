@@ -22,18 +22,20 @@ static inline bool counter_learns_prior(const struct counter_cfg *cfg)
 
 uint64_t counter_prior_key(const struct counter_cfg *cfg);
 
-/* The prior for a row at this time, or NaN if none is known yet. `state` is that of
- * counter_prior_key(), and is not read unless the counter learns its prior. */
+/* Returns the prior of a mean for a row at this time, or NaN if none is known yet. `state` is the one stored under
+ * counter_prior_key(), and is read only with `prior: auto`. */
 double counter_prior(const struct counter_cfg *cfg, struct text state, double time);
-/* The time after which counter_prior() no longer changes with this state. */
+/* Returns the time from which on a learnt prior is final: for later rows, counter_prior() of this state no longer
+ * changes. */
 double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
 
-/* Gathers the first events of a log. A zeroed struct has none. Like a buffer, it remembers that an
- * allocation has failed. The members are private. */
+/* Gathers the first events of a log, whose mean is a counter's prior. A zeroed struct has none. Like a buffer, it
+ * remembers that an allocation has failed. The members are private. */
 struct counter_first_events {
-    struct counter_moment *moments; /* each moment counts its own rows, without earlier ones */
+    struct counter_moment
+        *moments; /* the number and sum of the events at each time; not cumulative, as they are in a state */
     size_t n, capacity;
-    bool is_full; /* there are enough events, so rows after `until` are not needed */
+    bool is_full; /* the prior has enough events, so rows after `until` are not needed */
     double until;
     bool failed;
 };
@@ -42,8 +44,8 @@ void counter_first_events_close(struct counter_first_events *f);
 void counter_first_events_add(struct counter_first_events *f, double time, double number);
 /* Adds the events that the state of a prior holds. */
 void counter_first_events_merge(struct counter_first_events *f, struct text state);
-/* Adds the events of a prior's state, which may have been added already. Of two sets of rows with one time, it keeps
- * the larger. */
+/* Adds the events of a prior's state, which `f` may have already. Where both have rows of the same time, it keeps
+ * the larger set of them. */
 void counter_first_events_unite(struct counter_first_events *f, struct text state);
 /* Drops the events of the rows from this time on. */
 void counter_first_events_cut(struct counter_first_events *f, double time);

@@ -18,22 +18,22 @@
 
 enum term_type { TERM_TIME, TERM_PART, TERM_CONDITION, TERM_NUMBER, TERM_ID };
 
-/* An expression, and what its result is converted to. */
+/* An expression that counters read, and the type that its result is converted to. */
 struct term {
     enum term_type type;
     const char *text;
     struct expr *expr;
     bool is_column;
-    size_t *columns, n_columns; /* the term's inputs, as indices among the reader's columns */
+    size_t *columns, n_columns; /* the expression's inputs, as indices among the reader's columns */
 };
 
-/* One counter. Its expressions are indices of terms, or NO_TERM. */
+/* The parsed form of one counter. Each of its expressions is an index among the reader's terms, or NO_TERM. */
 struct read_counter {
     const struct counter_cfg *cfg;
     uint64_t seed;
     size_t time, *of, where, value;
-    size_t *beside;    /* [cfg->beside.n] term indices; NO_TERM where the rows lack a column */
-    size_t first_part; /* the index of its first key part among those of all counters */
+    size_t *beside; /* [cfg->beside.n] the expressions of the sequence's lists; NO_TERM where the rows lack a column */
+    size_t first_part; /* where its `of` values begin among those of all counters */
     bool lacks_events;
     size_t *logs, n_logs; /* the joins whose events the counter reads */
 };
@@ -186,8 +186,8 @@ static int owner_of(const struct raw_columns *known, const char *name)
     return -1;
 }
 
-/* Notes that a counter reads a column of an event log, which is an outcome. That may shape the event of a row, which
- * only later rows see, but not what the row itself asks about. */
+/* Notes that a counter reads a column of an event log. Such a column is an outcome, so it may decide the event that
+ * a row adds for later rows, but not the row's own group or time. */
 static enum status add_log(struct counter_reader *r, size_t i, size_t column, size_t join, struct error *err)
 {
     struct read_counter *c = &r->counters[i];
@@ -246,7 +246,8 @@ static bool is_of_files(const struct raw_columns *known, const char *name)
     return false;
 }
 
-/* Marks the fingerprinted columns that an expression reads as outcomes. Whoever evaluates it reports its faults. */
+/* Marks the columns that an expression reads as outcomes, if rows' fingerprints cover them. Errors in the expression
+ * are left to the code that evaluates it. */
 static enum status note_outcomes(struct counter_reader *r, const struct raw_columns *known, const struct text_cfg *text,
                                  struct error *err)
 {
@@ -317,13 +318,14 @@ enum status counter_reader_create(const struct counter_reader_spec *spec, struct
 enum { KEPT_INPUT_BYTES = 40 };
 
 struct term_result {
-    uint64_t row;    /* the row for which the term was evaluated */
+    uint64_t row;    /* the number of the row for which the expression was last evaluated */
     bool is_present; /* the result is not missing; a condition is true */
     bool is_missing; /* tells a missing condition from a false one */
     double number;   /* a number or a time */
     uint64_t part;
     struct buffer id;
-    /* The text of the term's only column, or empty. Neighbouring rows often share their time, user or kind. */
+    /* The text that the expression's only column had at the last evaluation, or empty. It spares evaluating again,
+     * since neighbouring rows often share their time, user or kind. */
     char input[KEPT_INPUT_BYTES];
     size_t n_input;
 };
@@ -332,13 +334,13 @@ struct counter_reading {
     const struct counter_reader *reader;
     struct arena arena;
     struct expr_scratch *scratch;
-    struct text *inputs;         /* the input texts of one term */
+    struct text *inputs;         /* the input texts of one expression */
     struct term_result *results; /* [n_terms] */
     uint64_t *parts;             /* [n_parts] */
     uint64_t row;                /* the current row's number, from 1 */
     const struct raw_field *fields;
     const double *happened;
-    uint64_t fingerprint; /* of the current row; 0 until it is needed */
+    uint64_t fingerprint; /* the hash of the current row's columns; 0 until it is needed */
 };
 
 void counter_reading_destroy(struct counter_reading *x)
@@ -440,8 +442,8 @@ static enum status convert(const struct values_cfg *values, enum term_type type,
     return to_id(values, v, out, err);
 }
 
-/* Converts a term that is a column with a whole number in its shortest spelling, and returns false for any other.
- * Most terms are such, and mean the same under any configuration. */
+/* Evaluates an expression quickly if it is just a column that holds a whole number in its shortest spelling, and
+ * otherwise returns false. Most are such, and mean the same under any configuration. */
 static bool convert_digits(const struct term *t, const struct raw_field *fields, struct term_result *out)
 {
     int64_t number;
@@ -492,7 +494,7 @@ static enum status evaluate_anew(struct counter_reading *x, const struct read_co
     return ST_OK;
 }
 
-/* Makes x->results[term] that of the current row. */
+/* Evaluates an expression for the current row into x->results[term], unless that is done already. */
 static inline enum status evaluate(struct counter_reading *x, const struct read_counter *c, size_t term,
                                    struct error *err)
 {
@@ -574,8 +576,9 @@ static double known_at(const struct counter_reading *x, const struct read_counte
     return known + c->cfg->delay;
 }
 
-/* Reads the event of a list that stands beside others. A row is in all of these lists if it has the value of any.
- * Its rank comes from all these values, so it does not depend on the order in which rows are read. */
+/* Reads a row's event for one of the aligned lists of a sequence. A row is in all of these lists if it has the value
+ * of any. Its rank among events of the same time comes from all these values, so it does not depend on the order in
+ * which rows are read. */
 static enum status read_aligned(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                                 struct error *err)
 {
@@ -596,8 +599,8 @@ static enum status read_aligned(struct counter_reading *x, const struct read_cou
     return ST_OK;
 }
 
-/* Reads the event of a counter with `once_per`. All missing values have one code. A state would remember the code of
- * an erased id, so its old rows give no event. */
+/* Reads the event of a counter with `once_per`, which carries a hash of that value. All missing values have one
+ * hash. The old rows of an erased id give no event, because the group's state would remember that id's hash. */
 static enum status read_once(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                              struct error *err)
 {

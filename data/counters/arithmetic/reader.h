@@ -15,15 +15,16 @@ struct counter_reader_spec {
     const struct data_cfg *data;
     const size_t *which; /* [n] indices into data->counters; NULL: the first n */
     size_t n;
-    /* The columns of the rows. Without `owner`, none counts as a column of an event log. */
+    /* The columns of the rows. If known->owner is NULL, none counts as a column of an event log. */
     const struct raw_columns *known;
-    /* Whether rows may lack the columns that only events read. A counter that lacks one then has no events. */
+    /* Whether rows may lack the columns that only a counter's events read, such as labels. A counter that lacks one
+     * then gets no events. */
     bool events_optional;
     /* Gives all rows the time COUNTER_UNTIMED, as they have for a list without times. */
     bool ignores_time;
-    /* The columns whose values make the *fingerprint* of a row, each name with its zero. Rows have
-     * none if this is empty, or if they lack one of them. NULL: those of data->counter_past, for
-     * a reader of events with their times. */
+    /* The columns that are hashed into a row's *fingerprint*, each name ended by a zero byte. Rows have no
+     * fingerprint if this is empty, or if they lack one of the columns. With NULL, a reader of events with their
+     * times uses the columns of data->counter_past. */
     const struct text *fingerprinted;
 };
 
@@ -52,13 +53,13 @@ void counter_reading_destroy(struct counter_reading *x);
 /* Returns the scratch memory of a reading's expressions, for expr_watch.h. */
 struct expr_scratch *counter_reading_scratch(struct counter_reading *x);
 
-/* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has
- * for each event log the time of the row's event, INFINITY if the row has none, or NaN if that is
- * not known. With NULL, all that the row says is known at its time. Both are borrowed. */
+/* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has for each event
+ * log the time of the row's event, INFINITY if the row has none, or NaN if that is not known. If `happened` is NULL,
+ * all outcomes are known at the row's own time. Both arrays are borrowed. */
 void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields, const double *happened);
 
-/* A fingerprint has two halves. The *identity* leaves out the labels, so it stays when these are filled in. The
- * *version* covers all columns. A stored fingerprint may have a version but no identity. */
+/* A row's fingerprint has two halves. The *identity* hashes its columns without the labels, so it stays when these
+ * are filled in. The *version* hashes all columns. A stored fingerprint may have a version but no identity. */
 static inline uint64_t fingerprint_identity(uint64_t fingerprint)
 {
     return fingerprint >> 32;
@@ -72,9 +73,9 @@ static inline uint64_t fingerprint_version(uint64_t fingerprint)
 /* What one counter has read of a row. What it points to is valid until the next row begins. */
 struct counter_row {
     uint64_t key;               /* the group's key; 0: the row lacks its time or a value of `of`, and has no value */
-    const uint64_t *parts;      /* [of.n] the parts of the key */
+    const uint64_t *parts;      /* [of.n] the hash of each `of` value */
     struct counter_event event; /* `time` is the row's; `known` is NaN if it gives no event */
-    uint64_t fingerprint;       /* the row's fingerprint, which is read with the event; 0: it has none */
+    uint64_t fingerprint;       /* a hash of the row's columns, which is read with the event; 0: the row has none */
     bool lacks_outcome;         /* the row gives no event because `where` or the value is missing */
 };
 /* counter_read_query() reads a row's key and time for counter i, and leaves no event. counter_read_event() then adds
@@ -85,15 +86,16 @@ enum status counter_read_event(struct counter_reading *x, size_t i, struct count
                                struct error *err) MUST_USE;
 /* Reads the `value` of a list, whatever `where` says. It is empty if it is missing. */
 enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id, struct error *err) MUST_USE;
-/* Reads the key alone, which a row has even without its time. It is 0 without a value of `of`. */
+/* Reads only the key of the row's group, which a row has even without its time. It is 0 if a value of `of` is
+ * missing. */
 enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key, struct error *err) MUST_USE;
 
-/* One expression of `of`. */
+/* Names one expression in the `of` of one counter. */
 struct counter_part_place {
     size_t counter, index;
 };
 bool counter_reader_part_reads(const struct counter_reader *r, struct counter_part_place place, size_t column);
-/* Reads one part of a group's key alone. It is 0 if the value is missing. */
+/* Reads the hash of just one of the row's `of` values. It is 0 if the value is missing. */
 enum status counter_read_part(struct counter_reading *x, struct counter_part_place place, uint64_t *part,
                               struct error *err) MUST_USE;
 

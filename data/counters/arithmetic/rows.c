@@ -19,7 +19,7 @@
 enum {
     RECORD_ALIGNMENT = 8,
     KEYS_AT_ONCE = 256,
-    LEAST_TIMES = 4,    /* the fewest times of a group for which vector code pays */
+    LEAST_TIMES = 4,    /* a group with fewer distinct times is not worth vector code */
     ROWS_AHEAD = 12,    /* rows whose records are prefetched */
     SHORT_RUN = 16,     /* up to so many rows are sorted by insertion */
     MOVES_PER_EVENT = 8 /* the moves after which an insertion sort gives up */
@@ -184,7 +184,7 @@ struct timed_row {
     const struct counter_record *record;
 };
 
-/* One counter in the current group. */
+/* The working memory of one counter for the current group. */
 struct counter_lane {
     bool is_list, has_totals, learns_prior;
     double prior; /* a mean's prior, unless it is learnt */
@@ -193,7 +193,7 @@ struct counter_lane {
     struct counter_event *events;
     size_t n_events, capacity;
     struct counter_walk walk;
-    double numbers[TOTALS_ROWS]; /* the counter's values at the times of the current stretch of rows */
+    double numbers[TOTALS_ROWS]; /* the counter's value at each distinct time of the rows being worked on */
 };
 
 struct rows_run {
@@ -224,7 +224,7 @@ static void close_run(struct rows_run *run)
 
 /* ---- sorting ---- */
 
-/* Numbers the groups, and gives that of each row. */
+/* Numbers the groups of a set of rows, and stores each row's group number in `groups`. */
 static enum status find_groups(struct rows_run *run, struct text set, uint32_t *groups, struct error *err)
 {
     for (size_t at = 0; at < set.n;) {
@@ -239,7 +239,7 @@ static enum status find_groups(struct rows_run *run, struct text set, uint32_t *
     return ST_OK;
 }
 
-/* A counting sort. It keeps the order within a group, which is usually that of time. */
+/* Orders the rows by group with a counting sort. It keeps the order within a group, which is usually that of time. */
 static enum status sort_by_group(struct rows_run *run, struct text set, struct error *err)
 {
     uint32_t *groups;
@@ -362,7 +362,7 @@ static double prior_at(const struct rows_run *run, size_t i, double time)
                                       : run->lanes[i].prior;
 }
 
-/* Rows of a group, and the distinct times of those that get values. */
+/* Consecutive rows of one group, and the distinct times of those that need counter values. */
 struct stretch {
     const struct timed_row *first, *end;
     double times[TOTALS_ROWS];
@@ -400,7 +400,7 @@ static void find_columns(struct rows_run *run, const struct stretch *s)
     }
 }
 
-/* Makes run->values those at time k of the stretch. */
+/* Sets run->values to each counter's value at the k-th distinct time of the rows in `s`. */
 static enum status find_values(struct rows_run *run, const struct stretch *s, size_t k, struct error *err)
 {
     const struct counter_rows_spec *spec = run->spec;

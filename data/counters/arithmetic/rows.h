@@ -19,41 +19,44 @@ struct counter_family {
 };
 bool counters_share_groups(const struct counter_cfg *a, const struct counter_cfg *b);
 
-/* The beginning of a record, which is aligned to 8 bytes. */
+/* The head of the record that holds what counters have read of one row. It is aligned to 8 bytes. */
 struct counter_record {
     uint64_t size; /* bytes of the whole record */
-    uint64_t key;  /* tells the family's groups apart */
+    uint64_t key;  /* identifies the row's group */
     double time;
-    uint64_t tag; /* the caller's name for the row */
+    uint64_t tag; /* a number by which the caller identifies the row */
 };
 
-/* Returns the parts of a record's key, which follow its head. */
+/* Returns the hashes of the row's `of` values, which follow the record's head. */
 static inline const uint64_t *counter_record_parts(const struct counter_record *r)
 {
     return (const void *)(r + 1);
 }
 
-/* A row with this tag gives its events, but gets no values. */
+/* The tag of a row that adds its events to the counters, but gets no values. */
 #define COUNTER_NO_TAG UINT64_MAX
 
-/* Appends the record of a row. rows[family.n] are what the counters have read; key is not 0. */
+/* Appends the record of a row to a set of rows. rows[family.n] are what each counter has read of it; their key is
+ * not 0. */
 void counter_record_add(struct counter_family family, const struct counter_row *rows, uint64_t tag, struct buffer *set);
 
-/* Adds the fingerprint of its row to the last record of a set, which begins at this byte. */
+/* Adds a row's fingerprint to its record, which is the last in `set` and begins at the byte `at`. */
 void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint);
 
-/* The row of a record for counter i, but with the record's key. It points into the record. */
+/* Returns what the family's counter i has read of a record's row, but with the record's key in place of the
+ * counter's. It points into the record. */
 struct counter_row counter_record_row_of(struct counter_family family, size_t i, const struct counter_record *r);
 /* Returns just event.known of counter_record_row_of(). */
 double counter_record_known(struct counter_family family, size_t i, const struct counter_record *r);
-/* The row of a record, for a family of one counter. It points into the record. */
+/* Returns what the counter has read of a record's row, if the record is for that counter alone. It points into the
+ * record. */
 struct counter_row counter_record_row(const struct counter_cfg *cfg, const struct counter_record *r);
 
 /* One group of one counter. */
 struct counter_group {
-    size_t counter; /* the counter's index in the family */
+    size_t counter; /* the counter's index among those that share the group */
     uint64_t key;
-    const uint64_t *parts; /* [of.n] the parts of the key */
+    const uint64_t *parts; /* [of.n] the hash of each `of` value */
 };
 
 struct counter_rows_spec {
@@ -61,18 +64,17 @@ struct counter_rows_spec {
     /* [family.n] The state of each counter's prior (prior.h), which already has the events of this
      * set; counter_rows_first_events() gives those. NULL if no counter learns its prior. */
     const struct text *priors;
-    /* Gives a group's state before the set. The states that the counters have for one group must be
-     * valid together, until the next group or the next take_state(). NULL: all are empty. */
+    /* Gives a group's counter state from before these rows. The states of all counters for one group must be valid
+     * together, until the next group or the next take_state(). NULL: all are empty. */
     struct text (*find_state)(void *arg, const struct counter_group *group);
-    /* Takes values[family.n] of a row, valid during the call. The rows of a group come together, in
-     * the order of time. NULL: no values are worked out. */
+    /* Receives values[family.n], the counter values of one row, which are valid during the call. The rows of a group
+     * come together, in the order of time. NULL: no values are computed. */
     enum status (*take_values)(void *arg, const struct counter_record *row, const struct counter_value *values,
                                struct error *err);
-    /* Takes the new state of a group that has events in the set, valid during the call. It comes
-     * after the group's values, and find_state() is asked again before it. NULL: no states are
-     * worked out. */
+    /* Receives the new counter state of a group to which the rows add events; it is valid during the call. It comes
+     * after the group's values, and find_state() is asked again before it. NULL: no states are computed. */
     enum status (*take_state)(void *arg, const struct counter_group *group, struct text state, struct error *err);
-    double horizon; /* events known after this time stay pending (struct counter_addition) */
+    double horizon; /* events known after this time are not yet folded into the totals (struct counter_addition) */
     void *arg;
 };
 
@@ -81,12 +83,12 @@ struct counter_rows_spec {
 enum { COUNTER_ROW_BYTES = 80, COUNTER_EVENT_BYTES = sizeof(struct counter_event) };
 enum status counter_rows_run(const struct counter_rows_spec *spec, struct text set, struct error *err) MUST_USE;
 
-/* Adds the events that a set has for one counter to the first events of its prior. */
+/* Adds the events that a set of rows has for one counter to `first`, from which that counter's prior is learnt. */
 struct counter_first_events;
 void counter_rows_first_events(struct counter_family family, size_t counter, struct text set,
                                struct counter_first_events *first);
 
-/* Whether untrusted bytes are a set of this family. */
+/* Whether untrusted bytes are well-formed row records for these counters. */
 bool counter_rows_are_valid(struct counter_family family, struct text set);
 
 #endif

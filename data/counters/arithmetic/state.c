@@ -62,7 +62,8 @@ static void add_parts(const struct counter_cfg *cfg, const uint64_t *parts, stru
     }
 }
 
-/* Appends the events that a walk has not folded. Their ids go after the folded ones in w->ids. */
+/* Appends the events that the walk has not folded, as the pending events of a new state. Their ids go after the
+ * list's items in w->ids. */
 static void add_pending(struct counter_walk *w, struct buffer *out)
 {
     for (struct counter_event e; counter_walk_next(w, INFINITY, &e);) {
@@ -354,7 +355,8 @@ double counter_state_last_events(const struct counter_cfg *cfg, struct text stat
 double counter_state_expiry(const struct counter_cfg *cfg, struct text state)
 {
     if (head_of(state)->is_prior) return INFINITY;
-    /* Two steps and one half-life more than the rules need leave room for rounding. */
+    /* The seconds for which an event still matters. Two window steps or one half-life are added, to leave room for
+     * rounding. */
     double memory = cfg->window > 0      ? cfg->window + 2 * counter_step_length(cfg)
                     : cfg->half_life > 0 ? cfg->half_life * (HALF_LIVES_KEPT + 1)
                                          : (double)INFINITY;

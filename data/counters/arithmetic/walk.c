@@ -131,7 +131,7 @@ static double decay(struct counter_walk *w, double seconds)
     return w->decay = counter_decay(w->cfg, seconds);
 }
 
-/* The share of the folded weight that is left at this time. */
+/* Returns the fraction of the group's total weight that the half-life leaves at this time. */
 static double kept_at(struct counter_walk *w, double time)
 {
     return starts_anew(w, time) ? 0 : decay(w, time - w->last);
@@ -152,8 +152,8 @@ static void drop_recent(struct counter_walk *w, size_t i)
     memmove(w->recent + i, w->recent + i + 1, (w->n_folded - i) * sizeof *w->recent);
 }
 
-/* Folds an event of a counter with `once_per`. A repeat takes the place of its value's earlier event. If it were
- * ignored instead, an item that the same few users buy every week would fade to nothing. */
+/* Counts an event of a counter with `once_per`. If its value has come before, it replaces that earlier event. If it
+ * were ignored instead, an item that the same few users buy every week would fade to nothing. */
 static void fold_once(struct counter_walk *w, const struct counter_event *e)
 {
     double kept = kept_at(w, e->known), now = e->known > w->last ? e->known : w->last;
@@ -255,7 +255,8 @@ bool counter_walk_next(struct counter_walk *w, double before, struct counter_eve
 
 enum { DECAYS_AHEAD = 64, LEAST_AHEAD = 4 };
 
-/* The factors of a half-life between the next events, which vector code gives several times as fast. */
+/* The decay factors between a group's next events. They are computed ahead, because vector code is several times as
+ * fast. */
 struct decays_ahead {
     size_t n, next;
     double seconds[DECAYS_AHEAD], decay[DECAYS_AHEAD];
@@ -274,15 +275,15 @@ static void look_ahead(const struct counter_walk *w, struct decays_ahead *a)
     fmath_exps(a->n, a->decay);
 }
 
-/* Folds events for as long as the state has pending ones. */
+/* Folds the events that are known before a time, but only until the stored state's pending ones are used up. */
 NEVER_INLINE void fold_pending(struct counter_walk *w, double before)
 {
     for (struct counter_event e; w->pending != w->pending_end && counter_walk_next(w, before, &e);)
         fold_by(rule_of(w->cfg), w, &e);
 }
 
-/* Folds the events that are known before a time. decay() takes a factor from `ahead`, which may be NULL, only if its
- * seconds are right. */
+/* Folds the events that are known before a time into the group's totals. `ahead` has precomputed decay factors, or
+ * is NULL; one is used only if it is for the right number of seconds. */
 ALWAYS_INLINE void fold_before(enum fold_rule rule, struct counter_walk *w, double before, struct decays_ahead *ahead)
 {
     if (w->pending != w->pending_end) fold_pending(w, before);
@@ -310,7 +311,7 @@ void counter_walk_fold(struct counter_walk *w, double before)
     if (w->pending != w->pending_end || (w->events != w->events_end && w->events->known < before)) fold_some(w, before);
 }
 
-/* Copies the folded ids of a list, which leaves the pending ones. */
+/* Copies a stored list's items into the walk. The ids after them, of pending events, are not copied. */
 static void begin_list(struct counter_walk *w, struct text ids)
 {
     w->pending_ids = ids;

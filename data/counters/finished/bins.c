@@ -9,13 +9,16 @@
 #include "data/counters/finished/pieces.h"
 
 enum {
-    /* Limits on the bytes of a range's records and stored states. Larger ranges are slower, since they leave the
-     * cache. */
+    /* Limits on the bytes of row records and stored states that a thread counts at once. More is slower, since it
+     * leaves the processor's cache. */
     LEAST_RANGE_BYTES = 16 << 10,
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
 };
-enum { LATER_GROUPS, OLD_GROUPS }; /* the bins for groups with only later rows, and with old rows */
+enum {
+    LATER_GROUPS,
+    OLD_GROUPS
+}; /* the bins of groups whose rows are all later than the stored states, and of the rest */
 
 struct record_range {
     struct spool *spool;
@@ -142,8 +145,9 @@ static enum status note_record(struct bin_worker *w, const struct counter_record
     return note_if_old(w, r, arg, err);
 }
 
-/* Whether the stored groups without rows can bypass the tables. Most groups get no row in a day. They need no table
- * if each lies in one piece, with its states in the family's order, and no older snapshot can be needed. */
+/* Whether the stored groups that get no rows can be passed on without loading them into w->stored. Most groups get
+ * no row in a day. It works if each group's states lie together, in the order of the counters, and no older snapshot
+ * can be needed. */
 static bool streams_idle_groups(const struct bin_worker *w)
 {
     const struct counter_snapshot *s = counter_plan_newest(w->job->plan, w->f->first);
@@ -172,7 +176,7 @@ static enum status load_states(struct bin_worker *w, struct positions range, boo
 
 /* ---- the rows ---- */
 
-/* Returns a group's index in the newest table. It remembers the last one, since the counters of a group ask in turn. */
+/* Returns a group's index in w->stored[0]. It caches the last one, since the counters of a group ask in turn. */
 static size_t index_of(struct bin_worker *w, const struct counter_group *group)
 {
     const struct group_table *t = w->stored;
@@ -203,7 +207,7 @@ static enum status take_state(void *worker, const struct counter_group *group, s
     return group_table_put(&w->made, index_of(w, group), counter, (struct marked_state){.state = state}, err);
 }
 
-/* Counts the groups without old rows, each of which simply goes on from its newest states. */
+/* Counts the groups whose rows are all later than the stored states. Each simply continues from its newest states. */
 static enum status run_later(struct bin_worker *w, struct spool *spool, size_t bin, struct error *err)
 {
     const struct counter_rows_spec rows = {.family = w->f->family,
@@ -285,14 +289,15 @@ static enum status settle(struct bin_worker *w, size_t counter, struct marked_st
     return ST_OK;
 }
 
-/* Whether a group can be forgotten. Otherwise a chain of runs would keep every group that it has ever had. */
+/* Whether a group's state has expired, and need not be stored. Without this, successive runs would keep every group
+ * that they have ever had. */
 static bool has_expired(const struct bin_worker *w, const struct counter_cfg *cfg, struct text state)
 {
     const double horizon = w->job->cut.horizon;
     return state.n && isfinite(horizon) && counter_state_expiry(cfg, state) < horizon;
 }
 
-/* The state of a group to which no row has given an event. */
+/* Gives the new state of a group to which no row has added an event, from its stored one. */
 static enum status carry_over(struct bin_worker *w, size_t group, size_t counter, struct marked_state *out,
                               struct error *err)
 {
@@ -349,7 +354,8 @@ static enum status write_group(struct bin_worker *w, size_t group, struct error 
     return snapshot_draft_add(&w->drafts[w->family], w->stored, group, w->states, err);
 }
 
-/* Fills w->states from the decoder. Clears *is_same unless the group's bytes have just these. */
+/* Decodes the states of a stored group without rows into w->states. Clears *is_same unless its encoded bytes hold
+ * exactly these states, and so can be copied. */
 static enum status decode_idle(struct bin_worker *w, uint64_t *words, bool *is_same, struct error *err)
 {
     const struct counter_plan *plan = w->job->plan;

@@ -1,5 +1,5 @@
-/* Only the first thread may talk to the team. So the threads work on bins in *waves*, after each of which it
- * sends the values that are for other members. */
+/* Only the first thread may talk to other processes. So the threads count bins of rows in *waves*, and after each
+ * wave that thread sends the values of rows that other processes have read. */
 #include "data/counters/finished/counting.h"
 
 #include <math.h>
@@ -10,7 +10,8 @@
 #include "common/base/read_warnings.h"
 #include "common/base/smaller.h"
 
-/* A wave has at least a bin for each thread, and more while the bins have fewer bytes than this for each. */
+/* The threads count bins of rows in waves. A wave has at least one bin for each thread, and more while it has fewer
+ * bytes than this for each thread. */
 enum { WAVE_BYTES = 4 << 20 };
 
 void counter_keeper_clear(struct counter_keeper *k)
@@ -147,7 +148,8 @@ static enum status find_verdicts(struct file_counting *g, struct error *err)
         if (!g->job.is_surveyed[i]) continue;
         for (size_t t = 0; t < g->n_workers; t++) {
             overlap_evidence_add(&own, &g->workers[t].counters[i].evidence);
-            counter_first_events_close(&g->workers[t].counters[i].unseen); /* the unseen events depend on the verdict */
+            counter_first_events_close(
+                &g->workers[t].counters[i].unseen); /* which events are new depends on overlap_are_new() */
         }
         TRY(team_fold(g->job.team, &all, sizeof all, add_evidence, &own, err));
         g->job.are_new[i] = overlap_are_new(&o, &all, g->records.spans[family_of(plan, i)].first);
@@ -163,7 +165,7 @@ static enum status merge_prior(void *arg, UNUSED size_t from, struct text state,
     return ST_OK;
 }
 
-/* Collective. Gives the leader the events of all members. */
+/* Gives the leader the events that all processes have gathered for a prior. Collective. */
 static enum status gather_events(const struct team *team, struct counter_first_events *first, struct error *err)
 {
     struct buffer state = {0};
@@ -174,7 +176,8 @@ static enum status gather_events(const struct team *team, struct counter_first_e
     return st;
 }
 
-/* Collective. Makes `out` the prior of the newest snapshot, with the rows that the survey has found new. */
+/* Makes `out` the state of counter i's prior: the newest stored one, plus the events that bin_survey() has found it
+ * to lack. Collective. */
 static enum status extend_prior(const struct file_counting *g, size_t i, struct buffer *out, struct error *err)
 {
     const struct team *team = g->job.team;
@@ -226,7 +229,8 @@ static enum status find_priors(struct file_counting *g, struct error *err)
 
 /* ---- the bins ---- */
 
-/* Counts all bins, and exchanges their values. Collective. `st` is this member's outcome so far. */
+/* Counts all bins of rows, and sends each row's values to the process that has read it. Collective. `st` is this
+ * process's status so far. */
 static enum status count_bins(struct file_counting *g, enum status st, struct error *err)
 {
     const struct bins_job *job = &g->job;
@@ -267,7 +271,7 @@ static enum status open_drafts(struct file_counting *g, struct error *err)
     return ST_OK;
 }
 
-/* Replaces the parts by one snapshot for each counter. */
+/* Replaces the partial snapshots in `parts`, which cover different groups, by one snapshot for each counter. */
 static enum status unite_parts(const struct file_counting *g, struct buffer *parts, struct error *err)
 {
     const struct counter_plan *plan = g->job.plan;
@@ -281,7 +285,8 @@ static enum status unite_parts(const struct file_counting *g, struct buffer *par
     return st;
 }
 
-/* Collective. Gives the snapshots of this member's groups. */
+/* Counts this process's groups and writes their states to a file. `own` gets the snapshots that describe it.
+ * Collective. */
 static enum status write_own_file(struct file_counting *g, struct buffer *own, struct error *err)
 {
     struct counter_keeper *k = g->keeper;
@@ -299,7 +304,8 @@ static enum status write_own_file(struct file_counting *g, struct buffer *own, s
     return team_agree(g->job.team, state_writer_close(&writer, st, own, &k->files, err), err);
 }
 
-/* Takes one member's snapshots, and adds its file. The member's blocks fill that file, so they tell its name. */
+/* Receives one process's snapshots, and adds its state file to the keeper. The blocks that they list fill that file,
+ * so they tell its name. */
 static enum status take_part(void *keeper, UNUSED size_t from, struct text part, struct error *err)
 {
     struct counter_keeper *k = keeper;
@@ -324,8 +330,8 @@ static void add_repeats(void *own, void *all)
     ((struct repeats *)all)->n_old += ((const struct repeats *)own)->n_old;
 }
 
-/* Warns if only a few old rows repeat counted ones. Rows are read again in bulk, so a few repeats among many late
- * rows may be rows that look alike. */
+/* Warns if only a few rows repeat those that an earlier run has counted. Files are read again in bulk, so a few
+ * repeats among many late rows may be different rows that look alike. */
 static enum status warn_of_few_repeats(const struct file_counting *g, size_t i, struct error *err)
 {
     const struct counter_plan *plan = g->job.plan;

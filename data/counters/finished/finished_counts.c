@@ -21,7 +21,7 @@ enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
 struct finished_counts {
     struct counter_plan plan;
     struct counter_lines *lines;   /* the row numbers of each thread */
-    struct counter_values *values; /* the rows' counter values; NULL: they must be counted in another way */
+    struct counter_values *values; /* the rows' counter values; NULL: this attempt cannot give them exactly */
 };
 
 void finished_counts_destroy(struct finished_counts *c)
@@ -40,12 +40,13 @@ struct earlier_rows {
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
     bool has_stand_in;
-    bool must_be_later; /* the rows must be later than the stored states, or the training files are counted */
-    struct counter_copies *copies; /* finds copies of earlier rows; NULL: all rows count, also copies */
+    bool must_be_later; /* stored states replace the training files, which is exact only if all rows are later */
+    struct counter_copies
+        *copies; /* finds rows that repeat those of the files counted first; NULL: repeats count too */
 };
 
-/* Replaces the training files by the states stored after them, if those have the counters which[n]. Collective,
- * because only the leader need see the files. */
+/* Replaces the training files in `e` by the counter states stored at their end, if those have the counters which[n].
+ * Collective, because only the leader need see the files. */
 static enum status use_stand_in(const struct data_cfg *data, const size_t *which, size_t n, const struct team *team,
                                 struct earlier_rows *e, struct error *err)
 {
@@ -72,7 +73,7 @@ static enum status use_stand_in(const struct data_cfg *data, const size_t *which
     return ST_OK;
 }
 
-/* Opens the counting of a plan. Collective. `st` is the outcome of opening the plan. */
+/* Opens `g` for counting the counters of a plan. Collective. `st` is the status from opening the plan. */
 static enum status open_counting(struct file_counting *g, struct counter_plan *plan, const struct earlier_rows *earlier,
                                  enum status st, struct error *err)
 {
@@ -84,7 +85,8 @@ static enum status open_counting(struct file_counting *g, struct counter_plan *p
     return team_agree(g->assignment->team, st == ST_OK ? file_counting_open(g, err) : st, err);
 }
 
-/* Scans the earlier files. Collective. If a file is cut, the files are read again, each as one range. */
+/* Scans the files that are counted first, and only add events. Collective. If a file turns out to be split within a
+ * row, the files are read again, each as one range. */
 static enum status scan_history(struct file_counting *g, struct counter_history *history, struct error *err)
 {
     struct counter_timeline *timeline = g->records.timeline;
@@ -122,8 +124,9 @@ static void add_objection(void *own, void *any)
     *(bool *)any |= *(const bool *)own;
 }
 
-/* Lets this counting also give the keeper's states, if they would equal those of a pass of their own. Such a pass
- * counts a file with two names once, and a row is bad in it only for the keeper's counters. Collective. */
+/* Lets this counting also store the final states that data.counter_past's keeper asks for, if a separate pass would
+ * give the same. Such a pass counts a file with two names once, and only the keeper's counters can make a row bad in
+ * it. Collective. */
 static enum status find_keeper(const struct finished_counts_spec *spec, struct file_counting *g, struct error *err)
 {
     struct counter_keeper *k = spec->data->counter_past ? spec->data->counter_past->keeper : NULL;
@@ -132,7 +135,7 @@ static enum status find_keeper(const struct finished_counts_spec *spec, struct f
     for (size_t i = 0; i < k->n; i++)
         for (size_t j = 0; j < k->n; j++) n_same += k->which[i] == spec->which[j];
     if (n_same != k->n) return ST_OK;
-    counter_keeper_clear(k); /* files are only counted again if the first result was wrong */
+    counter_keeper_clear(k); /* the files are only counted again if the states stored the first time were wrong */
     bool objects = !team_self(g->assignment->team) && !counter_files_are_distinct(g->assignment->all), any = false;
     TRY(team_fold(g->assignment->team, &any, sizeof any, add_objection, &objects, err));
     if (!any) g->keeper = k;
@@ -179,7 +182,7 @@ static enum status compute_values(struct file_counting *g, const struct finished
         .sources = earlier->sources, .n = earlier->n, .counted = a, .whole_files = works_alone(a)};
     struct counter_copies *copies = earlier->copies;
     if (copies && copies->are_possible) history.copies = copies;
-    /* Rows that are only scored have no outcomes, and then see those of the earlier files. */
+    /* Rows that are only scored have no labels, so their counters use those of the files that are counted first. */
     const bool is_continued = earlier->n || earlier->has_stand_in;
     const struct counter_scan_spec scan = {.source = spec->source,
                                            .assignment = a,
@@ -207,8 +210,8 @@ static enum status compute_values(struct file_counting *g, const struct finished
     return give_values(g, spec->uses, c, err);
 }
 
-/* Makes one attempt of create_after(). It leaves *out as it is if the stored states would not be exact, or if copies
- * turn out to be possible. */
+/* Makes one attempt of create_after(). It leaves *out as it is if the stored states would not give exact values, or
+ * if rows may repeat those of the files that are counted first. */
 static enum status try_after(const struct earlier_rows *earlier, const struct finished_counts_spec *spec,
                              const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                              struct error *err)
@@ -225,8 +228,8 @@ static enum status try_after(const struct earlier_rows *earlier, const struct fi
     return st;
 }
 
-/* Computes the counters of rows that follow earlier ones. Leaves *out as it is if the states stored for the training
- * files would not be exact. */
+/* Computes the counters of rows that continue from the files or stored states in `earlier`. Leaves *out as it is if
+ * the states stored for the training files would not give exact values. */
 static enum status create_after(struct earlier_rows earlier, const struct finished_counts_spec *spec,
                                 const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                                 struct error *err)
@@ -296,9 +299,9 @@ enum status finished_counts_get(const struct finished_counts *c, struct finished
 
 /* ---- final states ---- */
 
-/* Returns the log's end if a few events lie far ahead of it, or NaN. An earlier run may have counted such a row,
- * whose file is gone. But the snapshots of other runs must not outvote this one's rows, which may be few and follow
- * a pause. */
+/* Returns the time at which the log really ends if a few events lie far ahead of it, or NaN. An earlier run may have
+ * counted such a row, whose file is gone. But the stored events of other runs must not outvote this run's rows,
+ * which may be few and follow a pause. */
 static double find_usual_end(struct file_counting *g, bool is_past_own)
 {
     struct counter_timeline all = {0};
@@ -366,7 +369,7 @@ enum status finished_counts_final_states(const struct finished_counts_states *sp
     if (!spec->n) return ST_OK;
     for (size_t i = 0; i < files.n; i++) files.sources[i] = spec->sources[i];
     struct earlier_rows stored = files;
-    /* Stored states cannot give up rows. */
+    /* Stored states can replace the training files only if all rows count, since rows cannot be taken out of them. */
     if (!spec->where && (!spec->before || isinf(*spec->before)))
         TRY(use_stand_in(spec->data, spec->which, spec->n, spec->team, &stored, err));
     TRY(states_after(&stored, spec, times, &is_done, err));

@@ -1,16 +1,15 @@
-/* The counters of a finished log: columns that are computed from earlier rows
- * (data/counters/arithmetic/state.h).
+/* The counters of a finished log: columns that are computed from earlier rows (data/counters/arithmetic/state.h).
  *
- * All rows of a source's files count, whatever its `where` says. The values depend neither on the
- * order of rows and files nor on the team. A file listed twice counts once. A row without a time
- * or without one of the values of `of` gets no counter and is not counted. A row of which a counter
- * cannot parse a value is a bad row. The counters go on from data.counter_past.
+ * All rows of a source's files count, whatever its `where` says. The values depend neither on the order of rows and
+ * files nor on the number of processes. A file listed twice counts once. A row without a time or without one of the
+ * values of `of` gets no counter and is not counted. A row of which a counter cannot parse a value is a bad row. The
+ * counters go on from the states of earlier runs, in data.counter_past.
  *
- * If that has a stand-in for the training files, rows that are all later than those go on from it. That gives
- * the same bits as counting the files again.
+ * If that also has the states as of the end of the training files, rows that are all later go on from those. That
+ * gives the same bits as counting the files again.
  *
- * Each member takes at most about data.join_memory (plan.h). What exceeds it goes to
- * temporary files on the host's own disk, or else in data.cache (common/base/os/spill_file.h). */
+ * Each process takes at most about data.join_memory (plan.h). What exceeds it goes to temporary files on the host's
+ * own disk, or else in data.cache (common/base/os/spill_file.h). */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 #define MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 
@@ -24,8 +23,8 @@ struct finished_counts_spec {
     size_t n;
     const enum column_use *uses; /* [n] how each counter's column is read; borrowed; NULL: as texts */
 };
-/* Computes the counters of the rows in this member's ranges. Collective; `cut` is as in
- * raw_count(). A keeper in data.counter_past gets its result too, if it asks for the same counters. */
+/* Computes the counters of the rows in this process's ranges of the files. Collective; `cut` is as in raw_count().
+ * If data.counter_past has a `keeper` that asks for the same counters, it gets their final states too. */
 enum status finished_counts_create(const struct finished_counts_spec *spec, const struct raw_assignment *assignment,
                                    bool *cut, struct finished_counts **out, struct error *err) MUST_USE;
 /* Computes the counters of all rows in one process, for readers of whole files. */
@@ -55,24 +54,24 @@ struct finished_counts_states {
     const struct data_cfg *data;
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    const struct source_cfg *const *sources; /* the sources to count; a file in several counts once */
+    const struct source_cfg *const *sources; /* the sources to count; a file that several list counts once */
     size_t n_sources;
-    const struct team *team;      /* the processes that count together; NULL: one process */
-    size_t threads;               /* threads of this process; 0: all cores that it may use */
-    double *usual_end;            /* gets counter_timeline_usual_end(); or NULL at all members */
-    bool past_is_own;             /* the snapshots replace this run's own files, and count for usual_end */
-    const double *before;         /* only rows before this time count; or NULL */
+    const struct team *team; /* the processes that count together; NULL: one process */
+    size_t threads;          /* threads of this process; 0: all cores that it may use */
+    double *usual_end;       /* gets counter_timeline_usual_end(); or NULL in all processes */
+    bool past_is_own;        /* the stored states stand for this run's own files, so their events count for usual_end */
+    const double *before;    /* only rows before this time count; or NULL */
     const struct text_cfg *where; /* selects the rows of the first source that count; or NULL */
-    /* Either `take` or `keeper` gets the states. `take` is called for each group that has events, and each prior, at
-     * one member. */
+    /* Either `take` or `keeper` gets the final counter states. `take` is called in one process for each group that
+     * has events, and for each prior. */
     counter_state_taker *take;
     struct counter_keeper *keeper;
     /* A callback for progress, as in struct raw_assignment, but it is told of no bytes; or NULL. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
 };
-/* Works out the states after all rows of the sources, and times[spec->n] but for their `folded`, unless that is NULL.
- * Collective. */
+/* Computes the counter states after all rows of the sources. Unless `times` is NULL, times[spec->n] gets the times
+ * of each counter's rows, all but `folded`. Collective. */
 enum status finished_counts_final_states(const struct finished_counts_states *spec, struct snapshot_times *times,
                                          struct error *err) MUST_USE;
 

@@ -14,14 +14,14 @@
 #include "data/raw/raw_range.h"
 
 struct glancing {
-    struct data_cfg data; /* a copy without counters, which the raw reader would compute */
+    struct data_cfg data; /* the data settings without counters, so that the raw reader computes none */
     struct source_cfg source;
     struct raw_columns columns;
-    uint64_t own_columns; /* from hash_columns() */
+    uint64_t own_columns; /* hash_columns() of the open file */
     bool finds_outcomes;
     struct glance_spec spec;
     char path[2 * PATH_MAX]; /* a copy, since the reader outlives the caller's text */
-    size_t *which, n;        /* one counter of each family */
+    size_t *which, n;        /* the indices of the counters to read: one for each distinct `of` and `time` */
     size_t n_all;            /* n plus the counters whose outcomes are looked for, which follow in `which` */
     struct counter_reader *reader;
     struct counter_reading *reading;
@@ -75,7 +75,8 @@ static void find_outcomes(const struct glancing *g, struct counter_reading *read
     }
 }
 
-/* Returns the row's time, or NaN if it has none and is left out. Continues *hash, unless that is NULL. */
+/* Adds a row to `out`, and returns its time, or NaN if it has none and is left out. Adds the row to *hash too,
+ * unless that is NULL. */
 static double add_row(const struct glancing *g, struct counter_reading *reading, uint64_t *hash,
                       struct glance_rows *out)
 {
@@ -159,8 +160,8 @@ static enum status read_range(void *sharing, UNUSED size_t thread, size_t i, str
     return st;
 }
 
-/* Reads the whole file, on several threads if it can be split; otherwise the reader of the head goes on alone. `out`
- * has the head's figures. */
+/* Reads the whole file, on several threads if it can be split; otherwise the reader of its first rows goes on alone.
+ * On entry, `out` has the figures of those first rows. */
 static enum status read_all(const struct glancing *g, struct glance_rows *out, struct error *err)
 {
     struct sharing s = {.glancing = g, .lock = PTHREAD_MUTEX_INITIALIZER};

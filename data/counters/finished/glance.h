@@ -6,12 +6,13 @@
 
 enum { GLANCE_HEAD_ROWS = 256 };
 
-/* The times and numbers of one file's rows. The *head* is its first rows. A time is NaN without rows. */
+/* The times and the numbers of one file's rows. The *head* is its first GLANCE_HEAD_ROWS rows. A time is NaN without
+ * rows. */
 struct glance_rows {
-    double head_middle; /* the median time of the head */
+    double head_middle; /* the median time of the file's first rows */
     double first, last;
-    uint64_t n, n_earlier, n_later; /* all rows, and those before and after the times of the spec */
-    uint64_t n_opening;             /* the rows up to the spec's `opening` */
+    uint64_t n, n_earlier, n_later; /* all rows, those before glance_spec.from, and those from glance_spec.until on */
+    uint64_t n_opening;             /* the rows up to the time glance_spec.opening */
     uint32_t outcomes;              /* glance_bit() of each counter whose `where` and value some row has */
 };
 
@@ -24,17 +25,18 @@ struct glance {
     /* [n_head + 1] Entry i is the hash of the first i rows, without their labels. */
     uint64_t heads[GLANCE_HEAD_ROWS + 1];
     size_t n_head;
-    double head_last; /* the latest time of the head, without clocks that are far ahead */
+    double head_last; /* the latest time of the file's first rows, without stray times far ahead */
     struct glance_rows rows;
 };
 
 struct glance_spec {
     const char *path; /* the pattern of one file of data.train */
-    bool reads_all;   /* read the whole file, and not only its head */
+    bool reads_all;   /* read the whole file, and not only its first rows */
     double from, until, opening;
 };
 
-/* Keeps the side tables and event logs from one file to the next, while the files have the same columns. */
+/* The context of glance_at(). It keeps the side tables and event logs loaded from one file to the next, while the
+ * files have the same columns. */
 struct glancer {
     const struct data_cfg *data; /* borrowed */
     bool finds_outcomes;
@@ -43,7 +45,7 @@ struct glancer {
 void glancer_close(struct glancer *glancer);
 
 /* Reads the groups and times of one file's rows. Only the counters with times take part. Bad rows are passed over.
- * Other files may follow a failure. */
+ * After a failure, the glancer can still read other files. */
 enum status glance_at(struct glancer *glancer, struct glance_spec spec, struct glance *out, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,4 @@
-/* The leader lists the ranges of a source and tells the others, who take them in turn. */
+/* The leader lists the byte ranges of a source's files and tells the other processes, which take the ranges in turn. */
 #include "data/counters/finished/history.h"
 
 #include <string.h>
@@ -53,7 +53,7 @@ struct text counter_earlier_runs(const struct data_cfg *data, const struct sourc
 
 /* ---- the leader's list ---- */
 
-/* Notes a file, and tells whether it is new. A stream always is. */
+/* Adds a file to `seen`, and tells whether it was not there yet. A stream is always new. */
 static enum status note_file(struct text_set *seen, const char *path, bool *is_new, struct error *err)
 {
     struct source_guard state;
@@ -77,8 +77,8 @@ bool counter_files_are_distinct(const struct raw_ranges *all)
     return is_new;
 }
 
-/* Packs a list of ranges for the other members: the numbers of files and of ranges, the ranges of the new files, and
- * the path of every file with its zero. */
+/* Packs a list of file ranges for the other processes: the numbers of files and of ranges, the ranges of the files
+ * that are not yet in `seen`, and the path of every file with its zero byte. */
 static enum status pack_ranges(struct raw_ranges *r, struct text_set *seen, struct buffer *out, struct error *err)
 {
     uint64_t counts[] = {r->n_files, 0}, file = UINT64_MAX;
@@ -110,7 +110,7 @@ static enum status make_list(const struct counter_history *h, const struct sourc
 struct source_scan {
     struct buffer list;
     struct arena arena;
-    struct raw_ranges ranges; /* they point into the packed list */
+    struct raw_ranges ranges; /* the file ranges, which point into the leader's message */
     struct raw_assignment assignment;
     bool *cut;
 };

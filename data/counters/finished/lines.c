@@ -1,4 +1,4 @@
-/* The line numbers increase within a range, and are stored in pages, one in each bin of a spool. */
+/* The line numbers increase within a file range. They are stored in pages, which can spill to disk (spool.h). */
 #include "data/counters/finished/lines.h"
 
 #include <assert.h>
@@ -13,10 +13,10 @@ enum { PAGE_ROWS = 4095, OTHER_FAULT = BAD_ROWS_SHOWN + 1 };
 
 struct stored_line {
     uint64_t line : 56;
-    uint64_t fault : 8; /* 0, or 1 + its index in `faults`, or OTHER_FAULT */
+    uint64_t fault : 8; /* why the row is bad: 0 if it is not, or 1 + an index in `faults`, or OTHER_FAULT */
 };
 
-/* The rows [from, to) of one range. */
+/* The rows [from, to) that a thread has read from one byte range of a file. */
 struct range_rows {
     const char *file; /* owned by counter_lines.files */
     uint64_t begin, from, to;
@@ -107,7 +107,7 @@ static const char *fault_of(const struct counter_lines *l, struct stored_line st
                                       : "data.counters: cannot parse a value in this row that a counter reads";
 }
 
-/* A binary search that first tries the row after the previous hit. */
+/* Finds the row by a binary search that first tries the row after the previous hit. */
 enum status counter_lines_find(const struct counter_lines *l, struct counter_lines_cursor *cursor,
                                const struct raw_row *row, struct counted_line *out, struct error *err)
 {

@@ -1,4 +1,4 @@
-/* Numbers the rows that one member reads for counting, and finds them again by range and line. */
+/* Numbers the rows that one process reads for counting, and finds a row's number again by its file range and line. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_LINES_H
 #define MTPS_DATA_COUNTERS_FINISHED_LINES_H
 
@@ -6,10 +6,11 @@
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_range.h"
 
-/* The threads of a member take turns with blocks of so many row numbers. */
+/* The threads of a process take turns with blocks of so many row numbers. */
 enum { COUNTER_BLOCK_ROWS = 2048 };
 
-/* The rows of one thread. Set the first three members, and zero the rest. */
+/* The file ranges and line numbers of the rows that one thread has read. Set the first three members, and zero the
+ * rest. */
 struct counter_lines {
     struct spool spool;
     size_t thread, n_threads;
@@ -18,11 +19,11 @@ struct counter_lines {
     struct range_rows *ranges;
     size_t n_ranges, max_ranges;
     struct error faults[BAD_ROWS_SHOWN];
-    size_t n_faults; /* the faults met, which may be more than `faults` holds */
+    size_t n_faults; /* the errors of bad rows so far, which may be more than `faults` holds */
 };
 void counter_lines_close(struct counter_lines *l);
 
-/* The member's number for row i of this thread. */
+/* Returns the number, unique within the process, of this thread's i-th row. */
 static inline uint64_t counter_lines_number(const struct counter_lines *l, uint64_t i)
 {
     return (i / COUNTER_BLOCK_ROWS * l->n_threads + l->thread) * COUNTER_BLOCK_ROWS + i % COUNTER_BLOCK_ROWS;

@@ -1,5 +1,5 @@
-/* A bin is read twice: to find its groups and the pending events that it repeats, and to divide it among
- * the eras. */
+/* A bin of rows is read twice: to find its groups and the stored pending events that it repeats, and to divide its
+ * rows among the eras (data/counters/overlap.h). */
 #include "data/counters/finished/merge.h"
 
 #include <assert.h>
@@ -11,24 +11,24 @@
 
 /* A group that has rows in the bin. */
 struct merged_group {
-    double withheld; /* the time of the group's earliest withheld row */
-    bool has_events; /* the group has events in some era */
+    double withheld; /* the time of the group's earliest row that `where` keeps from counting */
+    bool has_events; /* the group has events to count, in any era (overlap.h) */
 };
 
 struct counter_merge {
     const struct counter_merge_spec *spec;
     const struct counter_cfg *cfg;
     size_t n_eras;
-    const struct counter_rows_spec *rows; /* NULL in a survey */
+    const struct counter_rows_spec *rows; /* receives the values or states; NULL in counter_merge_survey() */
     const struct planned_family *family;
 
     struct overlap overlap;
     struct merged_group *groups; /* [overlap.keys.n] */
     size_t max_groups;
     struct buffer parts;                 /* [overlap.keys.n][of.n] */
-    struct counter_first_events *unseen; /* gets the events that are new; or NULL */
-    struct spool eras;                   /* a bin for each era */
-    size_t era;                          /* the era that is being run */
+    struct counter_first_events *unseen; /* gets the events that the newest stored states lack; or NULL */
+    struct spool eras;                   /* the rows, with a bin for each era (overlap.h) */
+    size_t era;                          /* the era (overlap.h) whose rows are being counted */
 
     struct buffer room, record, state;
 };
@@ -75,7 +75,7 @@ static void close_merge(struct counter_merge *m)
     buffer_close(&m->state);
 }
 
-/* The era from which group i of the bin gets its state. */
+/* Returns the era (overlap.h) whose result is the new state of the bin's group i. */
 static size_t final_era(const struct counter_merge *m, size_t i)
 {
     double end = fmin(m->groups[i].withheld, m->spec->before);

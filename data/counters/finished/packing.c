@@ -28,7 +28,8 @@ size_t records_reaching(struct text records, size_t least)
     return n;
 }
 
-/* Packs a word that differs from the one above it. Returns its code, and advances *to. */
+/* Packs a word that differs from `above`, the word at the same offset in the previous record. Returns its four-bit
+ * code, and advances *to. */
 static inline unsigned put_word(uint64_t word, uint64_t above, uint64_t *recent, unsigned char **to)
 {
     const size_t index = recent_index(word);

@@ -6,7 +6,8 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/text/text.h"
 
-/* The bytes of the first records that together reach `least`, or of all. */
+/* Returns the size of the fewest leading records that have at least `least` bytes, or of all records if they have
+ * fewer. */
 size_t records_reaching(struct text records, size_t least);
 
 /* Packs records, which are aligned to 8, and appends a multiple of 8 bytes. */

@@ -9,7 +9,7 @@
 
 enum {
     SENT_BYTES = 4096,    /* the bytes that are given to the exchange at once */
-    STRETCH_BYTES = 16384 /* the bytes that a thread opens at once */
+    STRETCH_BYTES = 16384 /* the bytes of parcels that a thread unpacks at once */
 };
 
 struct parcel {
@@ -41,11 +41,12 @@ enum status parcels_send(struct record_exchange *x, size_t member, struct text p
 
 /* ---- opening ---- */
 
-/* The first tasks open the ordered parcels of one sender each. Every other opens the rest of one stretch. */
+/* The parallel loop that unpacks an inbox. Its first tasks unpack the `is_ordered` parcels of one sender each. Every
+ * further task unpacks the unordered ones in one stretch of the inbox's bytes. */
 struct opening {
     const struct parcel_inbox *box;
     size_t n_senders, n_stretches;
-    size_t *ends;         /* [n_stretches + 1] a 0, and then where each stretch ends */
+    size_t *ends;         /* [n_stretches + 1] a 0, and then the inbox offset at which each task's parcels end */
     struct buffer *rooms; /* [n_threads] */
 };
 

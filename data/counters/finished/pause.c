@@ -54,7 +54,8 @@ enum status counter_pause_unite(struct counter_pause *own, const struct team *te
     return team_fold(team, out, sizeof *out, add_member, own, err);
 }
 
-/* Returns the seconds of a pause, or 0. A single time that lies beyond the other side's is left out. */
+/* Returns the seconds from the last row that counters continue from to the first evaluated row, or 0. If a single
+ * time of one side reaches into the other side, it is ignored. */
 static double length_of(const struct counter_pause *p)
 {
     double end = p->ends[0] > -p->starts[1] ? p->ends[1] : p->ends[0];
@@ -64,8 +65,8 @@ static double length_of(const struct counter_pause *p)
     return isfinite(start - end) && start - end > step ? start - end : 0;
 }
 
-/* The age of the family's counter i at the last rows, or 0 if they renew it. A counter with a
- * condition may rightly have no event. */
+/* Returns how long counter i has gone without events by the last evaluated rows, or 0 if those give it events. A
+ * counter with a condition may rightly have no event. */
 static double age_at_end(const struct counter_pause *p, const struct counter_cfg *cfg, size_t i)
 {
     if (cfg->where.text || p->renewed >> i % 64 & 1) return 0;

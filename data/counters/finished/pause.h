@@ -7,26 +7,26 @@
 #include "common/base/team.h"
 #include "data/counters/finished/plan.h"
 
-/* The times around the pause between the earlier rows and the evaluated ones. Each side keeps two distinct times,
- * because the outermost one may be wrong. */
+/* The times around the pause between the rows that counters continue from and the evaluated rows. Each side keeps
+ * two distinct times, because the outermost one may be wrong. */
 struct counter_pause {
-    double ends[2];   /* the last times of the earlier rows, the latest first */
+    double ends[2];   /* the last times of the rows counted before the evaluated ones, the latest first */
     double starts[2]; /* the first times of the evaluated rows, the earliest first; negated */
     double lasts[2];  /* the last times of the evaluated rows, the latest first */
-    uint64_t renewed; /* bit i % 64: an evaluated row has an event for the family's counter i */
+    uint64_t renewed; /* bit i % 64: an evaluated row adds an event to the i-th counter of these groups */
 };
 
 struct counter_pause counter_pause_empty(void);
 void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
-/* Notes which of the family's n counters get an event from an evaluated row. */
+/* Notes which of n counters get an event from an evaluated row. rows[n] are what each has read of it. */
 void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows, size_t n);
 
 void counter_pause_merge(struct counter_pause *to, const struct counter_pause *from);
-/* Collective. Merges the rows of all members. */
+/* Merges the times that all processes have noted into `out`. Collective. */
 enum status counter_pause_unite(struct counter_pause *own, const struct team *team, struct counter_pause *out,
                                 struct error *err) MUST_USE;
-/* Warns if the counters are stale for the evaluated rows. Collective. pauses[plan->n_families] have this member's
- * rows. The leader logs at most one line, which begins with `what`. */
+/* Warns if the counters are stale for the evaluated rows. Collective. pauses[plan->n_families] have the times of
+ * this process's rows. The leader logs at most one line, which begins with `what`. */
 enum status counter_pause_warn(struct counter_pause *pauses, const struct counter_plan *plan, const struct team *team,
                                const char *what, struct error *err) MUST_USE;
 

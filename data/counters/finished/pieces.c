@@ -10,14 +10,15 @@
 
 enum {
     MOST_PIVOTS = 127,
-    /* A piece gets one part of the memory, its sorting three, and the bins of a division two. */
+    /* The division of the memory: one part for the rows being counted, three for sorting them, and two for the bins
+     * into which larger sets are split. */
     MEMORY_PARTS = 8,
     PIECE_PARTS = 4,
     BINS_PARTS = 2,
     LEAST_PIECE_BYTES = 4096
 };
 
-/* The last group of a piece. */
+/* The last group in a piece of the sorted rows. Its counter states are carried into the next piece. */
 struct carried_group {
     uint64_t key; /* the group's key, as in its records; 0: no group is carried */
     uint64_t *parts;
@@ -30,7 +31,8 @@ struct pieces {
     uint64_t piece_bytes;
     struct arena arena;
     struct buffer room;
-    /* The groups that come into the current piece and go on from it. They may be one group. */
+    /* The group carried in from the previous piece of rows, and the one carried on to the next. They may be one
+     * group. */
     struct carried_group before, after;
 };
 
@@ -78,8 +80,8 @@ static enum status take_state(void *arg, const struct counter_group *group, stru
     return kept->failed ? mem_error(err, "a counter's state", state.n) : ST_OK;
 }
 
-/* Ends the group that came into a piece. The states that are left have got no events in it. They
- * go on with the group, or else are final. */
+/* Finishes the group that was carried in from the previous piece of rows. Its states that got no events in this
+ * piece are carried on if the group continues, and otherwise are final. */
 static enum status settle(struct pieces *p, struct error *err)
 {
     const struct counter_rows_spec *spec = p->spec;
@@ -119,7 +121,7 @@ static enum status run_piece(struct pieces *p, struct text set, struct error *er
     return settle(p, err);
 }
 
-/* Runs a bin whose rows have one key and one time, and so may be cut anywhere. */
+/* Counts a bin whose rows all have one group and one time, and so may be split anywhere. */
 static enum status run_equal_rows(struct pieces *p, const struct spool *spool, size_t bin, struct error *err)
 {
     for (size_t chunk = 0; chunk < spool_n_chunks(spool, bin); chunk++) {
@@ -152,8 +154,8 @@ static int compare_pivots(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
-/* Takes rows at equal distances, about four for each piece. Most chunks of a very large set have none, and
- * are not read. */
+/* Chooses the sort's pivots: rows at equal distances, about four for each piece that fits in memory. Most chunks of
+ * a very large bin have none, and are not read. */
 static enum status choose_pivots(struct pieces *p, const struct spool *spool, size_t bin, struct pivots *out,
                                  struct error *err)
 {
@@ -207,8 +209,8 @@ static enum status divide(struct pieces *p, const struct spool *spool, size_t bi
     return ST_OK;
 }
 
-/* Runs a bin, and first divides it if it is too large. Each level of division has half the memory of the one above
- * it. */
+/* Counts the rows of a bin, and first divides it if it is too large. Each level of division has half the memory of
+ * the one above it. */
 static enum status run_bin(struct pieces *p, struct spool *spool, size_t bin, uint64_t memory, struct error *err)
 {
     struct text set;
@@ -260,7 +262,7 @@ static uint64_t piece_bytes_of(uint64_t memory)
     return memory / MEMORY_PARTS < LEAST_PIECE_BYTES ? LEAST_PIECE_BYTES : memory / MEMORY_PARTS;
 }
 
-/* A set that is not divided may use the memory of the bins too. */
+/* Rows that are counted all at once may also use the memory meant for dividing them. */
 bool counter_pieces_are_needed(uint64_t bytes, uint64_t memory)
 {
     return bytes > piece_bytes_of(memory) * (PIECE_PARTS + BINS_PARTS) / PIECE_PARTS;

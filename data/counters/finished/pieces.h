@@ -9,11 +9,11 @@
 #include "data/counters/arithmetic/rows.h"
 #include "data/counters/finished/spool.h"
 
-/* Does counter_rows_run() on a bin of the spool, in pieces if need be, and drops the bin. `memory` is for the pieces
- * and their sorting. */
+/* Does counter_rows_run() on the rows in one bin of the spool, and frees the bin. Rows that exceed `memory` are
+ * sorted on disk, and counted piece by piece. */
 enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool, size_t bin, uint64_t memory,
                                struct error *err) MUST_USE;
-/* Whether a set of so many bytes must be cut into pieces. Otherwise it is run in memory, as a whole. */
+/* Whether row records of so many bytes must be counted in pieces. Otherwise they are counted in memory, all at once. */
 bool counter_pieces_are_needed(uint64_t bytes, uint64_t memory);
 
 #endif

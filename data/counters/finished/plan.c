@@ -1,4 +1,4 @@
-/* Sorts counters into families. */
+/* Sorts counters into families, which share their groups. */
 #include "data/counters/finished/plan.h"
 
 #include <math.h>

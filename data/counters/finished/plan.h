@@ -1,4 +1,5 @@
-/* What all steps of counting a finished log share: the counters, their families and the memory. */
+/* What all steps of counting a finished log share: the counters, the memory, and the *families* of counters that
+ * have the same groups. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PLAN_H
 #define MTPS_DATA_COUNTERS_FINISHED_PLAN_H
 
@@ -9,33 +10,36 @@
 
 struct planned_family {
     struct counter_family family;
-    size_t first; /* the plan's index of the family's first counter */
+    size_t first; /* the index in counter_plan.counters of the first of these counters */
     size_t n_lists;
-    /* has_snapshots: all of the family's counters go on from snapshots; otherwise none does. */
+    /* has_snapshots: all of these counters continue from the stored states of earlier runs; otherwise none does.
+     * is_by_key is as in struct group_table. */
     bool has_snapshots, is_by_key;
-    double end;   /* the latest counter_snapshot_end() of its snapshots; an *old* row is no later */
-    size_t alone; /* the index of the family that has just its first counter; the others follow */
+    double end;   /* the latest counter_snapshot_end() of these counters; a row up to this time is *old* */
+    size_t alone; /* where `families` has one entry for each of these counters alone, in their order */
 };
 
-/* The counters that were asked for, in the order of their families. */
+/* The counters to compute, ordered so that those with the same groups, a *family*, are neighbours. */
 struct counter_plan {
     const struct data_cfg *data;
     struct arena arena;
     size_t n;
     const struct counter_cfg **counters; /* [n] */
     size_t *which;                       /* [n] the index of each planned counter in data->counters */
-    size_t *asked;                       /* [n] the index of each among those that were asked for */
+    size_t *asked;                       /* [n] the index of each counter in the caller's list */
     struct counter_snapshots *snapshots; /* [n] */
-    /* [n] The counters' snapshots by age, the newest first. One that a counter lacks is empty. */
+    /* [n] Each counter's stored states from earlier runs, the newest run first. A snapshot that a counter lacks is
+     * empty. */
     struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
-    /* Groups with old rows are worked on counter by counter, so families of one counter follow the real ones. */
+    /* The sets of counters that share their groups. After the first n_families comes a set for each counter alone,
+     * because groups whose rows overlap stored states are counted one counter at a time. */
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
     const char *dir;     /* the folder for temporary files that this host's disk cannot take */
-    struct text columns; /* the columns of the rows' fingerprints; at first those of the past */
+    struct text columns; /* the columns that rows' fingerprints cover; at first those of the stored states */
 };
-/* Plans the counting of which[n], which are indices into data->counters, and go on from the snapshots in `past`.
- * Close the plan even if this fails. */
+/* Plans the counting of which[n], which are indices into data->counters. They continue from the stored states of
+ * earlier runs in `past`. Close the plan even if this fails. */
 enum status counter_plan_open(const struct data_cfg *data, const size_t *which, size_t n, struct text past,
                               struct counter_plan *out, struct error *err) MUST_USE;
 void counter_plan_close(struct counter_plan *plan);
@@ -47,9 +51,9 @@ static inline const struct counter_snapshot *counter_plan_newest(const struct co
 
 /* The shares of data.join_memory, in 16ths. */
 enum counter_memory {
-    MEMORY_OF_RECORDS = 4, /* the records of the rows whose groups this member has */
+    MEMORY_OF_RECORDS = 4, /* the records of the rows whose groups this process counts */
     MEMORY_OF_PIECES = 4,  /* the records and states that are being worked on */
-    MEMORY_OF_VALUES = 4,  /* the values of the rows that this member has read */
+    MEMORY_OF_VALUES = 4,  /* the counter values of the rows that this process has read */
     MEMORY_OF_ITEMS = 2,   /* the ids that the rows' lists share */
     MEMORY_OF_LINES = 1,   /* the line numbers of the rows */
     MEMORY_OF_MESSAGES = 1
@@ -59,7 +63,7 @@ static inline uint64_t counter_memory(const struct counter_plan *plan, enum coun
     return plan->data->join_memory / 16 * share;
 }
 
-/* An empty spool of records. */
+/* Returns an empty store of row records that spills to disk beyond `memory` bytes. */
 static inline struct spool counter_spool(const struct counter_plan *plan, uint64_t memory)
 {
     return (struct spool){.memory = memory, .dir = plan->dir, .has_records = true};
@@ -72,7 +76,7 @@ static inline uint64_t counter_round_bytes(const struct counter_plan *plan)
     return counter_memory(plan, MEMORY_OF_MESSAGES) / 4;
 }
 
-/* The tag of a record names the member that has read the row, and the row's index there. */
+/* A record's tag holds the process that has read the row, and the row's number in that process. */
 enum { COUNTER_TAG_ROW_BITS = 44 };
 static inline uint64_t counter_tag(size_t member, uint64_t row)
 {

@@ -5,7 +5,8 @@
 
 #include "common/base/mem.h"
 
-/* The most bytes of a round. A member alone waits for nobody, so its rounds stay within the processor's cache. */
+/* The most bytes of one round of messages. A single process waits for nobody, so it keeps its rounds within the
+ * processor's cache. */
 enum { MOST_ROUND_BYTES = 1 << 20, MOST_ROUND_BYTES_ALONE = 1 << 16 };
 
 static void empty_buffers(struct record_exchange *x)
@@ -22,7 +23,7 @@ enum status record_exchange_begin(struct record_exchange *x, struct error *err)
 {
     size_t members = team_size(x->team);
     uint64_t most = members > 1 ? MOST_ROUND_BYTES : MOST_ROUND_BYTES_ALONE;
-    x->most_round_bytes = x->memory / members; /* all members may send to the same one */
+    x->most_round_bytes = x->memory / members; /* all processes may send to the same one */
     if (x->most_round_bytes > most) x->most_round_bytes = most;
     x->out = mem_zeroed(members, sizeof *x->out);
     if (!x->out) return mem_error(err, "records", members * sizeof *x->out);
@@ -46,7 +47,7 @@ static enum status take_message(void *arg, size_t from, struct text bytes, struc
     return x->take(x->arg, from, (struct text){bytes.s + sizeof done, bytes.n - sizeof done}, err);
 }
 
-/* Swaps the buffers of all members once. A round fails at all members or at none, so no further round follows a
+/* Swaps the buffers of all processes once. A round fails in all processes or in none, so no further round follows a
  * failure. */
 static enum status run_round(struct record_exchange *x, enum status mine, uint64_t done, struct error *err)
 {

@@ -17,14 +17,15 @@
 
 #include "common/base/team.h"
 
-/* An exchange of records among a team. Set the first four members, and zero the rest. */
+/* An all-to-all exchange of records between processes, in rounds of bounded size. Set the first four members, and
+ * zero the rest. */
 struct record_exchange {
     const struct team *team;
-    uint64_t memory; /* bytes that a member may receive in one round */
+    uint64_t memory; /* bytes that a process may receive in one round */
     team_take *take; /* is given whole records, whose sizes are multiples of 8 */
     void *arg;
-    struct buffer *out;    /* [members] */
-    struct buffer *filled; /* the buffer that was last given out, when it had `filled_from` bytes */
+    struct buffer *out;    /* [team size] the records to send to each process */
+    struct buffer *filled; /* the buffer that record_exchange_to() last returned, when it had `filled_from` bytes */
     size_t filled_from;
     uint64_t round_bytes, most_round_bytes;
     bool all_done, has_failed;
@@ -32,9 +33,9 @@ struct record_exchange {
 
 enum status record_exchange_begin(struct record_exchange *x, struct error *err) MUST_USE;
 struct buffer *record_exchange_to(struct record_exchange *x, size_t member);
-/* Takes part in a round if the buffers are full. */
+/* Call it after appending records. If the buffers are full, it exchanges them with the other processes. */
 enum status record_exchange_sent(struct record_exchange *x, struct error *err) MUST_USE;
-/* Takes part in rounds until all members have come here. `mine` is this member's outcome. */
+/* Keeps exchanging records until all processes have called this. `mine` is this process's status. */
 enum status record_exchange_end(struct record_exchange *x, enum status mine, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
-/* The threads work in *turns*. Each reads rows until its buffers are full, keeps the records of this member's groups,
- * and packs a parcel for each bin of the other members. Then the first thread sends the parcels. */
+/* The threads work in *turns*. Each reads rows until its buffers are full, keeps the records of this process's
+ * groups, and compresses those of other processes into a parcel for each bin. Then the first thread sends the
+ * parcels. */
 #include "data/counters/finished/scan.h"
 
 #include <math.h>
@@ -15,14 +16,14 @@
 #include "data/raw/raw_reader.h"
 #include "data/raw/value_warnings.h"
 
-/* What a thread reads before its records are sent. */
+/* How much a thread reads before its records are sent to the other processes. */
 enum { TURN_BYTES = 2 << 20, LEAST_TURN_BYTES = 4096, TURN_ROWS = 1 << 16 };
 
 struct scan {
     const struct counter_scan_spec *spec;
     const struct counter_plan *plan;
     struct counter_records *records;
-    struct data_cfg data; /* a copy without counters, which the raw reader would compute */
+    struct data_cfg data; /* the data settings without counters, so that the raw reader computes none */
     struct arena arena;
     struct counter_reader *reader;
     const char **columns; /* [n_columns] the reader's columns, then those of `where` */
@@ -30,18 +31,18 @@ struct scan {
     struct expr *where;      /* selects the rows that count; or NULL */
     bool *repeated, *cut;    /* [n_files] */
     bool *learns_prior;      /* [plan->n] */
-    struct bad_rows ignored; /* bad rows, which the main pass reports */
+    struct bad_rows ignored; /* bad rows, which are reported later, when the rows are read for use */
     struct raw *raw;
     struct record_exchange exchange;
     struct parcel_inbox inbox;
     struct scanner *scanners;
     size_t n_scanners, turn_bytes;
-    size_t n_bins;          /* the bins of one family at all members */
-    _Atomic size_t n_taken; /* the member's ranges that threads have taken */
+    size_t n_bins;          /* COUNTER_BINS times the number of processes */
+    _Atomic size_t n_taken; /* how many of this process's file ranges its threads have begun */
     pthread_mutex_t lock;   /* guards `cut`, and looking at the columns of a file */
 };
 
-/* One thread. */
+/* One thread that reads rows for counting. */
 struct scanner {
     struct scan *scan;
     struct counter_lines *lines; /* numbers the rows; or NULL */
@@ -54,13 +55,13 @@ struct scanner {
     const struct raw_range *range; /* the range that is being read, or NULL */
     uint64_t checked_file;
     double range_done;
-    struct counter_records seen; /* what the thread knows of its rows; the spool stays empty */
+    struct counter_records seen; /* the times and first events of this thread's rows; its spool stays empty */
     struct counter_timeline timeline;
     struct buffer listed; /* the rows' hashes, for spec->copies */
 
-    /* The buffers of the current turn. */
+    /* The records that the thread has read since they were last passed on. */
     struct buffer *bins;    /* [n_families][n_bins] */
-    struct buffer *parcels; /* [members] */
+    struct buffer *parcels; /* [team size] the compressed records for each process */
     size_t n_bytes, n_rows;
     double file_bytes;
 };
@@ -90,7 +91,7 @@ enum status counter_records_open(const struct counter_plan *plan, size_t n_threa
     return spool_share(&out->spool, plan->n_families * COUNTER_BINS, n_threads, err);
 }
 
-/* Some rows of one family. */
+/* The times of some rows, and the smallest fingerprint among the earliest of them. */
 struct extent {
     struct time_span span;
     uint64_t first_row;
@@ -156,8 +157,8 @@ static enum status read_row(struct scanner *t, const struct raw_row *row, struct
     return ST_OK;
 }
 
-/* Removes the events that must not count, and notes the others for the priors. Returns how many the
- * family has left. */
+/* Removes the current row's events that must not count, and notes the rest for the priors. Returns how many of the
+ * counters in `f` still have an event. */
 static size_t choose_events(struct scanner *t, const struct planned_family *f, uint64_t tag, bool is_repeated)
 {
     const struct scan *s = t->scan;
@@ -184,7 +185,8 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag, bo
     struct buffer *out = &t->bins[family * n_bins + positions_part_of(ALL_POSITIONS, rows->key, n_bins)];
     const size_t at = out->n;
     counter_record_add(f->family, rows, tag, out);
-    /* An old row may have lost the event that it had. */
+    /* A row that an earlier run has counted needs its fingerprint even without an event, since it may have had one
+     * then. */
     if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;
@@ -210,7 +212,7 @@ static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated
         counter_pause_add(&seen->pauses[k], time, t->lines != NULL);
         if (t->lines) counter_pause_renew(&seen->pauses[k], rows, f->family.n);
         size_t n_events = choose_events(t, f, tag, is_repeated);
-        /* The verdict on old rows weighs all rows, whether or not they get values. */
+        /* With stored states, rows without events or values are kept too, since overlap_are_new() weighs all rows. */
         if (!n_events && (tag == COUNTER_WITHHELD || (tag == COUNTER_NO_TAG && !f->has_snapshots))) continue;
         if (n_events && s->records->timeline) counter_timeline_add(&t->timeline, time, n_events);
         size_t n_unknown = 0;
@@ -289,7 +291,7 @@ static void note_progress(struct scanner *t, double done)
     t->range_done = done;
 }
 
-/* Takes the member's next range, or leaves t->range NULL if all are taken. */
+/* Begins this process's next file range, or leaves t->range NULL if none is left. */
 static enum status begin_range(struct scanner *t, struct error *err)
 {
     const struct raw_assignment *a = t->scan->spec->assignment;
@@ -344,7 +346,8 @@ static enum status pass_bin(struct scanner *t, size_t i, struct error *err)
     return parcel_pack(label, records, &t->parcels[member], err);
 }
 
-/* Passes on the records of a thread's bins. The threads begin at different bins, so that they do not queue for each. */
+/* Stores a thread's records of this process's groups, and packs the rest for sending. The threads begin at different
+ * bins, so that they do not wait for the same lock. */
 static enum status pass_bins(struct scanner *t, struct error *err)
 {
     const struct scan *s = t->scan;
@@ -388,7 +391,7 @@ static enum status send_turn(struct scan *s, struct scanner *t, struct error *er
     return a->progress ? a->progress(a->arg, t->file_bytes, t->n_rows, err) : ST_OK;
 }
 
-/* Says what counting this member's rows will take, judging by the first turn. */
+/* Announces the memory that counting this process's rows will take, judging by the first rows read. */
 static void expect_counting(const struct scan *s)
 {
     enum { COUNTED_BYTES = 64 }; /* measured for a row and a counter */

@@ -1,5 +1,6 @@
-/* The first step of counting a finished log. The threads of each member of a team read its ranges. A row gives a
- * record to each family of counters, which goes to the member that owns the row's group. */
+/* The first step of counting a finished log. The threads of each process read its ranges of the files. A row gives
+ * one record for each family of counters that share their groups, and the record goes to the process that counts the
+ * row's group. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SCAN_H
 #define MTPS_DATA_COUNTERS_FINISHED_SCAN_H
 
@@ -12,58 +13,60 @@
 #include "data/counters/finished/timeline.h"
 #include "data/counters/stored/group_table.h"
 
-/* A family's groups are divided among so many bins of each member. */
+/* Each process divides its groups among so many bins, by their hashes. */
 enum { COUNTER_BINS = 64 };
 
-/* Returns the positions of the groups in one of this member's bins. The bins of all members, in their order, divide
- * the positions evenly. */
+/* Returns the range of group hashes that one of this process's bins holds. The bins of all processes, in their
+ * order, divide the hashes evenly. */
 static inline struct positions counter_bin_range(const struct team *team, size_t bin)
 {
     return positions_part(ALL_POSITIONS, team_self(team) * COUNTER_BINS + bin, team_size(team) * COUNTER_BINS);
 }
 
-/* The tag of a row that `where` holds back, although a snapshot may have counted it. */
+/* The tag of a row that `where` keeps from counting, although an earlier run may have counted it. */
 #define COUNTER_WITHHELD (COUNTER_NO_TAG - 1)
 
-/* What the scans of one or more sources have brought to this member. The key of a record is the hash of
+/* The row records that scans of one or more sources have sent to this process. The key of a record is the hash of
  * its group. */
 struct counter_records {
     const struct counter_plan *plan;
     size_t n_threads;
-    struct spool spool;                 /* family f has the bins from f * COUNTER_BINS on */
-    struct counter_first_events *first; /* [plan->n] the first events among the rows that this member has read */
-    /* [plan->n_families] The times of the rows that this member has read, and after counter_records_finish() of all
-     * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
+    struct spool spool; /* the records; those of plan->families[f] are in the bins from f * COUNTER_BINS on */
+    struct counter_first_events
+        *first; /* [plan->n] for each counter's prior, the earliest events that this process has read */
+    /* [plan->n_families] The times of the rows that this process has read, and after counter_records_finish() of all
+     * processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_pause *pauses;      /* [plan->n_families] the pauses in this process's rows */
-    uint64_t *first_rows;              /* [plan->n_families] each family's snapshot_times.first_row */
-    struct counter_timeline *timeline; /* gets the events of this member's rows, unless it is NULL */
+    struct counter_pause
+        *pauses;          /* [plan->n_families] where this process's evaluated rows begin, and those before them end */
+    uint64_t *first_rows; /* [plan->n_families] the smallest fingerprint among the rows of the earliest time */
+    struct counter_timeline *timeline; /* counts the events of this process's rows by time, unless it is NULL */
     /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
     struct text columns;
 };
-/* Makes empty records, to which up to n_threads threads may add at once. */
+/* Makes an empty store of row records, to which up to n_threads threads may add at once. */
 enum status counter_records_open(const struct counter_plan *plan, size_t n_threads, struct counter_records *out,
                                  struct error *err) MUST_USE;
 void counter_records_close(struct counter_records *r);
-/* Gives every member the times of all members' rows. Collective, after the last scan. */
+/* Gives every process the times of all processes' rows. Collective, after the last scan. */
 enum status counter_records_finish(struct counter_records *r, const struct team *team, struct error *err) MUST_USE;
 
 struct counter_scan_spec {
     const struct source_cfg *source;
     const struct raw_assignment *assignment;
-    /* [counter_scan_threads()] The lists that number the rows, which then get values. NULL: the rows only give
-     * events. */
+    /* [counter_scan_threads()] Each thread's numbering of its rows, by which they later get their counter values.
+     * NULL: the rows only add events. */
     struct counter_lines *lines;
-    bool events_optional;         /* rows may lack the columns that only events read */
+    bool events_optional;         /* rows may lack the columns that only counters' events read, such as labels */
     const double *before;         /* without `lines`: only rows before this time count; or NULL */
     const struct text_cfg *where; /* without `lines`: only the rows that it selects count; or NULL */
-    /* Finds copies of earlier rows, or is NULL. It lists the rows that only give events, and a row with `lines` that
-     * it has listed gives none. */
+    /* Finds evaluated rows that repeat rows counted before them, or is NULL. A scan without `lines` stores its rows'
+     * hashes there. In a scan with `lines`, a row whose hash is stored adds no events. */
     struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);
-/* Reads a source's rows, and sends their records to the owners of their groups. Collective; `cut` is as in
- * raw_count(). A file that is listed twice gives its events once. */
+/* Reads a source's rows, and sends each row's records to the processes that count its groups. Collective; `cut` is
+ * as in raw_count(). A file that is listed twice gives its events once. */
 enum status counter_scan(const struct counter_scan_spec *spec, struct counter_records *records, bool *cut,
                          struct error *err) MUST_USE;
 

@@ -13,7 +13,8 @@
 #include "data/counters/finished/packing.h"
 
 enum {
-    /* The fewest bytes that a spool uses. With less, the lists of extents would take more than it saves. */
+    /* The lowest memory limit of a spool, in bytes. With less, the lists of spilled extents would take more than
+     * spilling saves. */
     LEAST_MEMORY = 8192,
     BYTES_AHEAD = 64,
     LEAST_FILLED = 24 << 10,
@@ -188,7 +189,7 @@ NEVER_INLINE bool widen_tail(struct spool *s, struct spool_bin *b, size_t n)
         b->tail = (struct buffer){0};
         wanted = smaller(b->filled_bytes, PACKED_AT_ONCE);
     } else if (!b->tail.capacity && b->n_extents) {
-        /* A bin that has filled once will do so again. */
+        /* A bin that has filled a buffer will probably fill the next, so that one starts large. */
         wanted = smaller(s->memory / s->n_bins / 2, PACKED_AT_ONCE);
     }
     const size_t before = b->tail.capacity;
@@ -244,7 +245,8 @@ uint64_t spool_chunk_bytes(const struct spool *s, size_t bin, size_t chunk)
     return chunk < b->n_extents ? b->extents[chunk].n : buffer_at(b, chunk - b->n_extents).n;
 }
 
-/* Appends the bytes of a bin's extent i to `room`. Packed ones lie behind them meanwhile. */
+/* Appends the bytes of a bin's i-th extent on disk to `room`. Compressed bytes are first read into the space after
+ * them. */
 static enum status read_extent(const struct spool *s, const struct spool_bin *b, size_t i, struct buffer *room,
                                struct error *err)
 {

@@ -15,7 +15,7 @@
 struct spool {
     uint64_t memory;  /* bytes that the bins may take */
     const char *dir;  /* the fallback folder of the temporary files; borrowed */
-    bool has_records; /* the bins hold records (packing.h), which the files have packed */
+    bool has_records; /* the bins hold records, which are compressed on disk (packing.h) */
     bool is_shared;
     struct spool_bin *bins;
     size_t n_bins, max_bins;
@@ -24,7 +24,7 @@ struct spool {
     struct spill_file *files;
     size_t n_files;
 };
-/* Frees a spool, and leaves it empty and not shared. */
+/* Frees a spool, and leaves it empty and no longer shared between threads. */
 void spool_close(struct spool *s);
 
 /* Lets so many threads add to an empty spool at once, to the first n_bins bins. */
@@ -44,7 +44,7 @@ enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk, st
                              struct error *err) MUST_USE;
 enum status spool_read(const struct spool *s, size_t bin, struct buffer *room, struct text *out,
                        struct error *err) MUST_USE;
-/* Brings a bin that will be read several times back into memory, beyond the spool's own. */
+/* Loads a bin that will be read several times from disk. It does not count against the spool's memory limit. */
 enum status spool_load(struct spool *s, size_t bin, struct error *err) MUST_USE;
 
 #endif

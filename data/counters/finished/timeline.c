@@ -1,4 +1,4 @@
-/* The counts are exact, so the horizon does not depend on how the rows were divided. */
+/* The counts of events are exact, so no result depends on how the rows were divided among processes. */
 #include "data/counters/finished/timeline.h"
 
 #include <math.h>
@@ -13,10 +13,12 @@ enum {
     FAR_AHEAD_S = 86400,
     LEAST_PENDING = 1 << 16, /* so few pending events cost a run no time worth saving */
     REPEATED_ONE_IN = 8,
-    FEW_ONE_IN = 100 /* "few" is one in so many events; more are a log that goes on after a pause */
+    FEW_ONE_IN =
+        100 /* one event in so many is a negligible share; more events far ahead are a log that goes on after a pause */
 };
 
-/* The events of one period. The rows may repeat the events of the snapshots, so it counts as the larger number. */
+/* The numbers of events in one period: read now, and stored by earlier runs. The rows may repeat the stored events,
+ * so the period counts as the larger number. */
 struct timeline_period {
     double begin;
     uint64_t n_read, n_earlier, n_unknown;
@@ -81,9 +83,9 @@ static uint64_t events_in(const struct timeline_period *p)
     return p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
 }
 
-/* Returns the time from which events may stay pending. The next run probably reaches back about as far as this one.
- * Every pending event costs it time, so a chain of runs must not pile them up. This leaves the periods in another
- * order than their keys. */
+/* Returns the time from which events may stay pending in the stored states. The next run probably reads about as far
+ * back as this one. Every pending event costs it time, so successive runs must not pile them up. Afterwards
+ * t->periods no longer matches t->keys. */
 static double find_horizon(struct counter_timeline *t, uint64_t most)
 {
     uint64_t n = 0, n_read = 0;
@@ -106,7 +108,8 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     const struct timeline_period *p = t->periods;
     uint64_t total = 0, n_earlier = 0;
     for (size_t i = 0; i < t->keys.n; i++) total += events_in(&p[i]);
-    /* Pauses such as weekends are usual in some logs. The oldest times may be wrong too. */
+    /* How far ahead an event must lie for its time to be wrong. Pauses such as weekends are usual in some logs. The
+     * oldest times may be wrong too. */
     double far = FAR_AHEAD_S;
     for (size_t i = t->keys.n - 1; i > 0; i--) {
         double pause = p[i - 1].begin - p[i].begin;
@@ -120,7 +123,7 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     return NAN;
 }
 
-/* Collective. Fills an empty timeline with the events of all members. */
+/* Fills an empty timeline with the events of all processes. Collective. */
 static enum status gather_read(const struct counter_timeline *t, const struct team *team, struct counter_timeline *all,
                                struct error *err)
 {
@@ -142,7 +145,7 @@ enum status counter_timeline_unite(struct counter_timeline *t, const struct team
     return st;
 }
 
-/* Fills an empty timeline with the events of all members and the snapshots' pending ones. Collective. */
+/* Fills an empty timeline with the events of all processes, and the pending ones of the stored states. Collective. */
 static enum status gather(const struct counter_timeline *t, const struct counter_plan *plan, const struct team *team,
                           struct counter_timeline *all, struct error *err)
 {
@@ -161,8 +164,9 @@ enum status counter_timeline_horizon(const struct counter_timeline *t, const str
     return st;
 }
 
-/* The first stretch in which the rows have over a third of the earlier events, and gain `least` on that. Before it,
- * a window has only the late conversions of the day that has left. This sorts the periods. */
+/* Returns when the first run of periods begins in which the rows now read number over a third of the stored events,
+ * and exceed that third by `least` in all. Before it, a sliding window of days has only the late conversions of the
+ * day that has left it. This sorts the periods. */
 static double first_full_stretch(struct counter_timeline *t, double least)
 {
     double begin = -(double)INFINITY, gain = 0;
@@ -177,9 +181,9 @@ static double first_full_stretch(struct counter_timeline *t, double least)
     return -(double)INFINITY;
 }
 
-/* Finds whether the rows deliver a period again. Late conversions are a small part of their periods. Two days that
- * overlap by some hours fill whole periods, but these are a small part of the rows. Rows from before the first
- * pending event tell nothing. */
+/* Finds whether the rows deliver a period again that an earlier run has counted. Late conversions do not: they are a
+ * small part of their periods. Two days that overlap by some hours do not either: they fill whole periods, but these
+ * are a small part of the rows. Rows from before the first stored pending event tell nothing. */
 static struct redelivery find_redelivery(struct counter_timeline *t)
 {
     double first = INFINITY;
@@ -188,7 +192,7 @@ static struct redelivery find_redelivery(struct counter_timeline *t)
         if (t->periods[i].n_earlier) first = fmin(first, t->periods[i].begin);
     for (size_t i = 0; i < t->keys.n; i++) {
         struct timeline_period *p = &t->periods[i];
-        /* Rows that come again without their labels stand for the events that they gave before. */
+        /* Rows that are read again without their labels are counted as the events that they gave in the earlier run. */
         if (p->n_read < p->n_earlier) p->n_read = smaller(p->n_read + p->n_unknown, p->n_earlier);
         if (p->begin >= first) n_read += p->n_read;
         if (3 * p->n_read >= 2 * p->n_earlier) n_again += smaller(p->n_read, p->n_earlier);

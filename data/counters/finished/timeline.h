@@ -1,5 +1,5 @@
-/* How many events a log has in each period of ten minutes. It tells from when on events may stay
- * pending, if only so many of them may. */
+/* How many events a log has in each period of ten minutes. Stored counter states may keep only so many of the latest
+ * events pending, that is, one by one; this tells from which time on. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_TIMELINE_H
 #define MTPS_DATA_COUNTERS_FINISHED_TIMELINE_H
 
@@ -20,21 +20,22 @@ struct counter_timeline {
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
-/* Notes an old row that lacks the outcomes of so many counters. */
+/* Notes a row that is no later than the stored states, and lacks the outcomes of n counters. */
 void counter_timeline_add_unknown(struct counter_timeline *t, double time, uint64_t n);
 void counter_timeline_merge(struct counter_timeline *to, const struct counter_timeline *from);
-/* Collective. Gives every member the events of all. */
+/* Gives every process the event counts of all. Collective. */
 enum status counter_timeline_unite(struct counter_timeline *t, const struct team *team, struct error *err) MUST_USE;
-/* Adds the pending events of the plan's snapshots. */
+/* Adds the pending events in the stored states that the plan's counters continue from. */
 void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan);
 
-/* Collective. Gives the earliest time from which on there are at most `most` events, with those of
- * all members and the pending ones of the plan's snapshots. Before the time of the run's own events, the
- * limit is a quarter above their number. It is -INFINITY if all of them fit. */
+/* Gives the earliest time from which on there are at most `most` events, counting those of all processes and the
+ * pending ones of the stored states. If it reaches back before this run's own events, the limit is a quarter above
+ * their number. It is -INFINITY if all events fit. Collective. */
 enum status counter_timeline_horizon(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, uint64_t most, double *out, struct error *err) MUST_USE;
 
-/* Collective. Whether the rows deliver a stretch of the snapshots' time again, and do not just add a few rows to it. */
+/* Finds whether the rows deliver a period that an earlier run has counted again in bulk, and do not just add a few
+ * late rows to it. Collective. */
 enum status counter_timeline_repeats(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, struct redelivery *out, struct error *err) MUST_USE;
 

@@ -22,7 +22,7 @@ enum {
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
     BYTES_AHEAD = 1024,   /* the prefetch distance when a block's records are listed */
-    TRIMMED_BYTES = 65536 /* of ids that no stored list refers to */
+    TRIMMED_BYTES = 65536 /* the bytes of unused list ids from which on they are freed */
 };
 
 #define IN_RECORD UINT64_MAX
@@ -34,8 +34,9 @@ struct value_record {
     uint64_t family : 64 - COUNTER_TAG_ROW_BITS;
 };
 
-/* One counter's value in a record. A list takes two cells after this one: its bytes, and its `place`. In a message
- * the place is the number of new bytes. In the store it is the offset among its sender's ids, or IN_RECORD. */
+/* One counter's value in a record. A list takes two cells after this one: its size in bytes, and its `place`. In a
+ * message, `place` is the number of bytes that the receiver does not have yet. Once stored, it is the list's offset
+ * in its sender's struct shared_ids, or IN_RECORD. */
 union value_cell {
     double number;
     struct {
@@ -45,10 +46,10 @@ union value_cell {
 };
 enum { LIST_CELLS = 3 };
 
-/* The ids of one list counter, from one *sender*: another member, or a thread of this one. */
+/* The ids that the lists of one counter share, from one *sender*: another process, or a thread of this one. */
 struct shared_ids {
     struct buffer ids; /* the packed ids, or their hashes */
-    size_t n_referred; /* bytes to which stored lists refer */
+    size_t n_referred; /* the bytes of `ids` that the rows' stored lists point into */
 };
 
 struct counter_values {
@@ -57,7 +58,7 @@ struct counter_values {
     size_t n_senders;          /* the team's processes, and then this process's threads */
     struct shared_ids *shared; /* [plan->n][n_senders] */
     _Atomic uint64_t shared_bytes;
-    unsigned bin_bits; /* a bin of `store` has 2^bin_bits blocks */
+    unsigned bin_bits; /* a bin of `store` has 2^bin_bits blocks of rows */
     struct spool store;
     struct buffer *rooms; /* [n_threads] */
 };
@@ -146,7 +147,7 @@ static void add_hashes(struct buffer *to, struct text items)
     }
 }
 
-/* Keeps only the latest list of the ids to which no stored list refers. */
+/* Drops the ids that no stored list points into, except the last list_bytes, which the next list may overlap. */
 static void trim(struct shared_ids *shared, size_t list_bytes)
 {
     struct buffer *ids = &shared->ids;
@@ -155,8 +156,8 @@ static void trim(struct shared_ids *shared, size_t list_bytes)
     ids->n = shared->n_referred + list_bytes;
 }
 
-/* Turns the cells of a list in a message into those of the store. A list that is stored in full is
- * appended to `record`, which may move the cells. */
+/* Stores a received list, and rewrites its cells from the form of a message to the stored one. `fresh` has its new
+ * ids. A list that is stored in full is appended to `record`, which may move the cells. */
 static enum status keep_list(struct counter_values *v, size_t counter, size_t from, struct text fresh,
                              struct buffer *record, size_t cell_at, struct error *err)
 {
@@ -210,7 +211,8 @@ static enum status keep_lists(struct counter_values *v, size_t from, const struc
     return ST_OK;
 }
 
-/* Stores a record of values. Any threads may do so at once, but only one for those with lists from a given sender. */
+/* Stores a record of one row's counter values. Threads may do so at once, but all records with lists from one sender
+ * must go through one thread. */
 static enum status keep_record(struct counter_values *v, size_t from, const struct value_record *r, struct buffer *room,
                                struct error *err)
 {
@@ -233,7 +235,7 @@ enum status counter_values_take(void *values, size_t thread, struct parcel_label
 
 /* ---- sending ---- */
 
-/* The bytes at the end of a list that the member has not been sent. */
+/* Returns how many bytes at the end of a list have not been sent to the receiving process yet. */
 static size_t new_bytes(uint64_t sent, const struct counter_value *list)
 {
     uint64_t since = list->items_end - sent;
@@ -258,7 +260,7 @@ static enum status open_outbox(const struct counter_values *v, struct counter_ou
     return ST_OK;
 }
 
-/* Appends the record of a message to those for the member in the tag. */
+/* Appends a record of one row's values to the message for the process that `tag` names. */
 static enum status add_record(const struct counter_values *v, struct counter_outbox *box, size_t family, uint64_t tag,
                               const struct counter_value *values, struct error *err)
 {
@@ -269,7 +271,7 @@ static enum status add_record(const struct counter_values *v, struct counter_out
     for (size_t i = 0; f->n_lists && i < f->family.n; i++) {
         uint64_t *sent = box->sent + (f->first + i) * v->n_members;
         if (f->family.counters[i]->kind != COUNTER_LIST) continue;
-        /* A new group begins, so none of its ids has been sent to any member yet. */
+        /* A new group begins, so none of its ids has been sent to any process yet. */
         if (!values[i].is_continued) memset(sent, 0, v->n_members * sizeof *sent);
         size += padded(new_bytes(sent[member], &values[i]));
     }
@@ -302,7 +304,7 @@ static enum status pack_for(const struct counter_values *v, struct counter_outbo
                             struct error *err)
 {
     struct buffer *records = &box->unpacked[member];
-    /* A list builds on the ids of those before it. */
+    /* A list omits the ids sent before it, so parcels with lists must be unpacked in order. */
     const struct parcel_label label = {.from = (uint32_t)v->self, .is_ordered = box->has_lists};
     buffer_clear(&box->room);
     TRY(parcel_pack(label, (struct text){records->text, records->n}, &box->room, err));
@@ -371,7 +373,8 @@ static enum status move_to_blocks(void *sorting, size_t thread, size_t bin, stru
     return ST_OK;
 }
 
-/* With a bin for each block from the start, a large log would be written in tiny chunks. */
+/* Only now does each block of rows get a bin of its own. Had it one from the start, a large log would be written in
+ * tiny chunks. */
 enum status counter_values_finish(struct counter_values *v, struct error *err)
 {
     if (!v->bin_bits) return ST_OK;

@@ -1,8 +1,9 @@
-/* Divides the deliveries of a followed log among the eras of a hot start (data/counters/overlap.h).
+/* Lets a followed job's counters continue from the stored states of a hot start, by dividing each delivery's rows
+ * among the *eras* of data/counters/overlap.h.
  *
- * A group's own state is that of its last era, and so has the whole past from the first delivery on.
- * Rows of an earlier era are counted in a state beside it, which only gives them their values. All
- * this follows from the deliveries alone, so a resume and a replay do the same. */
+ * A group's own state is that of its last era, and so has the whole past from the first delivery on. Rows of an
+ * earlier era are counted in a separate state, which only gives them their values. All this follows from the
+ * deliveries alone, so a resume and a replay do the same. */
 #include <assert.h>
 #include <math.h>
 
@@ -41,7 +42,7 @@ static double earliest_time(struct text set)
     return time;
 }
 
-/* Returns the smallest fingerprint of the set's rows at this time, as snapshot_times.first_row has it. */
+/* Returns the smallest fingerprint among the set's rows that have this time, as in snapshot_times.first_row. */
 static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, double time)
 {
     uint64_t row = UINT64_MAX;
@@ -58,8 +59,8 @@ void loaded_past_close(struct loaded_past *p)
     p->cfg = NULL;
 }
 
-/* Loads the groups of a counter's snapshots, unless they are loaded. The snapshots may be fewer than at the first
- * call, and are then the oldest ones. */
+/* Loads the groups that earlier runs have stored for a counter, unless they are loaded. A later call may have fewer
+ * snapshots than the first, and they are then the oldest ones. */
 static enum status load_past(struct loaded_past *p, const struct state_files *files, struct overlap *o,
                              struct error *err)
 {
@@ -84,8 +85,8 @@ static uint64_t key_of(const struct sorted_group *group)
 
 KEY_SORT_DEFINE(sort_by_key, struct sorted_group, key_of)
 
-/* Lists the newest snapshot's groups by key. Their order decides which are forgotten first, so a replay needs that
- * one. The prior has the index SIZE_MAX. */
+/* Lists the groups of the newest stored states, sorted by key. Their order decides which are forgotten first, so a
+ * replay needs the same one. The prior has the index SIZE_MAX. */
 static struct sorted_group *list_by_key(const struct overlap *o, size_t *n)
 {
     const struct group_table *t = o->tables;
@@ -124,7 +125,7 @@ static enum status put_states(struct counting x, const struct overlap *o, double
     return st;
 }
 
-/* The columns of the fingerprints that the events of a set have. The files may lack some. */
+/* Returns the columns that the fingerprints of these rows cover. The files may lack some. */
 static struct text columns_of(const struct followed_counts *c, struct counting x, struct text set)
 {
     for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
@@ -197,7 +198,8 @@ static enum status find_verdict(struct dividing *d, struct text set, struct erro
     return ST_OK;
 }
 
-/* Adds a row to the set of an era. The state of an earlier era is made when the group's first row of that era comes. */
+/* Adds a row to the rows of its era (data/counters/overlap.h). A group gets its state for an earlier era when its
+ * first row of that era comes. */
 static enum status add_to_era(void *dividing, size_t era, const struct counter_row *row, uint64_t tag,
                               struct error *err)
 {
@@ -213,7 +215,8 @@ static enum status add_to_era(void *dividing, size_t era, const struct counter_r
     return counting_put(d->x, row->key, role, d->group->states[era], err);
 }
 
-/* Gives a row to its eras. The states keep their pending events, so a row that repeats one adds nothing. */
+/* Adds a row to the eras (data/counters/overlap.h) that give its value and take its event. The stored states keep
+ * their pending events, so a row that repeats one adds no event. */
 static enum status divide_row(struct dividing *d, const struct counter_record *r, struct error *err)
 {
     const struct counter_row row = row_of(d, r);
@@ -227,8 +230,8 @@ static enum status divide_row(struct dividing *d, const struct counter_record *r
     return overlap_divide(eras, &row, r->tag, add_to_era, d, err);
 }
 
-/* Divides a set of rows among the eras. A counter without a snapshot gets an empty one, because it must still skip
- * erased ids. */
+/* Divides a set of rows among the eras (data/counters/overlap.h). A counter without stored states gets an empty
+ * snapshot, because it must still skip erased ids. */
 static enum status divide_set(const struct followed_counts *c, struct dividing *d, struct text set, struct error *err)
 {
     struct counter_times *times = &d->x.layer->times[d->x.counter];
@@ -236,7 +239,7 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     bool is_first = isnan(times->folded);
     *found = counter_past_find(d->past->snapshots, d->x.cfg);
     if (is_first) times->era = (uint32_t)found->n;
-    /* A stored job may have left out the snapshots whose rows it read again. */
+    /* A resumed job may have left out the snapshots whose rows it has read again. */
     if (times->era < found->n) found->n = times->era;
     if (!found->n) found->v[found->n++] = counter_snapshot_empty();
     TRY(load_past(&c->pasts[d->x.counter], d->past->files, &d->overlap, err));

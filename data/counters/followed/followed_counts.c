@@ -1,6 +1,6 @@
-/* Counts deliveries in the layers of parts.h. The values and the new states come from
- * counter_rows_run(), with each counter as a family of its own, so that the changes of a pass still
- * serve the other counters when one is redefined. */
+/* Counts deliveries, in the three layers of groups that parts.h describes. The values and the new states come from
+ * counter_rows_run(). Each counter is run alone, so that the recorded rows of a pass still serve the other counters
+ * when one is redefined. */
 #include "data/counters/followed/followed_counts.h"
 
 #include <assert.h>
@@ -91,7 +91,7 @@ enum status counting_put(struct counting x, uint64_t key, enum state_role role, 
     return group_log_put(&x.layer->groups, followed_key_in(role, key), followed_owner(x.counter, role), state, err);
 }
 
-/* Makes a layer show just what lies below it. */
+/* Empties a layer of uncommitted groups, so that lookups find those of the layer below. */
 static void clear_layer(const struct followed_counts *c, struct followed_layer *l)
 {
     group_log_clear(&l->groups);
@@ -157,12 +157,12 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 {
     size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
-    /* A fingerprint of 0 is stored too, so that the changes have the same size when a job resumes
-     * without the snapshots of its hot start. */
+    /* A fingerprint of 0 is stored too, so that the recorded rows have the same size when a job resumes without the
+     * stored states of its hot start. */
     counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 
-/* One call of counter_rows_run(). */
+/* The context of the callbacks in one call of counter_rows_run(). */
 struct set_run {
     struct followed_counts *counts;
     struct counting x;
@@ -200,8 +200,9 @@ static enum status learn_prior(struct counting x, struct counter_first_events *f
     return is_same ? ST_OK : counting_put(x, key, ROLE_OWN, (struct text){out->text, out->n}, err);
 }
 
-/* Counts a set of rows in one layer. The top layer gives the rows their values, and the others take their events.
- * Parked states take them too, so that a group loses nothing if it returns to one. */
+/* Counts a set of rows in one layer of groups (parts.h). The top layer gives the rows their values, and the others
+ * take their events. A state that is kept aside after a jump in time (wrong_times.c) takes the events too, so that a
+ * group loses nothing if it returns to it. */
 static enum status run_set(struct followed_counts *c, struct counting x, const struct divided_set *d, struct text prior,
                            double horizon, struct error *err)
 {
@@ -220,8 +221,8 @@ static enum status run_set(struct followed_counts *c, struct counting x, const s
     return counter_rows_run(&spec, d->sets[ROLE_OWN], err);
 }
 
-/* Advances the counter's clock, and gives the time up to which events may be folded. An older delivery that is
- * accepted later does not show that the log has gone back. */
+/* Advances the counter's clock, and gives the time up to which events may be folded into the totals. An older
+ * delivery that is accepted later is not taken as a sign that the log has gone back in time. */
 static enum status find_horizon(const struct followed_counts *c, struct counting x, struct text set, double *horizon,
                                 struct error *err)
 {
@@ -296,7 +297,7 @@ enum status followed_counts_begin(struct followed_counts *c, const struct buffer
     if (!c->ended_bytes) clear_layer(c, &c->ended);
     if (changes.n > c->ended_bytes) {
         const struct text more = {changes.s + c->ended_bytes, changes.n - c->ended_bytes};
-        c->ended_bytes = 0; /* after a failure the layer is made again */
+        c->ended_bytes = 0; /* after a failure, c->ended is rebuilt */
         TRY(count_changes(c, &c->ended, more, err));
         c->ended_bytes = changes.n;
     }

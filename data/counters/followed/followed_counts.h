@@ -23,7 +23,7 @@
 #include "data/counters/arithmetic/rows.h"
 
 struct followed_counts;
-/* Creates empty counts. The configuration is borrowed. */
+/* Creates the counters of a followed job, with no events yet. The configuration is borrowed. */
 enum status followed_counts_create(const struct data_cfg *data, struct followed_counts **out,
                                    struct error *err) MUST_USE;
 void followed_counts_destroy(struct followed_counts *c);
@@ -34,22 +34,23 @@ void followed_counts_destroy(struct followed_counts *c);
 void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter_row *row, uint64_t tag,
                              struct buffer *set);
 
-/* Works out the values of a delivery, which has a set for each counter: rows[data->n_counters].
- * `changes` are those of the deliveries since the last commit. */
+/* Computes the counter values of a delivery, without committing it. rows[data->n_counters] has each counter's set of
+ * rows. `changes` has what followed_counts_end() has appended since the last commit. */
 enum status followed_counts_begin(struct followed_counts *c, const struct buffer *rows, struct text changes,
                                   struct error *err) MUST_USE;
-/* Returns a counter's value for a row of the current delivery; the key tells the counter. It is missing for any
- * other row, and valid until the next delivery begins. */
+/* Returns a counter's value for a row of the current delivery, by the row's time and its group's key, which also
+ * identifies the counter. The value is missing for any other row, and valid until the next delivery begins. */
 struct counter_value followed_counts_find(const struct followed_counts *c, uint64_t key, double time);
 
-/* Appends the sets of a delivery that has been read to the changes of its pass. */
+/* Appends the rows that each counter has read of a delivery to `changes`, which collects them until the pass is
+ * committed. */
 enum status followed_counts_end(const struct data_cfg *data, const struct buffer *rows, struct buffer *changes,
                                 struct error *err) MUST_USE;
 
-/* Adds the changes of a pass, or none if it is set aside.
- * Changes to counters with another definition are ignored. ST_DATA if they are damaged. */
+/* Adds the rows of a pass to the counters. `changes` is from followed_counts_end(), or empty if the pass is set
+ * aside. Rows for a counter whose definition has changed since are ignored. ST_DATA if they are damaged. */
 enum status followed_counts_commit(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
-/* Commits the changes of passes that were set aside, and are accepted later. */
+/* Like followed_counts_commit(), for passes that the guard has set aside, and that are accepted later. */
 enum status followed_counts_commit_accepted(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
 
 /* ---- the committed groups ---- */
@@ -58,8 +59,8 @@ uint64_t followed_counts_groups(const struct followed_counts *c);
 /* The time of the latest row that a counter holds, leaving out wrong times. NaN if it has none. */
 double followed_counts_until(const struct followed_counts *c, size_t counter);
 
-/* Whether some counter has not yet come to the end of data.counter_past. Once all have, the counts
- * are the same without it. */
+/* Whether some counter has not yet passed the last row that earlier runs have counted (data.counter_past). Once all
+ * have, the counts are the same without those runs' states. */
 bool followed_counts_need_past(const struct followed_counts *c);
 
 /* A callback that gets a group's state, which is valid during the call. It is empty if the group has been forgotten. */
@@ -69,13 +70,13 @@ typedef enum status followed_counts_visitor(void *arg, uint64_t key, struct text
 enum status followed_counts_visit(const struct followed_counts *c, size_t counter, bool only_changed,
                                   followed_counts_visitor *visit, void *arg, struct error *err) MUST_USE;
 void followed_counts_restart_changes(struct followed_counts *c);
-/* Whether followed_counts_restart_changes() has been called. Counts that were just loaded may differ from any
- * version. */
+/* Whether followed_counts_restart_changes() has been called, so that the changed groups are known. Counts that were
+ * just loaded may differ from any published version. */
 bool followed_counts_know_changes(const struct followed_counts *c);
 
-/* Removes the groups in which an `of` that is just this column has one of n values, given by their
- * counter_part(). Nothing of them stays in what is saved afterwards. *n_groups is their number.
- * followed_counts_restart_changes() must not have been called. */
+/* Erases n ids of a column, given by their counter_part(): it removes each group that has one of them as an `of`
+ * that is just this column. Nothing of them stays in what is saved afterwards. *n_groups gets the number of removed
+ * groups. followed_counts_restart_changes() must not have been called. */
 enum status followed_counts_erase(struct followed_counts *c, const char *column, const uint64_t *sorted_parts, size_t n,
                                   uint64_t *n_groups, struct error *err) MUST_USE;
 
@@ -85,7 +86,7 @@ enum status followed_counts_erase(struct followed_counts *c, const char *column,
  * the next call, whatever is committed meanwhile. */
 enum status followed_counts_save(struct followed_counts *c, struct buffer *head, struct text *groups,
                                  struct error *err) MUST_USE;
-/* Makes followed_counts_load() give a counter the groups of one that it continues
+/* Makes followed_counts_load() give a counter the stored groups of `earlier`, the counter that it continues
  * (data/counters/arithmetic/continued.h). With NULL it gets none. */
 void followed_counts_continue(struct followed_counts *c, size_t counter, const struct counter_cfg *earlier);
 /* Loads what followed_counts_save() has given into a new object. A counter whose definition has changed starts from

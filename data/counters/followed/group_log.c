@@ -78,7 +78,7 @@ static void replace(struct group_log *l, struct group_record *old)
     l->live_bytes -= length_of(old->size);
 }
 
-/* Adds the records from `at` on to the index. Batches hide the latency of a large one. */
+/* Adds the records from `at` on to the hash index, in batches, which hide the cache misses of a large index. */
 static enum status index_from(struct group_log *l, size_t at, struct error *err)
 {
     while (at < l->size) {
@@ -131,7 +131,7 @@ enum status group_log_put(struct group_log *l, uint64_t key, size_t owner, struc
 
 /* ---- compacting ---- */
 
-/* Moves the places that lie at a record's old offset to its new one. */
+/* Moves the bookmarks in l->places that point to a record's old offset to its new one. */
 static void move_places(struct group_log *l, const uint64_t old[GROUP_PLACES], size_t from, size_t to)
 {
     for (size_t p = 0; p < GROUP_PLACES; p++)
@@ -162,7 +162,7 @@ enum status group_log_compact(struct group_log *l, struct error *err)
 enum status group_log_tidy(struct group_log *l, struct error *err)
 {
     size_t waste = l->size - l->live_bytes;
-    /* Removals that must be kept are no reason to compact again and again. */
+    /* Records of removed groups that must be kept are no reason to compact again and again. */
     bool has_grown = l->size - l->compacted > l->compacted / 4;
     bool is_due = waste > LEAST_TIDIED && waste > l->size / 3 && has_grown;
     return is_due ? group_log_compact(l, err) : ST_OK;

@@ -18,8 +18,8 @@
 struct group_record {
     uint64_t key;
     uint32_t size;
-    uint16_t owner;       /* a number that the caller chooses */
-    uint16_t is_replaced; /* a later record has replaced this one */
+    uint16_t owner;       /* a tag that the caller chooses, such as the counter's number */
+    uint16_t is_replaced; /* a later record has the same key */
 };
 
 static inline struct text group_record_bytes(const struct group_record *r)
@@ -27,11 +27,11 @@ static inline struct text group_record_bytes(const struct group_record *r)
     return (struct text){(const char *)(r + 1), r->size};
 }
 
-/* Offsets of records, which the owner moves and compaction adjusts. */
+/* Bookmarks in the log: offsets of records, which the caller moves and compaction adjusts. */
 enum group_place {
     PLACE_OLDEST,  /* no live record lies before this offset */
     PLACE_SWEEP,   /* where the search for expired groups goes on */
-    PLACE_CHANGES, /* compaction keeps the removals from here on, if the log `keeps_removals` */
+    PLACE_CHANGES, /* compaction keeps the records that remove a group from here on, if the log `keeps_removals` */
     GROUP_PLACES
 };
 
@@ -42,24 +42,25 @@ struct group_log {
     struct key_set keys;
     size_t *newest; /* [keys.n] the offset of each key's last record */
     size_t max_keys;
-    uint64_t n_groups, live_bytes; /* count the records that are neither replaced nor removals */
+    uint64_t n_groups, live_bytes; /* count the live records: those that hold a group's current bytes */
     uint64_t places[GROUP_PLACES];
     bool keeps_removals;
     size_t compacted; /* the size after the last compaction */
-    size_t mirrored;  /* bytes that group_log_mirror() has copied and that still hold */
+    size_t mirrored;  /* the log's leading bytes that group_log_mirror() has copied, and that are unchanged since */
 };
 void group_log_close(struct group_log *l);
 /* Forgets all groups and keeps the memory. */
 void group_log_clear(struct group_log *l);
 
-/* What the groups count against data.join_memory: their keys and their bytes. A plain count
- * then has the 48 bytes that it has had in all releases. */
+/* Returns the bytes that the groups count against data.join_memory: their keys and their states. A group of a plain
+ * count then has the 48 bytes that it has had in all releases. */
 uint64_t group_log_memory(const struct group_log *l);
 
-/* The key's last record, which may be a removal, or NULL. It is valid until the log changes. */
+/* Returns the last record with this key, or NULL. It has no bytes if the group was removed. It is valid until the
+ * log changes. */
 const struct group_record *group_log_find(const struct group_log *l, uint64_t key);
-/* Gives the first record from *at on that has not been replaced, and moves *at behind it. It may be
- * a removal. NULL at the end of the log. */
+/* Returns the first record from *at on that has not been replaced, and moves *at behind it. It may be one that
+ * removes its group. NULL at the end of the log. */
 const struct group_record *group_log_next(const struct group_log *l, uint64_t *at);
 
 /* Replaces a group, or removes it if `bytes` is empty. The bytes must lie outside the log. */
@@ -76,8 +77,9 @@ enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
 void group_log_mirror(struct group_log *l, struct buffer *copy);
 
 enum { GROUP_DROPPED = UINT16_MAX };
-/* Fills an empty log from a copy of group_log_mirror(), with the places that it had. A record of owner i goes to
- * owners[i] of n, which may be GROUP_DROPPED. ST_DATA if the copy is damaged. */
+/* Fills an empty log from a copy that group_log_mirror() has made, and restores its bookmarks from `places`. A
+ * record whose `owner` tag is i gets the tag owners[i] of n, or is left out if that is GROUP_DROPPED. ST_DATA if the
+ * copy is damaged. */
 enum status group_log_load(struct group_log *l, struct text copy, const uint16_t *owners, size_t n,
                            const uint64_t places[GROUP_PLACES], struct error *err) MUST_USE;
 

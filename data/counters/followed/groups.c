@@ -13,7 +13,7 @@
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
 
-/* The groups that are examined for each row. A row adds at most one group, so the search for expired ones outruns
+/* How many groups are checked for expiry for each committed row. A row adds at most one group, so the search outruns
  * their growth. */
 enum { SWEPT_PER_ROW = 2 };
 enum { NOTICES_APART_S = 3600 };
@@ -35,7 +35,7 @@ static const struct group_record *next_group(const struct group_log *l, uint64_t
     return r;
 }
 
-/* Makes a record's state that of a group, which is then the one that was seen last. */
+/* Stores a copy of a record's state under `key`. That group then counts as the most recently seen. */
 static enum status put_copy(struct followed_counts *c, const struct group_record *r, uint64_t key, struct error *err)
 {
     char *copy = mem_array(r->size, 1);
@@ -60,8 +60,9 @@ static bool has_expired(const struct followed_counts *c, const struct group_reco
     return expiry + fmax(cfg->gap, cfg->window) < times->present;
 }
 
-/* Returns a group to its parked state (wrong_times.c) once the log has reached that state's time. Its next row would
- * do so too, but published versions must have the state that training would use. */
+/* Restores a group's state that was kept aside when the log jumped back in time (wrong_times.c), once the log has
+ * reached that state's time again. The group's next row would do so too, but published versions must have the state
+ * that training would use. */
 static enum status unpark_if_due(struct followed_counts *c, const struct group_record *r, struct error *err)
 {
     const struct group_record parked = *r;
@@ -166,7 +167,7 @@ struct erasure {
     const char *column;
     const uint64_t *sorted_parts;
     size_t n;
-    struct key_set keys; /* of the groups whose only `of` has one of the values */
+    struct key_set keys; /* the keys of the groups whose only `of` is one of the erased ids */
 };
 
 static enum status list_keys(const struct data_cfg *data, struct erasure *e, struct error *err)

@@ -22,11 +22,11 @@
 /* What time it is for one counter, by its own `time`. Checkpoints store it. */
 struct counter_times {
     struct log_clock clock;
-    double folded;  /* no group has folded an event after this time; NaN at first */
+    double folded;  /* no group's totals include an event after this time; NaN at first */
     double present; /* a time that both the clock and the last delivery have reached; or NaN */
     double until;   /* the result of followed_counts_until() */
     uint32_t has_parked;
-    uint32_t era; /* the number of snapshots that the counter goes on from */
+    uint32_t era; /* how many stored snapshots of earlier runs the counter continues from */
 };
 
 struct followed_layer {
@@ -35,7 +35,7 @@ struct followed_layer {
     const struct followed_layer *below;
 };
 
-/* The value of the rows of one key and time. */
+/* A counter's value for the rows of one group and time. */
 struct counted_value {
     union {
         double number;
@@ -44,10 +44,11 @@ struct counted_value {
     uint32_t n_items, item_bytes;
 };
 
-/* The groups of a counter's snapshots, while it has not passed their rows. */
+/* The groups that earlier runs have stored for a counter. They stay loaded until the log has passed those runs'
+ * rows. */
 struct loaded_past {
     const struct counter_cfg *cfg;                     /* NULL: the groups are not loaded */
-    struct group_table tables[COUNTER_MOST_SNAPSHOTS]; /* the oldest last */
+    struct group_table tables[COUNTER_MOST_SNAPSHOTS]; /* the groups of each snapshot, the oldest snapshot last */
 };
 void loaded_past_close(struct loaded_past *p);
 
@@ -55,15 +56,15 @@ struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
     uint64_t *definitions; /* [data->n_counters] */
-    /* [data->n_counters] The definitions under which the groups are loaded. One that differs is reset after the
-     * counter's first delivery. */
+    /* [data->n_counters] The counter_definition() under which each counter's stored groups are loaded. One that
+     * differs from `definitions` is reset after the counter's first delivery. */
     uint64_t *loaded_definitions;
     struct loaded_past *pasts; /* [data->n_counters] */
     struct followed_layer committed, ended, current;
-    size_t ended_bytes;  /* the bytes of changes that `ended` has */
+    size_t ended_bytes;  /* how many bytes of the uncommitted changes have been applied to `ended` */
     bool is_accepting;   /* followed_counts_commit_accepted() is at work */
     double said_full;    /* clock_seconds() at the last notice that memory is full */
-    struct buffer saved; /* a copy of the committed groups */
+    struct buffer saved; /* the copy of the committed groups that followed_counts_save() gives out */
 
     /* The distinct keys and times of the delivery that is being read, and their values. */
     struct key_set moments;
@@ -72,8 +73,9 @@ struct followed_counts {
     struct buffer items;
 };
 
-/* Beside its own state, a group may have a parked one (wrong_times.c), and one for each earlier era
- * whose rows are being read again (eras.c). Each has a key and an owner of its own. */
+/* Which of a group's states a record holds. Beside its own, a group may have a *parked* one, kept aside when the log
+ * jumps back in time (wrong_times.c), and one for each earlier run whose rows are being read again (eras.c). Each
+ * has its own key and group_record.owner. */
 enum state_role { ROLE_OWN, ROLE_PARKED, ROLE_FIRST_ERA, ROLE_SECOND_ERA };
 enum { OWNERS_PER_COUNTER = ROLE_FIRST_ERA + COUNTER_MOST_SNAPSHOTS };
 
@@ -103,27 +105,29 @@ static inline uint64_t followed_group_of(const struct group_record *r)
     return followed_key_in(followed_role_of(r), r->key);
 }
 
-/* One counter in the layer that is being changed. */
+/* One counter, and the layer of groups (committed, ended or current) in which it is being updated. */
 struct counting {
     const struct counter_cfg *cfg;
     size_t counter;
     struct followed_layer *layer;
 };
 
-/* A group's state, which is valid until the layer changes. It is empty if there is none. */
+/* Returns a group's counter state, which is valid until x.layer changes. It is empty if there is none. */
 struct text counting_find(struct counting x, uint64_t key, enum state_role role);
-/* Sets a group's state in the layer. An empty state removes it. */
+/* Sets a group's counter state in x.layer. An empty state removes it. */
 enum status counting_put(struct counting x, uint64_t key, enum state_role role, struct text state,
                          struct error *err) MUST_USE;
 
 /* ---- wrong_times.c ---- */
 
-/* The period of a set's rows, without wrong times. */
+/* Returns the period that a set of rows covers, without stray times. */
 struct time_span followed_period(struct text set);
-/* Brings the groups of a delivery to its side of any jump in time. It precedes followed_advance(). */
+/* Handles jumps in the log's time for the groups of a delivery: it moves states that lie in the future back, and
+ * restores those whose time has come again. Call it before followed_advance(). */
 enum status followed_follow_jumps(struct counting x, struct text set, struct time_span period,
                                   struct error *err) MUST_USE;
-/* Tells the clock of a delivery, and gives the horizon up to which its events may be folded. */
+/* Advances a counter's clock by a delivery, and returns the time up to which its events may be folded into the
+ * totals. */
 double followed_advance(struct counter_times *t, struct time_span period);
 
 /* ---- eras.c ---- */
@@ -131,35 +135,37 @@ double followed_advance(struct counter_times *t, struct time_span period);
 /* Whether the counter has passed all rows of data.counter_past. */
 bool followed_is_beyond_past(const struct followed_counts *c, const struct counter_times *t);
 
-/* A set, divided among the states that take its rows. A zeroed struct is empty. */
+/* A set of rows, divided by which of a group's states counts them (enum state_role). A zeroed struct is empty. */
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
-    struct counter_first_events first; /* the prior's events, with those that the set adds */
+    struct counter_first_events first; /* the events from which the prior is learnt, with those that the rows add */
 };
 void divided_set_close(struct divided_set *d);
-/* Divides a set of rows among the states that take them, before it is counted. A counter's first set gives it the
- * states of data.counter_past. The result lacks the events that those have already, and may point into the set. */
+/* Divides a set of rows by which of a group's states counts them (enum state_role), before it is counted. With its
+ * first rows, a counter takes over the states of earlier runs (data.counter_past). The result lacks the events that
+ * those have already, and may point into the set. */
 enum status followed_divide(struct followed_counts *c, struct counting x, struct text set, struct divided_set *out,
                             struct error *err) MUST_USE;
 
 /* ---- groups.c ---- */
 
-/* Forgets groups after so many rows have been committed. */
+/* Forgets expired groups, and those beyond the memory limit, after n_rows rows have been committed. */
 enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct error *err) MUST_USE;
 
 /* ---- the blocks of changes ---- */
 
-/* The head of a block of changes. Changes have one block for each delivery and counter. */
+/* The head of the recorded rows of one delivery and counter. The changes of a pass are a series of such blocks. */
 struct followed_block {
     uint64_t definition;
-    uint64_t n_released; /* items for common/upgrade; if it is 0, `bytes` of a set follow */
+    uint64_t
+        n_released; /* items in an earlier release's format (common/upgrade); if 0, `bytes` of row records follow */
     uint64_t bytes;
     double unused;
 };
 typedef enum status followed_block_reader(struct followed_counts *c, struct counting x, bool is_released,
                                           struct text contents, struct error *err);
-/* Reads the blocks of the counters that are configured, for this layer. */
+/* Calls `read` with this layer for each block of a pass's changes whose counter is still configured. */
 enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer, struct text blocks,
                                  size_t released_size, followed_block_reader *read, struct error *err) MUST_USE;
 enum status followed_damaged(struct error *err);

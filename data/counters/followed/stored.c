@@ -7,12 +7,12 @@
 #include "data/counters/followed/parts.h"
 
 static const uint64_t HEAD_MARK = 0x3373746e756f63; /* spells "counts3" in ASCII */
-/* Marks a head that has only the roles before ROLE_FIRST_ERA. */
+/* Marks the format of saved counts whose groups have only ROLE_OWN and ROLE_PARKED states. */
 static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* spells "counts2" in ASCII */
 
 struct stored_head {
     uint64_t mark, n_counters;
-    uint64_t oldest, sweep; /* places in the log */
+    uint64_t oldest, sweep; /* the offsets PLACE_OLDEST and PLACE_SWEEP in the log of groups */
 };
 
 struct stored_counter {
@@ -41,8 +41,8 @@ void followed_counts_continue(struct followed_counts *c, size_t counter, const s
     c->loaded_definitions[counter] = earlier ? counter_definition(earlier) : 0;
 }
 
-/* Takes the times of the stored counters that are still configured, and gives the new owner of each
- * stored one. */
+/* Loads the times of the stored counters that are still configured. `owners` gets the new group_record.owner for
+ * each stored one. */
 static void match_counters(struct followed_counts *c, const char *stored, size_t n, size_t n_roles, uint16_t *owners)
 {
     for (size_t k = 0; k < n; k++) {

@@ -49,9 +49,9 @@ struct time_span followed_period(struct text set)
     return period;
 }
 
-/* A delivery is believed if it begins where the log is, however long it lasts, or if the clock
- * follows it. The horizon is never after its last row, so no later row of an ordered log is before
- * the horizon. */
+/* A delivery's times are believed if it begins at the log's current time, however long it lasts, or if the counter's
+ * clock jumps to it. The returned time is never after its last row, so no later row of an ordered log is before that
+ * time. */
 double followed_advance(struct counter_times *t, struct time_span period)
 {
     struct log_clock *clock = &t->clock;
@@ -70,11 +70,11 @@ struct jumping {
     struct counting x;
     struct counter_times *times;
     struct time_span period;
-    double future; /* a state that has folded a later event is in the future */
+    double future; /* a group whose totals include an event after this time lies in the future */
     struct buffer copy;
 };
 
-/* Copies a state, since the layer's own bytes cannot be put into it. */
+/* Copies a group's state, since counting_put() cannot take bytes that lie in the layer itself. */
 static enum status copy_state(struct jumping *j, struct text state, struct text *out, struct error *err)
 {
     buffer_clear(&j->copy);
@@ -92,8 +92,8 @@ static enum status return_to_parked(struct jumping *j, uint64_t key, struct erro
     return counting_put(j->x, key, ROLE_PARKED, (struct text){0}, err);
 }
 
-/* Whether a group that is moved back once more keeps the state that it has parked before. It does if
- * the clock has really reached that state's time, because the log is then likely to return there. */
+/* Whether a group that is moved back in time once more keeps the state that was set aside at the previous jump. It
+ * does if the clock has really reached that state's time, because the log is then likely to return there. */
 static bool keeps_parked(const struct jumping *j, uint64_t key)
 {
     const struct log_clock *clock = &j->times->clock;
@@ -113,8 +113,8 @@ static enum status move_back(struct jumping *j, uint64_t key, struct error *err)
     return counting_put(j->x, key, ROLE_OWN, state, err);
 }
 
-/* Returns the time after which a state counts as in the future. A delivery that is itself late says nothing about
- * the present, and gives INFINITY. */
+/* Returns the time after which a group's state counts as lying in the future. A delivery that is itself late says
+ * nothing about the present, and gives INFINITY. */
 static double begin_of_future(const struct log_clock *clock, struct time_span period)
 {
     bool is_late = log_clock_is_confirmed(clock) && log_clock_judge(clock, period.last) == TIME_BEHIND;

@@ -1,20 +1,20 @@
-/* Matches events against those that a state has of its last moment. These are pending, except in
- * a count, which has folded them and knows their number. */
+/* Matches a request's events against those that a group's stored state has of its latest time. The state holds these
+ * one by one, except in a count, which only knows their number. */
 #include "data/counters/request/held.h"
 
 #include "common/base/text/raw_text.h"
 #include "data/counters/arithmetic/layout.h"
 
-/* The events of a state that have not been matched or passed. */
+/* The events of a group's stored state that no event of the request has matched or passed yet. */
 struct unmatched {
-    double n_folded; /* the folded events of the last moment */
+    double n_folded; /* the events of the state's latest time that are only in its total */
     struct counter_walk *walk;
     struct counter_event next; /* the next pending event */
     bool has_next;
 };
 
-/* The number of events of the latest moment that the state has folded already. It is 0 unless the
- * counter counts rows, because a repeated row changes no seconds, session or age. */
+/* Returns how many events of its latest time a group's state has in its total already. It is 0 unless the counter
+ * counts rows, because a repeated row changes no seconds, session or age. */
 static double n_folded_last(const struct counter_cfg *cfg, struct text state)
 {
     const struct counter_head *head = counter_layout_of(cfg, state).head;
@@ -27,7 +27,7 @@ static void advance(struct unmatched *u)
     u->has_next = counter_walk_next(u->walk, INFINITY, &u->next);
 }
 
-/* Uses up an event of the state that equals this one, if there is any. */
+/* Uses up an event of the stored state that equals this one of the request, and returns whether there was one. */
 static bool match(struct unmatched *u, const struct counter_event *event)
 {
     if (u->n_folded >= 1) {
@@ -48,8 +48,8 @@ static double last_known(const struct counter_holding *h)
     return n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;
 }
 
-/* Whether the state lacks a late event, as it may for the last rows of a finished log. The state counts
- * a row when its event happens, or when the wait for it ends. The event is new only if the state ends
+/* Whether the stored state lacks an event from an event log, as it may for the last rows of a finished log. The
+ * state counts a row when its event happens, or when the wait for it ends. The event is new only if the state ends
  * before both times, because no row may count twice. */
 static bool is_new_late_event(const struct counter_holding *h, const struct counter_event *event)
 {
@@ -67,8 +67,8 @@ static bool lists(const struct counter_holding *h, struct text id)
     return false;
 }
 
-/* Removes the events whose ids a list without times has already, since it has each id once. Equal events are
- * neighbours in the order of folding. */
+/* Removes the events whose ids are already in a stored list without times, since such a list has each id once. Equal
+ * events are neighbours, because they are sorted. */
 static size_t drop_listed(const struct counter_holding *h, struct counter_event *events, size_t n)
 {
     size_t kept = 0;

@@ -12,17 +12,17 @@
 struct counter_holding {
     const struct counter_cfg *cfg;
     struct text state;
-    /* The latest time of the log that is believed. A row with a wrong time in the future does not
-     * make the state hold the rows between the two. */
+    /* The latest time of the log that is believed. If the state has a row with a wrong time in the future, events
+     * between the two times still count as new. */
     double until;
-    /* The counter reads an event log. Its state then does not tell the row of an event, and holds all rows of its
-     * last moment. */
+    /* Whether the counter reads an event log. Its state then does not tell which row an event came from, and is
+     * taken to have all rows of its latest time. */
     bool reads_event_log;
     double wait; /* the shortest `wait` of the event logs that the counter reads */
 };
 
-/* Removes from events[n] those that the state has already, and returns how many are left. They stay in the order of
- * folding. `w` is only used for its memory. */
+/* Removes from a request's events[n] those that the group's stored state has already, and returns how many are left.
+ * They stay in the order of counter_events_compare(). `w` is only used for its memory. */
 size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h, struct counter_event *events,
                          size_t n);
 

@@ -10,7 +10,7 @@
 struct event_group {
     size_t counter;
     uint64_t key;
-    struct counter_event *events; /* [n] in the order of folding */
+    struct counter_event *events; /* [n] sorted by counter_events_compare() */
     size_t n;
 };
 

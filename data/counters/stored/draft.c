@@ -7,8 +7,8 @@
 
 #define WHAT "the states of counters"
 
-/* The size of a block is a compromise: a reader with other ranges reads up to two blocks in vain, and every rank has
- * the list of all blocks. */
+/* The size of a block in a state file is a compromise: a reader that divides the groups differently reads up to two
+ * blocks in vain, and every rank has the list of all blocks. */
 enum { BLOCK_BYTES = 512 << 10 };
 
 enum status snapshot_draft_open(struct counter_family family, struct state_writer *writer, struct snapshot_draft *out,

@@ -1,13 +1,15 @@
-/* The part of a family's new snapshots that one thread writes. counter_past_unite() joins such parts. */
+/* Writes one thread's share of the new stored states of a family of counters. counter_past_unite() joins the shares
+ * of all threads. */
 #ifndef MTPS_DATA_COUNTERS_STORED_DRAFT_H
 #define MTPS_DATA_COUNTERS_STORED_DRAFT_H
 
 #include "data/counters/stored/group_table.h"
 
 struct drafted_counter {
-    struct counter_snapshot snapshot; /* the caller sets its times, columns and is_by_key */
-    double old_until;                 /* the time up to which n_old counts; the caller may set it */
-    uint64_t n_old;                   /* pending events that are no later than old_until */
+    struct counter_snapshot
+        snapshot;     /* the summary of the states written so far; the caller sets its times, columns and is_by_key */
+    double old_until; /* the time up to which n_old counts; the caller may set it */
+    uint64_t n_old;   /* pending events that are no later than old_until */
     struct key_set period_keys;
     struct snapshot_period *periods; /* [period_keys.n] */
     size_t max_periods;
@@ -17,23 +19,24 @@ struct snapshot_draft {
     struct counter_family family;
     struct state_writer *writer;
     struct drafted_counter *counters; /* [family.n] */
-    struct snapshot_block block;      /* the block that is being filled */
+    struct snapshot_block block;      /* the block of the state file that is being filled */
     struct buffer bytes, blocks, group;
 };
-/* Begins one thread's part of a family's new snapshots. Close the draft even if this fails. A zeroed one is closed
- * already. */
+/* Begins one thread's share of the new stored states of counters that have the same groups. Close the draft even if
+ * this fails. A zeroed one is closed already. */
 enum status snapshot_draft_open(struct counter_family family, struct state_writer *writer, struct snapshot_draft *out,
                                 struct error *err) MUST_USE;
 void snapshot_draft_close(struct snapshot_draft *d);
-/* Adds a group of the table with states[family.n], unless all are empty. Within a range, groups come in the
- * order of their hashes. */
+/* Writes a group of the table with its counters' states[family.n], unless all are empty. Until
+ * snapshot_draft_end_range(), groups must come in the order of their hashes. */
 enum status snapshot_draft_add(struct snapshot_draft *d, const struct group_table *t, size_t group,
                                const struct marked_state *states, struct error *err) MUST_USE;
 /* Like snapshot_draft_add(), for a group whose states have been encoded already. */
 enum status snapshot_draft_add_coded(struct snapshot_draft *d, const struct coded_group *group,
                                      const struct marked_state *states, struct error *err) MUST_USE;
 enum status snapshot_draft_end_range(struct snapshot_draft *d, struct error *err) MUST_USE;
-/* Appends a snapshot for each counter. The buffer remembers a failure. */
+/* Appends, for each counter, a snapshot that describes the states which this thread has written. The buffer
+ * remembers a failure. */
 void snapshot_draft_finish(const struct snapshot_draft *d, struct buffer *parts);
 
 #endif

@@ -46,7 +46,7 @@ static enum status need_words(struct group_table *t, size_t n, struct error *err
     return ARRAY_NEED(t->words, t->max_words, t->n_words + n + 1, WHAT, err);
 }
 
-/* Gives a group the state that has been written just after the table's words. */
+/* Gives a group a counter state without copying it: the state has been written just after the used part of t->words. */
 static void adopt(struct group_table *t, size_t group, size_t counter, struct marked_state s)
 {
     const size_t n = s.state.n / sizeof *t->words;
@@ -86,7 +86,7 @@ enum status group_table_sort(struct group_table *t, struct error *err)
 struct loader {
     struct group_table *table;
     const struct group_loading *from;
-    size_t *counters, n_counters; /* the counters that share the current blocks, in the order of their slots */
+    size_t *counters, n_counters; /* the counters whose states lie in the current blocks, in their stored order */
     uint64_t *name;
     const struct snapshot_block *block;
     struct buffer bytes;
@@ -167,7 +167,8 @@ static enum status load_blocks(struct loader *l, const struct counter_snapshot *
     return ST_OK;
 }
 
-/* Lists the counters that were written together with this one. False if an earlier one is among them. */
+/* Lists the counters whose states were written to the same blocks as those of counter `first`. False if a counter
+ * before it is among them. */
 static bool list_sharers(struct loader *l, size_t first)
 {
     const struct counter_snapshot *v = l->from->snapshots;

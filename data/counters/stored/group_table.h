@@ -22,8 +22,8 @@ struct positions {
 };
 #define ALL_POSITIONS ((struct positions){0, UINT64_C(1) << 32})
 
-/* Divide a range into n parts of equal width. positions_part() gives part i, and positions_part_of() the part that
- * has a group. */
+/* Divide a range of group hashes into n parts of equal width. positions_part() gives part i, and positions_part_of()
+ * the part that has a group. */
 static inline struct positions positions_part(struct positions p, size_t i, size_t n)
 {
     const uint64_t width = p.end - p.first;
@@ -35,7 +35,7 @@ static inline size_t positions_part_of(struct positions p, uint64_t hash, size_t
 }
 
 struct group_cell {
-    uint64_t at; /* 1 + the index of the state's first word; 0: no state has been put */
+    uint64_t at; /* 1 + the offset of the counter state in group_table.words; 0: none has been put */
     uint32_t n_words, n_marks;
 };
 
@@ -44,16 +44,16 @@ struct sorted_group {
     size_t index;
 };
 
-/* Groups of a family with their states, numbered in the order of adding. A zeroed struct is ready for
+/* Groups with a state for each of several counters, numbered in the order of adding. A zeroed struct is ready for
  * group_table_begin(). */
 struct group_table {
     struct counter_family family;
-    /* Whether a group's name is its key, as for converted groups that lack the parts of their keys. Such a counter
-     * is alone in its family. */
+    /* Whether groups are identified by their keys, instead of the hashes of their `of` values, which converted
+     * groups may lack. Such a table has only one counter. */
     bool is_by_key;
     size_t n_name;
     struct key_set hashes;
-    uint64_t *names;          /* [hashes.n][n_name] */
+    uint64_t *names;          /* [hashes.n][n_name] the hashes of each group's `of` values, or its key */
     struct group_cell *cells; /* [hashes.n][family.n] */
     uint64_t *words;
     struct sorted_group *sorted; /* [hashes.n] after group_table_sort() */
@@ -77,7 +77,7 @@ static inline size_t group_table_find(const struct group_table *t, uint64_t key,
 {
     return key_set_find(&t->hashes, group_hash(0, t->is_by_key ? &key : parts, t->n_name));
 }
-/* Whether a state has been put, even an empty one. */
+/* Whether group_table_put() has given the group a state for this counter, even an empty one. */
 static inline bool group_table_has(const struct group_table *t, size_t group, size_t counter)
 {
     return group < t->hashes.n && t->cells[group * t->family.n + counter].at;
@@ -98,7 +98,7 @@ enum status group_table_put(struct group_table *t, size_t group, size_t counter,
 /* Lists the groups in t->sorted, in the order of their hashes. */
 enum status group_table_sort(struct group_table *t, struct error *err) MUST_USE;
 
-/* Whether a decoded state is safe for the arithmetic. */
+/* Whether a counter state that was decoded from a file is well-formed, and so safe to compute with. */
 bool group_state_is_valid(const struct counter_cfg *cfg, struct marked_state s);
 
 struct group_loading {
@@ -106,12 +106,12 @@ struct group_loading {
     const struct counter_snapshot *snapshots; /* [family.n] each counter's snapshot, which may be empty */
     struct positions range;
     bool adds_groups; /* loading adds groups; else only those in the table get states */
-    /* Gets the bytes of the remaining groups, in the order of their hashes; or NULL. All snapshots must then
-     * have the same blocks. */
+    /* Gets the encoded groups that are not loaded into the table, in the order of their hashes; or NULL. All
+     * snapshots must then have the same blocks. */
     struct buffer *others;
 };
-/* Loads the groups of a range from snapshots. It reads only the blocks of that range, and checks each state.
- * ST_NOINPUT names a damaged file. */
+/* Loads the stored states of the groups whose hashes lie in from->range. It reads only the file blocks of that
+ * range, and checks each state. ST_NOINPUT names a damaged file. */
 enum status group_table_load(struct group_table *t, const struct group_loading *from, struct error *err) MUST_USE;
 
 #endif

@@ -84,7 +84,8 @@ enum status counter_marks_sort(struct buffer *marks, struct error *err)
     return ST_OK;
 }
 
-/* Removes `these` marks from the others, and returns how many it has removed. Both lists are sorted. */
+/* Removes the marks (event and row fingerprints) in `these` from `from`, and returns how many it has removed. Both
+ * lists are sorted. */
 static size_t remove_marks(struct buffer *from, const struct buffer *these)
 {
     struct counter_mark *v = (void *)from->text;
@@ -117,8 +118,8 @@ enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier, st
 
 /* ---- finding ---- */
 
-/* Finds the first mark from this event on. Fingerprints are spread evenly, so the search begins where this one
- * should lie. */
+/* Returns the index of the first of the sorted marks whose event hash is at least `event`. The hashes are spread
+ * evenly, so the search begins where this one should lie. */
 static size_t first_mark_from(struct counter_marks marks, uint64_t event)
 {
     if (!marks.n) return 0;
@@ -139,7 +140,7 @@ static size_t first_mark_from(struct counter_marks marks, uint64_t event)
     return low;
 }
 
-/* Equal events follow each other, and so do their marks. */
+/* Equal events follow each other in the state, and so do their entries in the sorted `marks`. */
 struct marked_state counter_marks_find(struct text marks, const struct counter_cfg *cfg, uint64_t key,
                                        struct text state, struct buffer *room)
 {

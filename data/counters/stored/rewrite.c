@@ -1,4 +1,5 @@
-/* Each counter is written alone. The next run that counts rows joins the families again. */
+/* Each counter's states are written separately. The next run that counts rows again stores those with the same
+ * groups together. */
 #include "data/counters/stored/rewrite.h"
 
 #include <math.h>
@@ -62,7 +63,8 @@ static uint64_t unmixed(uint64_t x)
     return x ^ x >> 30 ^ x >> 60;
 }
 
-/* Recovers the part of a key with a single `of`. A state does not store it, but hash_pair() can be undone. */
+/* Recovers the hash of the `of` value from a group's key, for a counter with a single `of`. A state does not store
+ * it, but hash_pair() can be undone. */
 static uint64_t only_part(uint64_t seed, uint64_t key)
 {
     const uint64_t rotated = unmixed(key) - unmixed(hash_pair(seed, 0));

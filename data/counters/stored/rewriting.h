@@ -12,12 +12,13 @@ struct rewriting {
     struct buffer marks, found_marks, state;
 };
 
-/* Begins a new snapshot with the times, the prior, the columns and the kind of names of `like`. */
+/* Begins to write one counter's stored states, with the times, prior, columns and is_by_key of `like`. */
 enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
                            struct error *err) MUST_USE;
-/* Whether the parts in a state do not give its key. */
+/* Whether a group's state lacks the hashes of the `of` values from which its key was made. */
 bool rewriting_lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state);
-/* Adds a group that is known by its key, with those of the sorted `marks` that belong to it. */
+/* Adds a group by its key, with its state. The row fingerprints of its pending events are looked up in the sorted
+ * `marks`. */
 enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, struct text marks,
                           struct error *err) MUST_USE;
 /* Writes the added groups. */

@@ -85,8 +85,8 @@ void state_file_name_in(struct state_file *file, const char *folder)
 
 /* ---- writing ---- */
 
-/* Opens a file without a name, in memory if the folder is not writable. An export of an earlier release's checkpoint
- * must work where only its output is. */
+/* Opens a file without a name, in memory if the folder is not writable. Exporting an earlier release's checkpoint
+ * must work even if only the output folder is writable. */
 static enum status open_unnamed(const char *folder, int *fd, struct error *err)
 {
     enum status st = scratch_open(folder, fd, err);
@@ -110,7 +110,7 @@ static uint64_t take_place(struct state_writer *w, struct text bytes)
 {
     struct state_watcher *watcher = w->watcher;
     pthread_mutex_lock(&w->lock);
-    /* The threads take turns here, so more cores would not help. */
+    /* The threads write one at a time, so more cores would not help. */
     const enum cpu_use use = cpu_account_switch(CPU_SERIAL);
     const enum cpu_growth growth = cpu_account_mark(CPU_LOCAL);
     const uint64_t offset = w->sum.bytes;

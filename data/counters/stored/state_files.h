@@ -1,6 +1,6 @@
-/* The files that hold the blocks of snapshots. A file is written once, by the threads of one process, and
- * is named by an id, which is its checksum (file_sum.h). It stays open while it is needed, so the checkpoint
- * or the cache that it came from may be deleted. */
+/* The files that hold stored counter states, in blocks. A file is written once, by the threads of one process, and
+ * is named by an id, which is its checksum (file_sum.h). It stays open while it is needed, so the checkpoint or the
+ * cache that it came from may be deleted. */
 #ifndef MTPS_DATA_COUNTERS_STORED_STATE_FILES_H
 #define MTPS_DATA_COUNTERS_STORED_STATE_FILES_H
 
@@ -33,7 +33,8 @@ struct state_file *state_files_find(const struct state_files *files, uint64_t id
 enum status state_files_add(struct state_files *files, const struct state_file *file, struct error *err) MUST_USE;
 /* Closes the file at this index, and puts the last one in its place. */
 void state_files_remove(struct state_files *files, size_t i);
-/* Reads a block in place of the buffer's contents. ST_NOINPUT if the block is missing or damaged. */
+/* Reads a block of stored counter states, replacing the buffer's contents. ST_NOINPUT if the block is missing or
+ * damaged. */
 enum status state_files_read(const struct state_files *files, const struct snapshot_block *block, struct buffer *out,
                              struct error *err) MUST_USE;
 enum status state_files_damaged(const struct state_files *files, const struct snapshot_block *block, struct error *err);
@@ -42,7 +43,8 @@ void state_file_name_in(struct state_file *file, const char *folder);
 
 /* ---- writing ---- */
 
-/* Sees the blocks of a file in their order while it is written, so that it need not be read for its hash. */
+/* A callback that sees the blocks of a state file in their order while it is written, so that the file need not be
+ * read again for its hash. */
 struct state_watcher {
     void (*see)(void *arg, uint64_t offset, struct text bytes);
     void *arg;
@@ -57,13 +59,14 @@ struct state_writer {
     pthread_mutex_t lock; /* guards the sum and the watcher */
     struct file_sum sum;
 };
-/* Begins a file of states in a folder, which is borrowed. A file without a name ends with its last descriptor. */
+/* Begins a file of counter states in a folder, which is borrowed. Unless it `is_named`, the file disappears with its
+ * last descriptor. */
 enum status state_writer_open(const char *folder, bool is_named, struct state_writer *out, struct error *err) MUST_USE;
 /* Appends the bytes, and sets the offset, the size and the checksum of their block. Thread-safe. */
 enum status state_writer_add(struct state_writer *w, struct text bytes, struct snapshot_block *block,
                              struct error *err) MUST_USE;
-/* Ends the writing. With `written` ST_OK, the file joins `files` unless it is empty. All blocks of `snapshots`,
- * which are those that were written, get its id. */
+/* Ends a file of counter states. If `written` is ST_OK, the file joins `files` unless it is empty. `snapshots` lists
+ * the blocks that were written, and each gets the file's id. */
 enum status state_writer_close(struct state_writer *w, enum status written, struct buffer *snapshots,
                                struct state_files *files, struct error *err) MUST_USE;
 

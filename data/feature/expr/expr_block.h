@@ -26,16 +26,16 @@ static inline bool expr_numbers_set(struct expr_numbers *to, size_t row, const s
     return ((uint64_t)v->i + exact) * is_whole <= 2 * exact;
 }
 
-/* The memory of one thread's blocks. */
+/* One thread's memory for evaluating expressions on blocks of rows. */
 struct expr_block;
 enum status expr_block_create(struct expr_block **out, struct error *err) MUST_USE;
 void expr_block_destroy(struct expr_block *b);
 /* Returns the block's own scratch, for expr_watch.h, or NULL if the block is NULL. */
 struct expr_scratch *expr_block_scratch(struct expr_block *b);
 
-/* Evaluates the first n rows of columns[expr_n_columns], none of which is read as a string. *out has
- * NaN for a result that is missing or a string, and is valid until the block is used again. An error
- * does not name its row, so callers first ask expr_find_range() whether there can be one. */
+/* Evaluates an expression for the first n rows of columns[expr_n_columns], none of which is read as a string. *out
+ * has NaN for a result that is missing or a string, and is valid until the block is used again. An error does not
+ * name its row, so callers first ask expr_find_range() whether there can be one. */
 enum status expr_eval_block(const struct expr *e, const struct expr_numbers *columns, size_t n, struct expr_block *b,
                             const double **out, struct error *err) MUST_USE;
 

@@ -30,7 +30,8 @@ bool expr_column_is_number(const struct expr *e, size_t i)
     return !e->columns[i].is_string;
 }
 
-/* Whether the code from k on completes n_items(), or item() or has_item() with a plain last argument. */
+/* Whether the instructions from k on complete a call of n_items(), or of item() or has_item() with a plain last
+ * argument. */
 static bool ends_list_function(const struct expr *e, size_t k)
 {
     if (e->code[k].op == OP_N_ITEMS) return true;
@@ -71,8 +72,8 @@ bool expr_gives_string(const struct expr *e)
     return e->gives_string;
 }
 
-/* Judges by the last instruction, and so is false for code with jumps: if() and coalesce() may jump past it with any
- * value. */
+/* Tells whether the result is true or false from the last instruction alone. So it returns false for code with
+ * jumps: if() and coalesce() may jump past that instruction with any value. */
 bool expr_gives_truth(const struct expr *e)
 {
     for (size_t k = 0; k < e->n_code; k++)

@@ -7,7 +7,7 @@
 
 enum {
     FEW_IDS = 8,    /* up to so many ids are searched for in a list's raw text */
-    LOOK_STEPS = 40 /* the cost of one such search, or of comparing an item */
+    LOOK_STEPS = 40 /* the steps of work counted for searching a list's text for one id, or for comparing an item */
 };
 
 /* ---- constants ---- */
@@ -112,7 +112,7 @@ static struct text without_weight(struct text item, const char *pair)
     return item;
 }
 
-/* *list becomes 1 if it has a wanted item, and otherwise 0. False when out of memory. */
+/* Replaces *list by 1 if it has one of the items searched for, and otherwise by 0. False when out of memory. */
 static bool find_item(const struct search *s, struct expr_list_form form, struct expr_cell *list)
 {
     if (list->kind != VALUE_STRING) {
@@ -134,7 +134,7 @@ static bool find_item(const struct search *s, struct expr_list_form form, struct
     return true;
 }
 
-/* Works as find_item(), but also matches if the whole text of the list is a wanted id. */
+/* Works as find_item(), but also matches if the list's whole text is one of the ids searched for. */
 static bool find_item_or_whole(const struct search *s, size_t column, struct expr_cell *list)
 {
     if (list->kind != VALUE_STRING || !is_wanted_id(s, *list)) return find_item(s, s->e->columns[column].form, list);

@@ -103,7 +103,8 @@ static struct expr_range of_constant(const struct expr_cell *c)
     return (struct expr_range){x, x};
 }
 
-/* Runs the expression's code on ranges. brought[i] covers the values with which rows jump to instruction i. */
+/* Runs the expression's instructions on ranges instead of numbers. brought[i] covers the values that a jump to
+ * instruction i can leave on the stack. */
 static void follow(const struct expr *e, const struct expr_range *columns, struct expr_range *brought,
                    struct expr_range *stack)
 {

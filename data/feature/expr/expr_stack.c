@@ -96,7 +96,7 @@ static bool move_to_lanes(struct expr_block *b, size_t level)
 
 /* ---- jumps ---- */
 
-/* Lists the rows that do not wait beyond this instruction. */
+/* Lists the rows that run this instruction, which are those that have not jumped beyond it. */
 static void list_active(struct expr_block *b, uint32_t at)
 {
     size_t n = 0;
@@ -112,8 +112,8 @@ static void list_active(struct expr_block *b, uint32_t at)
     b->next_target = next;
 }
 
-/* Reactivates the rows that have jumped to instruction `at`. Those that begin the last argument of an if() bring no
- * value. */
+/* Reactivates the rows that have jumped to instruction `at`. Those that jumped to the last argument of an if() have
+ * left no value on the stack. */
 static void wake_rows(struct expr_block *b, const struct expr *e, uint32_t at)
 {
     if (at != b->next_target) return;
@@ -123,8 +123,8 @@ static void wake_rows(struct expr_block *b, const struct expr *e, uint32_t at)
 
 /* ---- instructions ---- */
 
-/* Runs seconds() without parsing if all n values are Unix times of ten digits, which it leaves as they are however
- * values are read. Otherwise returns false. */
+/* Runs seconds() without parsing if all n values are Unix times of ten digits, which it leaves unchanged under any
+ * setting. Otherwise returns false. */
 static bool keep_seconds(struct expr_lanes *times, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -159,8 +159,8 @@ static bool run_by_vectors(struct expr_block *b, const struct expr *e, const str
     return expr_vector_operate(op, to, n_args, b->n);
 }
 
-/* Runs coalesce(x, CONSTANT) by vector code, or returns false. Most jumps are of this form, for which no row needs
- * to wait. */
+/* Runs coalesce(x, CONSTANT) by vector code, or returns false. Most jumps come from this form, which can do without
+ * them. */
 static bool fill_missing(struct expr_block *b, const struct expr *e, uint32_t at)
 {
     const struct expr_instr *now = &e->code[at];

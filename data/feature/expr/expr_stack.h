@@ -13,24 +13,26 @@
 struct expr_block {
     size_t n;                        /* rows */
     size_t depth, max_depth, stride; /* stack levels: in use now, at most, and allotted to each row */
-    struct expr_lanes *lanes;        /* [max_depth] */
-    struct expr_cell *cells;         /* [1 + n * stride]; the first is below all levels */
+    struct expr_lanes *lanes;        /* [max_depth] each stack level as doubles, for vector code */
+    struct expr_cell
+        *cells; /* [1 + n * stride] each row's stack as values of any type; the first is below all levels */
     bool is_in_lanes[EXPR_STACK];
     size_t n_active; /* rows that are not waiting at a jump's target */
     uint32_t active[EXPR_BLOCK_ROWS];
-    uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* per row: the instruction that it waits for, if still to come */
-    uint32_t next_target;                 /* the earliest awaited instruction, or UINT32_MAX */
-    uint32_t done;                        /* an instruction that has already run together with its predecessor */
-    bool has_jumped;                      /* some row jumped: reset `active` and `resumes_at` */
+    uint32_t resumes_at
+        [EXPR_BLOCK_ROWS]; /* per row: the target of the jump that it took, if that instruction is still to come */
+    uint32_t next_target;  /* the earliest instruction to which a row has jumped ahead, or UINT32_MAX */
+    uint32_t done;         /* an instruction that has already run together with its predecessor */
+    bool has_jumped;       /* some row jumped: reset `active` and `resumes_at` */
     struct expr_scratch *scratch;
 };
 
 /* Begins an evaluation of n rows. */
 enum status expr_stack_open(struct expr_block *b, const struct expr *e, size_t n, struct error *err) MUST_USE;
 
-/* Wakes the rows that wait for instruction `at`, and runs it by vector code if that is possible.
- * Otherwise it returns false with the arguments in cells. The caller then runs the instruction for each
- * active row, or sets resumes_at for a jump, and calls expr_stack_end(). */
+/* Begins instruction `at` for a block of rows: resumes the rows that have jumped to it, and runs it by vector code
+ * if that is possible. Otherwise it returns false with the arguments in b->cells. The caller then runs the
+ * instruction for each active row, or sets resumes_at for a jump, and calls expr_stack_end(). */
 bool expr_stack_begin(struct expr_block *b, const struct expr *e, uint32_t at,
                       const struct expr_numbers *columns) MUST_USE;
 void expr_stack_end(struct expr_block *b, const struct expr *e, uint32_t at);

@@ -1,5 +1,4 @@
-/* Estimates the steps of an instruction before it runs. A step takes at most about a
- * nanosecond. */
+/* Estimates the work of an expression's instruction before it runs, in *steps* of at most about a nanosecond. */
 #include <math.h>
 #include <stdlib.h>
 
@@ -27,7 +26,8 @@ uint64_t expr_steps_to_print(double x)
     return fabs(x) > 1e-30 && fabs(x) < 1e15 ? PRINTED_FRACTION : PRINTED_EXTREME;
 }
 
-/* Estimates the steps of splitting a list. Lists in brackets and vectors have other separators too. */
+/* Estimates the work of splitting a list, in steps of about a nanosecond. Lists in brackets and vectors have other
+ * separators too. */
 uint64_t expr_steps_to_split(struct text t, char separator)
 {
     size_t n_items = 1;
@@ -37,7 +37,7 @@ uint64_t expr_steps_to_split(struct text t, char separator)
     return n_items * ITEM + t.n * PARSED_BYTE;
 }
 
-/* Estimates the steps of a function of n texts. Numbers among the arguments are turned into texts. */
+/* Estimates the work of a function of n texts. Numbers among the arguments are turned into texts. */
 static uint64_t steps_of_texts(const struct expr_cell *args, size_t n, uint64_t per_byte)
 {
     uint64_t steps = FUNCTION;
@@ -57,7 +57,7 @@ static uint64_t steps_of_in(const struct expr_list *list, const struct expr_cell
     return search + (is_text ? steps_of_texts(a, 1, COPIED_BYTE) : PLAIN);
 }
 
-/* Estimates the steps of a list function. item() goes through the list twice to count from its end. */
+/* Estimates the work of a list function. item() goes through the list twice to count from its end. */
 static uint64_t steps_of_items(const struct expr_cell *args)
 {
     if (args[0].kind != VALUE_STRING || args[1].kind != VALUE_STRING) return PLAIN;
@@ -65,7 +65,7 @@ static uint64_t steps_of_items(const struct expr_cell *args)
     return FUNCTION + PARSED_BYTE * args[1].n + 2 * expr_steps_to_split(list, args[1].n ? args[1].u.s[0] : ' ');
 }
 
-/* Estimates the steps of a remainder. fmod() takes a turn for each bit by which the exponents differ. */
+/* Estimates the work of a remainder. fmod() loops once for each bit by which the exponents differ. */
 static uint64_t steps_of_modulo(const struct expr_cell *args)
 {
     int x = 0, y = 0;

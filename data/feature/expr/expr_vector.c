@@ -128,7 +128,8 @@ VECTOR_CLONES static bool arithmetic(enum expr_op op, struct expr_numbers *a, co
     return true;
 }
 
-/* Computes an operation such as min(), max() or clip(), which gives one of its arguments, with its kind. */
+/* Computes an operation such as min(), max() or clip(), whose result is one of its arguments, and stays an integer
+ * if that is one. */
 VECTOR_CLONES static void choose(enum expr_op op, struct expr_numbers *restrict a,
                                  const struct expr_numbers *restrict b, const struct expr_numbers *restrict c, size_t n)
 {

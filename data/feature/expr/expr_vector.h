@@ -19,7 +19,7 @@ void expr_vector_unary(enum expr_op op, size_t n, double *x);
  * the rest, with OP_MIN, OP_MAX and OP_COALESCE, have x and y. The arrays do not overlap. */
 void expr_vector_apply(enum expr_op op, size_t n, double *x, const double *y, const double *z);
 
-/* Numbers on the stack of a block. */
+/* One level of an expression's stack, with a number for each row of a block. */
 struct expr_lanes {
     struct expr_numbers v;
     bool has_whole; /* if false, all are floats and v.is_whole is stale */

@@ -10,8 +10,8 @@
 
 enum { SHOWN = 200, SHORTEST_DATE = 8, MOST_SITES = 64 };
 
-/* A watched place in an expression. Its texts are copies, because the expression may be destroyed before the
- * scratch. */
+/* A place in an expression whose values are checked for being misread. Its texts are copies, because the expression
+ * may be destroyed before the scratch. */
 struct watched_site {
     const struct expr_site *site;
     struct digit_times times;
@@ -37,7 +37,7 @@ static struct watched_site *add_site(struct expr_watch *w, const struct expr_sit
     return x;
 }
 
-/* Returns the record of a place in the expression, or NULL if it is not watched. */
+/* Returns what has been noted of the values at one place in the expression, or NULL if they are not checked. */
 static inline struct watched_site *find_site(struct expr_scratch *s, const struct expr *e, size_t site)
 {
     struct expr_watch *w = expr_text_watch(s);
@@ -119,9 +119,9 @@ static bool are_equal_times(const struct values_cfg *values, struct text a, stru
            !order;
 }
 
-/* Checks whether `a` spells the same value as one of others[n]. The first values are all checked, and later ones in
- * part, since a log with such values has many. The step is a prime, so that it does not follow the positions of a
- * list. */
+/* Checks whether `a` spells the same number or time as one of others[n], although the strings are unequal. The first
+ * rows are all checked, and later ones at intervals, since a log with such values has many. The interval is a prime,
+ * so that it does not follow the positions of a list. */
 void expr_watch_unequal(struct expr_scratch *s, const struct expr *e, size_t site, struct text a,
                         const struct expr_cell *others, size_t n)
 {

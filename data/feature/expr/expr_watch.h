@@ -12,7 +12,8 @@
 
 typedef void expr_warn_fn(void *arg, const char *line);
 
-/* Watches the further evaluations with this scratch, unless it is NULL. */
+/* Makes further evaluations with this scratch look for misread times and strings, and report them to `warn`. The
+ * scratch may be NULL. */
 void expr_watch(struct expr_scratch *s, expr_warn_fn *warn, void *arg);
 /* Notes that the caller has read the expression's result as a time. `seconds` may be NaN. */
 void expr_watch_time(struct expr_scratch *s, const struct expr *e, const struct value *result, double seconds);

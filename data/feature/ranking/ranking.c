@@ -11,8 +11,9 @@
 #include "common/config/rules/rules.h"
 
 struct part {
-    size_t begin, end; /* the part's range of instructions */
-    bool is_range;     /* it is still parser's code; its one step is filled in at the end */
+    size_t begin, end; /* the subexpression's range of the parser's instructions */
+    bool
+        is_range; /* it reads no task or parameter, and so is still the parser's code; its one step is filled in at the end */
     bool is_string;
 };
 
@@ -108,7 +109,7 @@ static enum status copy_list(struct compiler *c, size_t list, struct ranking_ste
     return ST_OK;
 }
 
-/* Replaces the topmost n parts with an operation whose code ends before `end`. */
+/* Replaces the topmost n subexpressions on the stack with an operation on them, whose instructions end before `end`. */
 static enum status combine(struct compiler *c, enum expr_op op, size_t n, size_t end)
 {
     const struct expr *e = c->program->expr;
@@ -131,7 +132,8 @@ static enum status combine(struct compiler *c, enum expr_op op, size_t n, size_t
     return ST_OK;
 }
 
-/* Compiles min() or max(): min(a, b, c) becomes min(a, min(b, c)), unless it stays a range of the parser's code. */
+/* Compiles min() or max(): min(a, b, c) becomes min(a, min(b, c)), unless it reads no task or parameter, and so
+ * stays the parser's code. */
 static enum status combine_extreme(struct compiler *c, const struct expr_instr *now, size_t end)
 {
     const struct part *args = c->parts + c->n_parts - now->n_args;
@@ -201,7 +203,7 @@ static size_t add_column(struct expr *e, const struct expr_column *column)
     return i;
 }
 
-/* The part as an expression of its own; NULL when out of memory. */
+/* Returns a subexpression as an expression of its own; NULL when out of memory. */
 static struct expr *cut_out(struct arena *a, const struct expr *whole, const struct part *part)
 {
     size_t n = part->end - part->begin;

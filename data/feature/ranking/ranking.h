@@ -27,9 +27,9 @@
 struct ranking {
     const struct settings *settings; /* borrowed */
     size_t n_scores, n_params;       /* as in settings->ranking, which has their names */
-    const char **columns;            /* [n_columns] the columns that the terms read, each once */
+    const char **columns;            /* [n_columns] the input columns that the scores read, each once */
     size_t n_columns;
-    struct ranking_term *terms; /* [n_terms] of all scores */
+    struct ranking_term *terms; /* [n_terms] the parts of all scores that read only columns, and no task or parameter */
     size_t n_terms;
     struct ranking_program *programs; /* [n_scores] (ranking_program.h) */
     struct arena arena;
@@ -38,7 +38,7 @@ struct ranking {
 struct ranking_term {
     struct expr *expr;
     size_t *columns; /* for each column of expr, its index in ranking.columns */
-    size_t score;    /* the score that the term is a part of */
+    size_t score;    /* the index of the named score that contains this subexpression */
 };
 
 /* Compiles the scores; there may be none. `known` lists the columns that exist, and NULL
@@ -46,8 +46,8 @@ struct ranking_term {
  * expression and for a parameter that no score uses. */
 enum status ranking_create(const struct settings *s, const char *const *known, size_t n_known, struct ranking **out,
                            struct error *err) MUST_USE;
-/* Compiles the scores for a graph that takes columns as numbers: every term is a bare column. ST_USAGE as in
- * ranking_create(), and if a score needs a column as a string or a time. */
+/* Compiles the named scores for a graph that takes columns as numbers, so that no subexpression is computed from
+ * their texts. ST_USAGE as in ranking_create(), and if a score needs a column as a string or a time. */
 enum status ranking_create_numeric(const struct settings *s, struct ranking **out, struct error *err) MUST_USE;
 void ranking_destroy(struct ranking *r);
 
@@ -63,16 +63,15 @@ struct ranking_work;
 enum status ranking_work_create(const struct ranking *r, struct ranking_work **out, struct error *err) MUST_USE;
 void ranking_work_destroy(struct ranking_work *w);
 
-/* Computes terms[n_terms] of one row from the texts of columns[n_columns]; a text whose s
- * is NULL is missing. ST_DATA names the score, the column and a text that is no number. */
+/* Computes terms[n_terms], the subexpressions of the scores that read only columns, for one row. `columns` has its
+ * n_columns texts; one whose s is NULL is missing. ST_DATA names the score, the column and a text that is no number. */
 enum status ranking_terms(struct ranking_work *w, const struct text *columns, double *terms,
                           struct error *err) MUST_USE;
-/* Computes one term of one row, as ranking_terms() does. It reads only that term's columns. */
+/* Computes just one of the results of ranking_terms() for a row. It reads only the columns that this one needs. */
 enum status ranking_term(struct ranking_work *w, size_t term, const struct text *columns, double *out,
                          struct error *err) MUST_USE;
-/* Computes the terms of a row as ranking_terms() does, but a term that meets a text that is no number is missing,
- * because one bad row should not end the scoring of a file. ranking_warning() describes the first such text, or is
- * NULL. */
+/* Like ranking_terms(), but a subexpression that meets a text that is no number is missing, because one bad row
+ * should not end the scoring of a file. ranking_warning() describes the first such text, or is NULL. */
 enum status ranking_terms_of_file(struct ranking_work *w, const struct text *columns, double *terms,
                                   struct error *err) MUST_USE;
 const char *ranking_warning(const struct ranking_work *w);
@@ -81,7 +80,7 @@ struct ranking_rows {
     size_t n;
     const float *tasks; /* [n, stride] each row begins with the scores of settings->tasks */
     size_t stride;
-    const double *terms; /* [n, n_terms] the terms' values; may be NULL if n_terms is 0 */
+    const double *terms; /* [n, n_terms] from ranking_terms(); may be NULL if n_terms is 0 */
 };
 
 /* Writes one score of row i to out[i * out_stride]. params[n_params] are the values of
@@ -93,8 +92,8 @@ void ranking_compute(struct ranking_work *w, size_t score, const struct ranking_
  * values of its columns, as [n_columns, n]. */
 void ranking_compute_columns(struct ranking_work *w, size_t score, const struct ranking_rows *rows,
                              const double *params, double *out, size_t out_stride);
-/* Whether a ranking of ranking_create_numeric() gives the results of the usual one. It does not if it converts times
- * or takes remainders, which terms compute on integers. */
+/* Whether scores compiled by ranking_create_numeric() give the same results as by ranking_create(). They do not if
+ * they convert times or take remainders, which ranking_terms() computes on integers. */
 bool ranking_is_plain_arithmetic(const struct ranking *r);
 
 /* A score as files, responses and the C API show it. Beyond the range of float it is the

@@ -14,7 +14,7 @@ enum { BLOCK = 128 }; /* rows that are computed at once */
 struct ranking_work {
     const struct ranking *r;
     double *stack;      /* [the largest depth + 1, BLOCK] */
-    struct text *texts; /* [n_columns] the input texts of one term */
+    struct text *texts; /* [n_columns] the input texts of one subexpression that reads only columns */
     struct expr_scratch *scratch;
     char warning[512];
     struct arena arena;

@@ -19,7 +19,7 @@ enum ranking_step_kind {
  * OP_NOT_IN compare one argument with a list. */
 struct ranking_step {
     enum ranking_step_kind kind;
-    size_t index; /* of the task, parameter or term */
+    size_t index; /* which task, parameter or entry of ranking.terms the step pushes */
     double constant;
     enum expr_op op;
     size_t n_args;
@@ -28,7 +28,7 @@ struct ranking_step {
 };
 
 struct ranking_program {
-    struct expr *expr; /* the whole score; its terms share its constants */
+    struct expr *expr; /* the whole parsed score; its entries in ranking.terms share its constants */
     struct ranking_step *steps;
     size_t n_steps;
     size_t depth; /* most values on the stack */
