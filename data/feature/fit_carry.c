@@ -14,7 +14,7 @@ enum {
     FEW_VALUES = 30,    /* statistics of fewer values may be refitted */
     MORE_VALUES = 10,   /* a refit needs this many times as many values */
     MOVED_SCALES = 10,  /* a mean or scale has moved if it changes by this factor, or by so many scales */
-    MOVED_RANGES = 100, /* like MOVED_SCALES, for a minmax range, which one outlier decides */
+    MOVED_RANGES = 100, /* like MOVED_SCALES, for a range of values, which one outlier decides */
     MOVED_BUCKETS = 4,  /* new buckets that fall into one old bucket, on average */
     SPAN_REACH = 2,     /* a constant may lie outside the range of earlier runs' constants by so many widths of it */
     FEW_EXTREMES = 10   /* a deviation that fewer values explain comes from outliers */
@@ -40,7 +40,7 @@ static struct fit_column *column(const struct fit *f, size_t feature, size_t j)
     return &f->columns[feature_of(f, feature)->place + j];
 }
 
-/* Returns why the old statistics rest on too few or too uniform values, compared with the new ones; or NULL. */
+/* Returns why the old model's statistics rest on too few values, compared with the new ones; or NULL. */
 static const char *poor_values(const struct fit_observed *old, const struct fit_observed *now)
 {
     if (old->count == FIT_COUNT_UNKNOWN || now->count == 0) return NULL;

@@ -35,10 +35,11 @@ enum key_kind vector_table_key(const struct schema *s, size_t table);
 enum status vector_tables_check(const struct schema *s, struct error *err) MUST_USE;
 
 bool vector_is_zero(const float *v, size_t dim);
-/* Turns v[dim] as it was written into the table's row. Only a centred table reads the mean. */
+/* Turns a vector v[dim] from the side table's file into its embedding row, in place. Only a centred table reads the
+ * mean. */
 void vector_to_row(const struct table_cfg *cfg, const float *mean, float *v);
-/* Reads a field into v[dim]; a missing or empty one gives zeros. ST_DATA, without a place,
- * for another length or an element that is not a finite number. */
+/* Reads a field into v[dim]; a missing or empty one gives zeros. ST_DATA, without file and line, for another length
+ * or an element that is not a finite number. */
 enum status vector_of_field(const struct values_cfg *values, const struct table_cfg *cfg, const struct raw_field *field,
                             float *v, struct error *err) MUST_USE;
 
@@ -46,11 +47,11 @@ enum status vector_of_field(const struct values_cfg *values, const struct table_
 
 enum { VECTOR_MAX_DIM = 4096 };
 
-/* A vector feature looks up one id, and has the name of its table's column. To whoever scores with
- * the model, it looks like a dense feature of that column. */
+/* Whether the feature is a *vector feature*: it looks up one id in a table of vectors, and has the name of that
+ * table's column. To whoever scores with the model, it looks like a dense feature of that column. */
 bool vector_feature_is(const struct schema *s, size_t feature);
-/* Whether the schema's rows bring a vector feature's column themselves. The feature is then planned as an expression
- * whose inputs are the vector and the id. */
+/* Whether the rows have the feature's vector in a column of their own, instead of only looking it up by id. The
+ * feature is then planned as an expression whose inputs are the vector and the id. */
 bool vector_feature_is_brought(const struct schema *s, size_t feature);
 bool vector_table_is_brought(const struct schema *s, size_t table);
 /* Returns the key of a vector that came with a scored row, as vector_of_sent_field() has read it. */

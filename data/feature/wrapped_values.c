@@ -1,5 +1,5 @@
-/* Finds which columns are unwrapped, by asking their readers in turn. Those that a bundle keeps come first, so a
- * filter of one command cannot change what a model gets. */
+/* Finds in which columns a list of one value stands for that value, by asking the features and expressions that read
+ * them in turn. Those that a bundle keeps come first, so a filter of one command cannot change what a model gets. */
 #include "data/feature/wrapped_values.h"
 
 #include <string.h>
@@ -8,7 +8,8 @@
 #include "data/feature/expr/expr_code.h"
 #include "data/feature/values/values.h"
 
-/* What readers need, as flags. NEEDS_TEXT takes any text, as hash() does. */
+/* Flags for the form in which a column is needed: as a single value or as a list. NEEDS_TEXT takes any text, as
+ * hash() does. */
 enum { NEEDS_VALUE = 1, NEEDS_LIST = 2, NEEDS_TEXT = 4 };
 
 static bool is_same(const char *a, const char *b)
@@ -24,7 +25,7 @@ static unsigned need_of_constant(const struct expr_cell *c)
     return c->u.s[0] == '[' ? NEEDS_LIST : NEEDS_VALUE;
 }
 
-/* What an expression needs of the columns that it reads as strings. */
+/* Returns the NEEDS_ flags of an expression for the columns that it reads as strings. */
 static unsigned need_of_strings(const struct expr *e)
 {
     unsigned need = 0;
@@ -58,7 +59,8 @@ static unsigned need_of_expression(const struct text_cfg *text, const char *colu
     return need;
 }
 
-/* Returns the NEEDS_ flags of an expression that gives a number, a time or a condition. No key is made of its texts. */
+/* Returns the NEEDS_ flags for the column of an expression that gives a number, a time or a condition, and so makes
+ * no embedding key of its text. */
 static unsigned need_of(const struct text_cfg *text, const char *column)
 {
     return need_of_expression(text, column, NEEDS_VALUE) & ~(unsigned)NEEDS_TEXT;
@@ -94,7 +96,7 @@ static unsigned need_of_named_features(const struct source_cfg *source, const ch
         need |= need_of_feature(f, 0);
         is_id = true;
     }
-    /* An id takes whatever the other features make of its column. */
+    /* An id feature accepts both a list's text and its single value, so it decides only if no other feature has. */
     if (!need && is_id) return source->items.given ? NEEDS_TEXT : NEEDS_VALUE;
     return need == (NEEDS_VALUE | NEEDS_TEXT) ? NEEDS_VALUE : need;
 }

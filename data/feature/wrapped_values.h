@@ -16,7 +16,8 @@
  * the column, so callers keep the answer. */
 bool wrapped_values_unwraps(const struct source_cfg *source, const char *column);
 
-/* Whether the expression reads the column's list, or its text with the brackets. */
+/* Whether the expression reads the column as a list, or as a text with its brackets, so that [12.7] must not be
+ * unwrapped to 12.7. */
 bool wrapped_values_needs_list(const struct text_cfg *expression, const char *column);
 
 #endif

@@ -44,7 +44,7 @@ enum status later_columns_add(const struct source_cfg *source, struct raw_column
         if (may_be_absent(s, s->data.optional_columns.v[i]))
             TRY(raw_columns_append(columns, s->data.optional_columns.v[i], err));
     if (is_sparse || raw_expand(source, &files, &n, NULL) != ST_OK) return ST_OK;
-    /* A command would have to run for each file, so it gets only the last. */
+    /* With data.command only the last file is searched, since the command would have to run for each. */
     const size_t step = source->command.n ? n : (n + MOST_FILES - 1) / MOST_FILES;
     enum status st = ST_OK;
     for (size_t back = 0; n > 1 && back < n && st == ST_OK; back += step) {

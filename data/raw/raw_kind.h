@@ -15,17 +15,17 @@ struct raw_range_list {
 };
 enum status raw_range_list_add(struct raw_range_list *list, const struct raw_range *range, struct error *err) MUST_USE;
 
-/* What an instance of a raw_kind reads. All of it is borrowed, and outlives the instance. */
+/* What the reader of one file format (struct raw_kind) reads. All of it is borrowed, and outlives that reader. */
 struct raw_kind_spec {
     const struct raw_wanted *want; /* the columns to read, without partition columns */
     const struct raw_form *form;
     const char *const *files; /* [n_files] of the source */
     size_t n_files;
     struct bad_rows *bad;
-    /* Whether the instance reads ranges. If not, it takes the whole files in their order, and finish() is never
-     * called. */
+    /* Whether the reader is given ranges of files. If not, it takes the whole files in their order, and finish() is
+     * never called. */
     bool by_range;
-    /* With by_range: the instance of the reader that this one shares with other threads. */
+    /* With by_range: the reader of the same format from which this one was made for another thread. */
     void *origin;
 };
 
@@ -38,7 +38,7 @@ struct raw_kind {
     enum status (*hash)(const struct raw_form *form, const char *path, const struct raw_range *range,
                         struct source_hash *out, struct error *err);
 
-    /* Makes an instance. *self is destroyed even if this fails, unless it is NULL. */
+    /* Makes a reader of this file format. *self is destroyed even if this fails, unless it is NULL. */
     enum status (*create)(const struct raw_kind_spec *spec, void **self, struct error *err);
     void (*destroy)(void *self);
     /* Adds the column names of the source. */

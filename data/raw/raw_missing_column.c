@@ -154,7 +154,7 @@ static void find_cause(const struct source_cfg *source, struct file_start *h, ch
                  other, other);
     else if (titles > source->skip_lines)
         snprintf(out, size, "the file's first line looks like a title: set skip_lines: %zu next to `files`", titles);
-    /* The files may come from the command line, where there is no `files`. */
+    /* The files may come from the command line, which has no `files`, so the message also names --set. */
     size_t n = strlen(out);
     if (source->key && raw_text_ends_with(out, "`files`"))
         snprintf(out + n, size - n, ", or with --set %s.KEY=VALUE", source->key);

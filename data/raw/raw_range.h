@@ -14,7 +14,7 @@ struct raw_range {
     uint64_t file;       /* index into the source's files */
     uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
     uint64_t bytes;      /* the range's size on disk */
-    bool one_process;    /* only the listing process can read the range, as with standard input */
+    bool one_process;    /* only the process that listed the range can read it, as with standard input */
     bool parquet;        /* begin and end count row groups */
     bool unhashed;       /* nobody needs the hash that raw_range_finish() gives */
 };
@@ -32,16 +32,16 @@ enum status raw_ranges_list(const struct source_cfg *source, uint64_t range_byte
                             struct error *err) MUST_USE;
 void raw_ranges_close(struct raw_ranges *r);
 
-/* Tells common/base/cpu_account.h that the current piece of work is this range, which is at most 128 MiB in a
- * larger file. */
+/* Tells the accounting of processor time (common/base/cpu_account.h) that the current piece of work is this range,
+ * which is at most 128 MiB in a larger file. */
 void raw_range_bound_piece(const struct raw_range *range);
 
 /* Prefetches the first `bytes` of a range of an object. For a local file it does nothing. */
 void raw_range_expect(const char *path, const struct raw_range *range, uint64_t bytes);
 
-/* Makes a reader from raw_share() give the rows of a range. It may be left unfinished,
- * and any thread may continue it. Bad rows go to the reader's ledger, with line numbers
- * that count from the range's start (bad_rows_place() in raw.h). path is borrowed. */
+/* Makes a reader from raw_share() give the rows of a range. It may be left unfinished, and any thread may continue
+ * it. Bad rows go to the reader's struct bad_rows, with line numbers that count from the range's start
+ * (bad_rows_place() in raw.h). path is borrowed. */
 enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range, struct error *err) MUST_USE;
 /* The part of the range that the rows so far stand for, from 0 to 1. It is an estimate for
  * compressed files, but the same on every machine and in every run. */
@@ -67,8 +67,8 @@ bool raw_range_is_converted(const struct source_cfg *source);
 
 /* ---- counters, which depend on the rows of all ranges ---- */
 
-/* The ranges for which one member of a team computes counters. Every range must be in the `own` list of exactly one
- * member. */
+/* The file ranges for which one of several processes computes counters. Every range must be in the `own` list of
+ * exactly one process. */
 struct raw_assignment {
     const struct team *team;
     const struct raw_ranges *all;
@@ -77,7 +77,7 @@ struct raw_assignment {
     /* Is told of bytes and rows that have been read, or NULL. Its failure ends the counting. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
-    size_t threads; /* of this member; 0: all cores that the process may use */
+    size_t threads; /* threads of this process; 0: all cores that it may use */
 };
 
 /* Like raw_open(), but leaves the counters to raw_count(). absent[n], which may be NULL, says
@@ -88,9 +88,9 @@ enum status raw_open_uncounted(const struct data_cfg *data, const struct source_
                                struct raw **out, struct error *err) MUST_USE;
 /* Whether a column that was asked for is a counter. */
 bool raw_has_counters(const struct raw *r);
-/* Computes the counters of this member's ranges, for readers that are shared afterwards.
- * r must have counters. Collective; cut[n_files] is set at all members; if any file is cut (raw_range_end), the
- * counters of all files are wrong. */
+/* Computes the counters of this process's ranges, for readers that are shared afterwards. r must have counters.
+ * Collective; cut[n_files] tells all processes which files were split inside a quoted cell (raw_range_end). If any
+ * was, the counters of all files are wrong. */
 enum status raw_count(struct raw *r, const struct source_cfg *source, const struct raw_assignment *assignment,
                       bool *cut, struct error *err) MUST_USE;
 

@@ -14,24 +14,25 @@
 #include "data/raw/format/raw_text_rows.h"
 
 enum {
-    LEAST_ROWS = 256,  /* probed if the key is not set, so that one odd value does not decide */
-    MOST_ROWS = 20000, /* probed at most, unless a named file has no proof by then */
+    LEAST_ROWS =
+        256, /* rows examined if data.decimal or data.dates is not set, so that one odd value does not decide */
+    MOST_ROWS = 20000, /* the most rows examined, unless a file from the command line has proved nothing by then */
     KNOWN_PROBES = 16
 };
 
-/* The parts of a spelling, each of which is found on its own. */
+/* What is detected of a file, each on its own: its decimal sign, and its order of day and month. */
 enum aspect { DECIMALS, DATES, N_ASPECTS };
 enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
 
-/* The spellings of the values that a probe has met. */
+/* The forms of numbers and dates that were seen in a file's first rows. */
 struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
     bool has_fraction_as_id, has_whole_as_id; /* such as 4,5 and 4,0 */
     bool has_grouped_id, has_dotted_code;     /* such as 4.804, and 1.10 */
-    bool has_semicolons;                      /* between its cells */
-    /* Whether some column with numbers such as 2.375 also has one that proves a sign, and whether some has no such
-     * proof but whole numbers such as 7, as a column with thousands does. */
+    bool has_semicolons;                      /* semicolons separate the file's cells */
+    /* For columns with ambiguous numbers such as 2.375: whether one also has a number that proves the decimal sign,
+     * and whether one has no such proof but whole numbers such as 7, as a column with thousands does. */
     bool has_proof_beside_open, has_thousands;
 };
 
@@ -41,8 +42,8 @@ struct raw_spelling {
     const struct values_cfg *configured;
     struct values_cfg of_file;
     enum stage first_stage[N_ASPECTS], stage[N_ASPECTS];
-    bool has_dotted_codes;  /* the file's id 1.100 is one of them, and no thousand */
-    void *rows;             /* the instance that reads the file */
+    bool has_dotted_codes;  /* the file has ids such as 1.10, so its id 1.100 is a code too, and no thousand */
+    void *rows;             /* the format's reader (raw_kind.h) of the file */
     size_t *times, n_times; /* the columns of times */
     /* A translated row; each is [want->n]. */
     const struct raw_field *written; /* as it was read; NULL if the row is not translated */
@@ -50,7 +51,8 @@ struct raw_spelling {
     struct text *texts;
     struct buffer *rooms;
     struct arena arena;
-    /* The translator that this one shares, which keeps the latest probes for all ranges of a file. */
+    /* The translator from which this one was made for another thread. It keeps what was last detected of a file, for
+     * all its ranges. */
     struct raw_spelling *origin;
     pthread_mutex_t lock;
     struct known_probe {
@@ -87,7 +89,8 @@ static struct text comma_id(struct text t, char *buf)
     return cell_has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
 }
 
-/* Whether the id 4.804 of a file with decimal commas is 4804. A model of such files has learnt it as it is written. */
+/* Whether the id 4.804 in a file with decimal commas is read as 4804. It is not for a model that was trained on such
+ * files, which has learnt it as it is written. */
 static bool ungroups_ids(const struct values_cfg *configured)
 {
     return configured->decimal != DECIMAL_COMMA && !configured->matches_spelling;
@@ -109,7 +112,8 @@ static bool is_probed(const struct column_kind *kind, enum aspect aspect)
     return aspect == DATES ? kind->time : column_kind_has_numbers(kind) || has_ids(kind);
 }
 
-/* Whether the file is one of a configuration without data.decimal. Most jobs read only such files. */
+/* Whether the source's files come from a configuration without data.decimal, and not from the command line. Most
+ * jobs read only such files. */
 static bool is_usual(const struct source_cfg *source)
 {
     return source->values->decimal == DECIMAL_OPEN && !source->named.given;
@@ -141,7 +145,7 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
 
 /* ---- probes ---- */
 
-/* Adds the spellings of one row to the evidence. `forms` is [want->n][N_FORMS]. */
+/* Adds the forms of one row's numbers or dates to `e`. `forms` is [want->n][N_FORMS]. */
 static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row, bool *forms,
                          struct evidence *e)
 {
@@ -168,13 +172,14 @@ static void add_column(const bool forms[N_FORMS], struct evidence *e)
     e->has_thousands |= forms[FORM_POINT_OPEN] && forms[FORM_SMALL] && !has_proof;
 }
 
-/* Whether the probe has met a value that the decimal sign changes. */
+/* Whether the examined rows have a value whose meaning depends on the decimal sign. */
 static bool needs_sign(const struct evidence *e)
 {
     return e->forms[FORM_POINT_OPEN] || e->forms[FORM_COMMA_OPEN] || e->has_fraction_as_id || e->has_whole_as_id;
 }
 
-/* The sign that the file proves, or DECIMAL_OPEN. Ids such as 4,5 may be lists, but not if all end as 4,0 does. */
+/* Returns the decimal sign that the file proves, or DECIMAL_OPEN. Ids such as 4,5 may be lists, but not if all end
+ * as 4,0 does. */
 static enum decimal_sign proven_sign(const struct evidence *e)
 {
     if (e->forms[FORM_POINT]) return e->forms[FORM_COMMA] ? DECIMAL_OPEN : DECIMAL_POINT;
@@ -182,7 +187,8 @@ static enum decimal_sign proven_sign(const struct evidence *e)
     return e->forms[FORM_COMMA] || has_float_ids ? DECIMAL_COMMA : DECIMAL_OPEN;
 }
 
-/* How many rows a probe reads, given its evidence so far. A proof against a key waits longer for one in its favour. */
+/* Returns how many of a file's rows to examine for its decimal sign or order of dates, given the evidence so far. If
+ * that contradicts the setting, more rows are read in search of a value that agrees with it. */
 static uint64_t rows_to_probe(const struct source_cfg *source, enum aspect aspect, const struct evidence *e)
 {
     const struct values_cfg *keys = source->values;
@@ -200,7 +206,7 @@ static bool is_separated_by(const struct raw_form *form, const void *rows, const
     return is_table(form) && !strcmp(raw_text_rows_delimiter(rows), delimiter);
 }
 
-/* Reads the file from its start, until it has enough evidence. */
+/* Reads the file from its start, until it has enough evidence of its decimal sign or order of dates. */
 static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect aspect, struct evidence *out,
                                  struct error *err)
 {
@@ -237,7 +243,7 @@ static enum status read_names(const struct raw_kind_spec *spec, struct raw_names
     return st;
 }
 
-/* Widens `want` to all columns of a table that can give evidence. */
+/* Widens `want` to all the file's columns that can show its decimal sign or order of dates. */
 static enum status want_all(const struct raw_names *all, enum aspect aspect, struct arena *arena,
                             struct raw_wanted *want, struct error *err)
 {
@@ -256,7 +262,8 @@ static enum status want_all(const struct raw_names *all, enum aspect aspect, str
     return ST_OK;
 }
 
-/* Probes a file with a reader of its own. Counters and features read other columns of a table, and must agree. */
+/* Examines a file's decimal sign or order of dates with a separate reader. Counters and features read different
+ * columns of a file, and must come to the same result. */
 static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, const char *path, struct evidence *out,
                          struct error *err)
 {
@@ -274,7 +281,8 @@ static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, con
     return st;
 }
 
-/* Gives the evidence for a row's file. The ranges of a file share one probe. */
+/* Gives the evidence of the decimal sign or order of dates in a row's file. It is gathered once for all ranges of
+ * the file. */
 static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row,
                                  struct evidence *out, struct error *err)
 {
@@ -324,8 +332,8 @@ static bool may_differ(const struct raw_spelling *s)
     return cfg && open_keys_is_found(cfg, "data.decimal") && !is_separated_by(s->spec->form, s->rows, ";");
 }
 
-/* Whether commas separate the cells of this file, and that tells it from the training files. Their configuration
- * does not show a delimiter that was detected. */
+/* Whether commas separate the cells of this file, and that suggests another decimal sign than the training files
+ * had. Their configuration does not show a delimiter that was detected. */
 static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e)
 {
     if (!may_differ(s) || !is_separated_by(s->spec->form, s->rows, ",")) return false;
@@ -333,7 +341,7 @@ static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e
            (!e->has_thousands && !s->configured->matches_spelling);
 }
 
-/* Finds the file's sign. Returns NULL, or else why it is in doubt. */
+/* Finds the file's decimal sign. Returns NULL, or else why it is in doubt. */
 static const char *find_sign(const struct raw_spelling *s, const struct evidence *e, enum decimal_sign *sign)
 {
     const struct named_files *named = &s->want->source->named;
@@ -341,7 +349,8 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     const bool *forms = e->forms, has_no_proof = proven == DECIMAL_OPEN && !forms[FORM_POINT];
     *sign = key;
     if (key == DECIMAL_OPEN) {
-        /* A model that matches by spelling has learnt every file as it is written, unless that has 1,234. */
+        /* A model with `matches_spelling` has learnt every file as it is written, unless that has a number such as
+         * 1,234. */
         if (forms[FORM_COMMA_OPEN] || (proven == DECIMAL_COMMA && !s->configured->matches_spelling)) *sign = proven;
         const bool is_new = !named->given || named->doubts_decimal;
         return has_no_proof && e->has_semicolons && e->has_thousands && is_new
@@ -351,7 +360,7 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     const bool has_comma = key == DECIMAL_COMMA;
     if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s))
         return "the file's delimiter suggests another sign than that of the training files";
-    /* Files with thousands often have points in another column, such as a latitude. */
+    /* Files with points between thousands often have decimal points in another column, such as a latitude. */
     if (has_comma && proven == DECIMAL_POINT && forms[FORM_POINT_OPEN] && !looks_foreign(s, e) &&
         (e->has_thousands || !e->has_proof_beside_open)) {
         const bool is_clear = e->has_thousands ? !e->has_proof_beside_open : !named->given && !may_differ(s);
@@ -368,12 +377,12 @@ static enum status refuse(const struct raw_spelling *s, const char *path, const 
     return error_hint(err, ST_DATA, "name the file's sign with --set data.decimal=point or --set data.decimal=comma");
 }
 
-/* Decides the file's decimal sign or order of dates. A file in doubt is refused, but a model that matches by
- * spelling reads it as configured. */
+/* Decides the file's decimal sign or order of dates. A file in doubt is refused, unless the model has
+ * `matches_spelling`, which reads it as configured. */
 static enum status settle(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row, struct error *err)
 {
     struct evidence e = {0};
-    /* Where commas separate the cells, a decimal comma is too rare to probe every training file for it. */
+    /* Where commas separate the cells, a decimal comma is too rare to examine every training file for it. */
     if (aspect == DATES || !is_usual(s->want->source) || !is_separated_by(s->spec->form, s->rows, ","))
         TRY(find_evidence(s, aspect, row, &e, err));
     s->has_dotted_codes |= e.has_dotted_code;
@@ -387,8 +396,8 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
     return ST_OK;
 }
 
-/* Refuses a row of JSON Lines or Parquet with a string that the key would read as thousands. The file's typed numbers
- * say nothing of its strings, so it is not probed. */
+/* Refuses a row of JSON Lines or Parquet with a string, such as "2.375", that data.decimal would read as thousands.
+ * The file's typed numbers say nothing of its strings, so its other rows are not examined. */
 static enum status check_strings(const struct raw_spelling *s, const struct raw_row *row, struct error *err)
 {
     for (size_t i = 0; i < s->want->n; i++)
@@ -402,14 +411,14 @@ static enum status check_strings(const struct raw_spelling *s, const struct raw_
 static struct text translate_part(const struct raw_spelling *s, const struct column_kind *kind, struct text t,
                                   char *buf)
 {
-    /* The elements of a vector have a point unless the key says comma. */
+    /* The elements of a vector have a decimal point unless data.decimal says comma. */
     struct values_cfg to = *s->configured;
     if (kind->list && to.decimal == DECIMAL_OPEN) to.decimal = DECIMAL_POINT;
     /* A typed number that has become a text has the configured sign. */
     if (!is_table(s->spec->form) && !cell_has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
     const struct text number = column_kind_has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
-    /* A model that matches by spelling may have learnt ids with their commas. */
+    /* A model with `matches_spelling` may have learnt ids such as 17,0 with their commas. */
     const bool keeps_ids =
         to.matches_spelling && s->configured->decimal == DECIMAL_OPEN && s->want->source->named.decimal == DECIMAL_OPEN;
     if (!has_ids(kind) || s->of_file.decimal != DECIMAL_COMMA || keeps_ids) return t;
@@ -436,7 +445,7 @@ static struct text translate_decimals(const struct raw_spelling *s, const struct
     return (struct text){room->text, room->n};
 }
 
-/* Translates a cell into the configured spelling. Returns `cell` itself if nothing changes. */
+/* Translates a cell into the configured decimal sign and order of dates. Returns `cell` itself if nothing changes. */
 static struct text translate_cell(const struct raw_spelling *s, size_t column, struct text cell)
 {
     const struct column_kind *kind = &s->want->kinds[column];
@@ -490,8 +499,8 @@ void raw_spelling_begin(struct raw_spelling *s, void *rows)
     memcpy(s->stage, s->first_stage, sizeof s->stage);
 }
 
-/* Returns the stage in which a file begins. `stated` and `configured` are both decimal signs, or both orders of
- * dates; 0 means not set. */
+/* Returns whether a file is read as configured, is translated, or must first be examined. `stated` is the decimal
+ * sign or the order of dates that the command gives for it, and `configured` the model's; 0 means not set. */
 static enum stage first_stage(int stated, int configured, bool may_be_other)
 {
     if (stated) return stated == configured ? AS_CONFIGURED : TRANSLATED;

@@ -14,22 +14,24 @@
 
 struct raw_spelling;
 
-/* Makes the translator of one reader. *out stays NULL if no file can need a translation. `spec` must outlive it.
- * `origin` is that of the reader which this one shares with other threads, or NULL. */
+/* Makes the translator of decimal signs and date orders for one reader. *out stays NULL if no file can need a
+ * translation. `spec` must outlive it. `origin` is the translator of the reader from which this one was made for
+ * another thread, or NULL. */
 enum status raw_spelling_open(const struct raw_kind_spec *spec, struct raw_spelling *origin, struct raw_spelling **out,
                               struct error *err) MUST_USE;
 void raw_spelling_close(struct raw_spelling *s);
 
-/* Starts a range of a file, which the instance `rows` reads. */
+/* Starts a range of a file. `rows` is the format's reader (raw_kind.h) that reads it. */
 void raw_spelling_begin(struct raw_spelling *s, void *rows);
-/* Translates the row that was just read. Its fields stay valid until the next call. ST_DATA if the file may have
- * another decimal sign, but does not prove it. */
+/* Translates the row that was just read into the configured decimal sign and order of dates. Its fields stay valid
+ * until the next call. ST_DATA if the file may have another decimal sign, but does not prove it. */
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err) MUST_USE;
 /* Gives the text that this column of the row had before it was translated. Its `s` is NULL if it is unchanged. */
 struct text raw_spelling_written(const struct raw_spelling *s, size_t column);
 
-/* Finds whether the first rows of the source prove a decimal comma. Between semicolons, they also need a value that
- * data.decimal would change, such as 1.234 or the id 4,0. It reads only local files, and the source must be no stream. */
+/* Finds whether the first rows of the source prove a decimal comma. If semicolons separate the cells, they also need
+ * a value that data.decimal would change, such as 1.234 or the id 4,0. It reads only local files, and the source
+ * must be no stream. */
 enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
 
 #endif

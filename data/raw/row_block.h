@@ -11,13 +11,13 @@
 #include "common/base/containers/buffer.h"
 #include "data/raw/raw.h"
 
-/* The most readers, and the size of a full block. More readers would only wait for the slowest consumer. Each has
- * two blocks. */
+/* The most threads that parse rows, and the size of a full block of parsed rows. More of them would only wait for
+ * the slowest consumer. Each has two blocks. */
 enum { ROW_READERS = 16, ROW_BLOCK_BYTES = 1 << 20 };
 
 struct row_block {
     struct buffer *streams; /* [n_streams] */
-    size_t reader;          /* the reader that fills the block; below ROW_READERS */
+    size_t reader;          /* the parsing thread that fills the block; below ROW_READERS */
     size_t n_rows;          /* put() counts the rows that it keeps */
     uint64_t first_row;     /* for take(): the sum of n_rows in all earlier blocks */
     size_t bytes;
@@ -26,7 +26,8 @@ struct row_block {
 /* Puts a row into a block, on several threads at once. A reader that starts inside a quoted
  * cell may parse rows that do not exist. Their block is then discarded. */
 typedef enum status row_put_fn(void *arg, const struct raw_row *row, struct row_block *b, struct error *err);
-/* Gives a block to one consumer. Different consumers run at once. Returns false when memory is short. */
+/* Gives a block of rows to one consumer, which usually handles one column. Different consumers run at once. Returns
+ * false when memory is short. */
 typedef bool row_take_fn(void *arg, size_t consumer, const struct row_block *b);
 
 struct row_consumers {

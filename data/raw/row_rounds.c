@@ -12,11 +12,12 @@ struct filling {
 };
 
 struct rounds {
-    struct filling filling[ROW_READERS]; /* piece i has the reader i % n_readers */
+    struct filling
+        filling[ROW_READERS]; /* each reader's current block; piece i of the files has the reader i % n_readers */
     struct row_block ready[ROW_READERS]; /* [n_ready] the blocks that wait for the consumers */
     const struct row_rounds *plan;
     size_t n_ready;
-    size_t first, end; /* the range of the pieces that have a reader */
+    size_t first, end; /* the pieces of the files that have a reader now: [first, end) */
     uint64_t n_rows;
     _Atomic size_t next_task;
     atomic_bool lacks_memory;
@@ -80,7 +81,8 @@ static void hand_over(struct rounds *r, struct filling *f)
     empty(r, f);
 }
 
-/* Hands the filled blocks to the consumers, in order. Those behind a piece that has not ended must wait for it. */
+/* Hands the filled blocks of rows to the consumers, in the order of the files. A block must wait while an earlier
+ * piece of the files is still being read. */
 static enum status collect(struct rounds *r, struct error *err)
 {
     for (r->n_ready = 0; r->first < r->end; r->first++) {

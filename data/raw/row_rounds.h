@@ -9,12 +9,13 @@
 struct row_rounds {
     struct threads *pool; /* the threads that help; NULL: the caller does all the work */
     size_t n_pieces, n_readers;
-    /* Gives a piece to a reader. Like finish(), it runs on the caller's thread, in the order of the pieces. */
+    /* Gives a piece of the files to a reader. Like finish(), it runs on the caller's thread, in the order of the
+     * pieces. */
     void (*assign)(void *arg, size_t reader, size_t piece);
-    /* Continues the piece of b->reader until the block is full. True if the piece has ended. */
+    /* Reads on in the piece of the files that b->reader has, until the block is full. True if the piece has ended. */
     bool (*read)(void *arg, struct row_block *b);
-    /* Ends a reader's piece. With *again, the piece's rows so far count, and it and all later pieces are assigned
-     * again. */
+    /* Ends a reader's piece of the files. If it sets *again, the piece's rows so far count, and it and all later
+     * pieces are assigned again. */
     enum status (*finish)(void *arg, size_t reader, bool *again, struct error *err);
     void *arg;
     struct row_consumers consumers; /* may be all zero */

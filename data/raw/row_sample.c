@@ -15,9 +15,9 @@
 #include "data/raw/raw_kind.h"
 #include "data/raw/row_rounds.h"
 
-/* What all pieces of a sample together may cost. The bytes are those on disk. */
+/* Limits on how much of the files a sample reads in all. The bytes are those on disk. */
 enum { MOST_PIECES = 128, MOST_BYTES = 16 << 20, MOST_SCANNED = 4000000 };
-/* If a search finds too few rows, a second one has so many times the pieces and bytes. */
+/* If sampling finds too few rows, a second attempt reads so many times the pieces of files and bytes. */
 enum { MORE_EFFORT = 16 };
 enum { FEW_FILES = 32, LEAST_FIRST_ROWS = 1000 };
 enum { LEAST_RANGE = 64 << 10, LEAST_RANGES = 8, PIECES_AHEAD = 8 };
@@ -27,10 +27,10 @@ enum { SLICE_BYTES = ROW_BLOCK_BYTES / 2, LEAST_BYTES_FOR_THREADS = 256 << 10 };
 
 struct piece {
     struct raw_range range;
-    double share;   /* the piece's share of the sample's budget */
-    uint64_t rows;  /* its rows that were counted and pass the filter */
-    uint64_t first; /* the number of its first such row, among those of all pieces */
-    /* After a slice has failed (read_rest_at_once): */
+    double share;   /* the share of the limits on rows and bytes that reading this piece of a file may use */
+    uint64_t rows;  /* the piece's rows that were counted and pass data.train.where */
+    uint64_t first; /* the number of the piece's first row that passes the filter, among those of all pieces */
+    /* For a piece that was widened to its whole file, after reading a part failed (read_rest_at_once): */
     uint64_t known_rows; /* rows at the piece's start that have been visited */
     bool is_dropped;
 };
@@ -39,9 +39,9 @@ struct piece_reader {
     struct raw *raw;
     struct piece *piece;
     const struct raw_row *row;   /* the next row of the piece */
-    bool is_begun, is_idle;      /* an idle reader needs no row of its piece */
+    bool is_begun, is_idle;      /* a reader is idle if the sample needs no row of its piece of a file */
     uint64_t scanned, rows;      /* so far in the piece; `rows` pass the filter */
-    uint64_t taken, first_taken; /* places in the sample: the next, and the piece's first */
+    uint64_t taken, first_taken; /* positions in the sample: of the next row, and of this piece's first */
     enum status status;
     struct error error;
     struct bad_rows bad;
@@ -55,7 +55,7 @@ struct row_filter {
     bool reads_counter;
 };
 
-/* What the first pass has found. */
+/* What the first pass, which counts the rows, has found. */
 struct census {
     uint64_t rows, scanned, n_bad;
     double bytes;
@@ -156,8 +156,8 @@ static enum status add_piece(struct sampler *x, struct raw_range range, double s
     return ST_OK;
 }
 
-/* Adds pieces that are spread through one file. Each file has them at other places, or daily files would all show
- * the same hours. */
+/* Adds pieces to sample that are spread through one file. Each file has them at other offsets, or daily files would
+ * all show the same hours. */
 static enum status add_parts(struct sampler *x, const struct raw_range *whole, double share, struct error *err)
 {
     const double golden_ratio = 0.6180339887498949;
@@ -177,7 +177,8 @@ static enum status add_parts(struct sampler *x, const struct raw_range *whole, d
     return unless_skipped(x, st);
 }
 
-/* Adds all of a file as slices. One that cannot be split stays whole, so that its fault is reported in its turn. */
+/* Adds all of a file to the sample, as small ranges for threads. One that cannot be split stays whole, so that its
+ * fault is reported in its turn. */
 static enum status add_slices(struct sampler *x, const struct raw_range *whole, struct error *err)
 {
     struct raw_range_list all = {0};
@@ -200,7 +201,7 @@ static bool is_large(const struct sampler *x)
 static enum status choose_pieces(struct sampler *x, struct error *err)
 {
     const bool takes_all = x->s->most_rows == ROW_SAMPLE_ALL;
-    /* A conversion reads its whole file. */
+    /* Converting a file reads all of it, so only a few such files are sampled. */
     const bool takes_few = x->s->takes_first_rows || raw_range_is_converted(x->form.rows);
     size_t n = (size_t)(takes_few ? FEW_FILES : MOST_PIECES) * x->effort;
     if (takes_all || n > x->n_files) n = x->n_files;
@@ -335,8 +336,9 @@ static bool count_block(void *sampler, struct row_block *b)
     return r->status != ST_OK || !row_block_is_full(b);
 }
 
-/* Widens a failed slice to its whole file, and drops the file's later slices. After a slice that ends inside a
- * quoted cell or at a fault, only a reading from the start of the file gives the right rows and messages. */
+/* Widens a file range whose reading has failed to its whole file, and drops the file's later ranges. After a range
+ * that ends inside a quoted cell or at a fault, only a reading from the start of the file gives the right rows and
+ * messages. */
 static void read_rest_at_once(struct sampler *x, struct piece *p)
 {
     for (struct piece *other = x->pieces; other < x->pieces + x->n_pieces; other++) {
@@ -425,7 +427,7 @@ static uint64_t sample_size(const struct sampler *x)
     return x->s->takes_first_rows || x->seen.rows < x->s->most_rows ? x->seen.rows : x->s->most_rows;
 }
 
-/* The number of the row to visit after so many, among the counted ones. */
+/* Returns the number, among all counted rows, of the row that the sample takes after `taken` others. */
 static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 {
     const uint64_t n = sample_size(x);
@@ -437,7 +439,7 @@ static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 static uint64_t taken_before(const struct sampler *x, const struct piece *p)
 {
     uint64_t low = 0, high = sample_size(x);
-    /* A single reader makes up for the rows of a piece that has failed. */
+    /* A single reader goes on from the rows visited so far, and so makes up for those of a piece that has failed. */
     if (x->n_readers == 1) return x->s->n_rows;
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;
@@ -495,7 +497,7 @@ static enum status finish_visit(void *sampler, size_t reader, bool *again, struc
 /* ---- the whole ---- */
 
 /* Whether several threads may read the source. Each reader of Parquet or of a command's output would need a process,
- * and objects are fetched ahead of a single reader. A filter has room for one row. */
+ * and objects are fetched ahead of a single reader. A filter can evaluate only one row at a time. */
 static bool suits_several_readers(const struct sampler *x)
 {
     for (size_t i = 0; i < x->n_files; i++)

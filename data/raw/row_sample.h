@@ -16,8 +16,8 @@
 
 enum { ROW_COUNTED_PIECES = 256 };
 
-/* What a sample's first pass has found, if it met no bad row. A later sample of the same files and size, with some
- * of the same columns, then needs only the second pass. A zeroed struct is empty. */
+/* The numbers of rows that a sample's first pass over the files has counted, if it met no bad row. A later sample of
+ * the same files and size, with some of the same columns, can then skip that pass. A zeroed struct is empty. */
 struct row_counts {
     const void *files;
     uint64_t most_rows, rows[ROW_COUNTED_PIECES];
@@ -31,18 +31,18 @@ struct row_sample {
     size_t n_columns;
     enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
     void *arg;
-    /* Takes the first rows of up to 32 files, for patterns that need long unbroken runs. Each of
+    /* Samples the first rows of up to 32 files, for patterns that show only in many consecutive rows. Each of
      * several files may give 1,000 rows, even beyond most_rows. */
     bool takes_first_rows;
     /* Applies data.train.where. A row stays if the answer needs a counter or newest(). */
     bool filters;
     /* Passes over a damaged file, for callers after which training will report it. */
     bool skips_bad_files;
-    /* Consumers for threads. With a put(), they take the place of visit(), and get `arg` too. If threads read all
-     * rows, n_bad may count a row twice. */
+    /* Callbacks that process the rows on several threads (row_block.h). With a put(), they take the place of
+     * visit(), and get `arg` too. If threads read all rows, n_bad may count a row twice. */
     struct row_consumers consumers;
-    /* Where the first pass's counts go, and those of an earlier sample. Both may be NULL, and must be with
-     * takes_first_rows, filters or skips_bad_files. */
+    /* new_counts gets the numbers of rows that this sample counts, and `counts` has those of an earlier sample,
+     * which spare counting. Both may be NULL, and must be with takes_first_rows, filters or skips_bad_files. */
     struct row_counts *new_counts;
     const struct row_counts *counts;
 

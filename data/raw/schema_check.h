@@ -10,7 +10,8 @@
  * source could not be checked. */
 enum status schema_check(const struct settings *s, char **unread, struct error *err) MUST_USE;
 
-/* Checks a text without the columns of the data, any of which it could name as a whole. */
+/* Checks an expression's syntax without knowing the data's columns, although its whole text might be the name of
+ * one. */
 enum status schema_check_syntax(const struct text_cfg *text, struct error *err) MUST_USE;
 
 /* Whether the headers can be read for a check. False if the rows of the source, or of a side table, come from a

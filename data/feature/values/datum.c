@@ -145,8 +145,8 @@ static void add_bytes(void *buffer, const char *bytes, size_t n)
     buffer_add(buffer, bytes, n);
 }
 
-/* Appends one value of a list. Only weights are read by data.decimal. Ids and the elements of vectors always have a
- * point. */
+/* Appends one value of a list. Only weights get the sign of data.decimal, since only they are parsed with it. Ids
+ * and the elements of vectors always have a point. */
 static void put_value(const struct values_cfg *cfg, const struct datum *d, bool is_weight, bool quotes,
                       struct buffer *out)
 {

@@ -26,12 +26,12 @@ enum datum_kind {
     DATUM_LOCAL_TIME,
     DATUM_UTC_TIME,
     DATUM_TEXT, /* the bytes are s[n] */
-    DATUM_KEY,  /* key is the hash of an id, for a COLUMN_KEY */
+    DATUM_KEY,  /* `key` is the hash of an id, in a column that is only read as one (COLUMN_KEY) */
     /* The kinds that are lists. */
     DATUM_LIST,   /* items[n]; an id with its weight is a list of two */
     DATUM_MAP,    /* items[n], each a list of a key and its value */
     DATUM_FLOATS, /* floats[n], each finite or NaN */
-    DATUM_IDS,    /* ids[n] of a counter */
+    DATUM_IDS,    /* ids[n] are the items of a counter's list */
     DATUM_KEYS    /* keys[n], the hashes of a counter's ids */
 };
 
@@ -86,7 +86,8 @@ static inline struct datum datum_of_real(double x)
     return (struct datum){isfinite(x) ? DATUM_REAL : DATUM_MISSING, .f = x};
 }
 
-/* A text with its letters composed (values_compose()). A copy is made in the arena, which remembers a failure. */
+/* Makes a text datum in which letters and their combining accents are composed (values_compose()). If that needs a
+ * copy, it is made in the arena, which remembers a failure. */
 struct datum datum_of_text(const struct values_cfg *cfg, struct text t, struct arena *arena);
 /* Whether bytes would be damaged if they were normalized as a text. */
 bool datum_is_binary(struct text t);
@@ -135,8 +136,8 @@ struct text datum_notation(struct shortest x, char *buf);
 /* Writes the digits with the last `scale` of them after a point, and returns the end. */
 char *datum_put_scaled(char *at, struct text digits, int scale);
 
-/* The size in bytes soon after which datum_put_json() and datum_put_joined() stop. Lists can be much longer as texts
- * than in their source. */
+/* datum_put_json() and datum_put_joined() stop soon after so many bytes. Lists can be much longer as texts than in
+ * their source. */
 enum { DATUM_TEXT_LIMIT = 16 << 20 };
 /* Appends a list or a map as JSON. With `has_weights`, its items are ids with weights. */
 void datum_put_json(const struct values_cfg *cfg, const struct datum *d, bool has_weights, struct buffer *out);

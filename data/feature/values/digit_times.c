@@ -80,8 +80,8 @@ void digit_times_add_text(struct digit_times *d, struct text t, double seconds)
 
 /* ---- findings ---- */
 
-/* Finds two readings of numbers of about the same size. A column that mixes Unix seconds with
- * milliseconds has none, and is read correctly. */
+/* Finds two ways in which numbers of about the same size have been read as times, which suggests a wrong guess. A
+ * column that mixes Unix seconds with milliseconds has none, and is read correctly. */
 static bool find_two_readings(const struct digit_times *d, size_t *first, size_t *second)
 {
     for (*first = 0; *first < N_DIGIT_READINGS; ++*first)
@@ -92,7 +92,7 @@ static bool find_two_readings(const struct digit_times *d, size_t *first, size_t
 
 const char *digit_times_misread_form(const struct digit_times *d)
 {
-    /* The Unix times of a few minutes can have a form with a short year by chance. */
+    /* The Unix times of a few minutes can by chance all look like dates with a two-digit year. */
     enum { FEWEST_VALUES = 3, FEWEST_HUNDREDS = 9 };
     bool is_misread = d->high[DIGITS_AS_DATE] > 0 && d->high[DIGITS_AS_YYMMDDHH] > 0;
     for (size_t r = 0; r < DIGITS_AS_DATE; r++) is_misread |= d->high[r] >= 1e7;

@@ -9,7 +9,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/text/text.h"
 
-/* The ways in which digits are read. */
+/* The ways in which a number can be read as a time. */
 enum digit_reading {
     DIGITS_AS_SECONDS,
     DIGITS_AS_MILLISECONDS,
@@ -20,18 +20,19 @@ enum digit_reading {
     N_DIGIT_READINGS
 };
 
-/* What the values of one column of times have shown. A zeroed struct is ready. */
+/* What has been seen of one column of times written as numbers, to tell if they are misread. A zeroed struct is
+ * ready. */
 struct digit_times {
-    /* The smallest and the largest absolute value of each reading, or 0 without any. */
+    /* The smallest and the largest absolute value that was read in each way (enum digit_reading), or 0 without any. */
     double low[N_DIGIT_READINGS], high[N_DIGIT_READINGS];
     uint64_t n_values;
-    uint64_t hundreds;    /* a bit for each value / 100, modulo 61 */
-    unsigned unfit_forms; /* a bit for each calendar form that some value does not have */
+    uint64_t hundreds;    /* a hashed set of the values without their last two digits: bit value / 100 % 61 */
+    unsigned unfit_forms; /* a bit for each date format, such as yyyymmddhh, that some value does not fit */
     bool fits_no_form, has_fractions, has_placeholders;
 };
 
-/* Whether adding the number would change nothing. The usual Unix times in seconds and milliseconds are far from all
- * numbers that are read in another way. */
+/* Whether digit_times_add() of this number would change nothing. The usual Unix times in seconds and milliseconds
+ * are far from all numbers that are read as times in another way. */
 static inline bool digit_times_ignore(const struct digit_times *d, double number)
 {
     return d->fits_no_form && number >= 2e8 && (number < 1e10 || (number >= 5e11 && number < 9e12));
@@ -41,15 +42,16 @@ static inline bool digit_times_ignore(const struct digit_times *d, double number
 void digit_times_add(struct digit_times *d, double number, double seconds);
 void digit_times_add_text(struct digit_times *d, struct text t, double seconds);
 
-/* The calendar form of all values, such as "yyyymmddhh", if they were not read in it; otherwise NULL.
- * Values up to 0 are placeholders, and need not have the form. */
+/* Returns the date format that all values fit, such as "yyyymmddhh", if they were not read in it; otherwise NULL.
+ * Values up to 0 are placeholders, and need not fit it. */
 const char *digit_times_misread_form(const struct digit_times *d);
 /* Appends an expression that reads the digits of the expression `string` in a calendar form, such as "yyyymmddhh". */
 void digit_times_spell(const char *form, const char *string, struct buffer *out);
-/* The term that keeps a count of seconds from being read as a date, since no date has a fraction. */
+/* Returns the text to add to an expression so that its count of seconds is not read as a date. It adds a fraction,
+ * which no date has. */
 const char *digit_times_fraction(bool has_fractions);
 
-/* Appends a warning about the expression `time`, or nothing. It quotes no value, so all parts of
+/* Appends a warning if the values of the expression `time` are probably misread. It quotes no value, so all parts of
  * a log give the same text. */
 void digit_times_describe(const struct digit_times *d, const char *time, struct buffer *out);
 

@@ -26,17 +26,18 @@
 
 struct side_table {
     struct lookup_keys keys;
-    const uint32_t *first; /* each key's first place; NULL: the table is not dated, and key i has place i */
-    const double *times;   /* in Unix seconds */
+    const uint32_t
+        *first; /* where each key's rows begin in the order of key and time; NULL: one row per key, without times */
+    const double *times; /* [n_rows] the rows' times in Unix seconds, in the order of key and time */
     size_t n_rows;
-    const uint32_t *rows; /* [n_rows] the row at each place; NULL: place i has row i */
+    const uint32_t *rows; /* [n_rows] the rows in the order of key and time; NULL: they are stored in that order */
     size_t n_cells;       /* cells in a row */
-    size_t stride;        /* n_cells, and any that the owner keeps behind them */
+    size_t stride;        /* the cells stored per row: n_cells, and any that the table's builder adds */
     bool is_narrow;       /* the offsets are uint32_t instead of uint64_t */
     const void *offsets;
     const char *bytes;
     size_t n_bytes;
-    const struct side_table *newer; /* the next layer, or NULL */
+    const struct side_table *newer; /* a table of newer rows, which replace this one's rows of the same key; or NULL */
 };
 
 /* What `keys` holds for a result of side_key(). */
@@ -45,8 +46,8 @@ static inline uint64_t side_table_hash(struct text key)
     return hash_id(key.s, key.n);
 }
 
-/* Names an erased item by its side_table_hash(), without being the key of anything. Checkpoints and
- * bundles store it. */
+/* Returns a hash that marks an item as erased. It derives from the item's side_table_hash(), but is the key of no
+ * row. Checkpoints and bundles store it. */
 static inline uint64_t side_table_erased_mark(uint64_t hash)
 {
     return hash_pair(hash, hash);
@@ -96,8 +97,8 @@ static inline struct side_match side_table_before(const struct side_table *t, si
     return match;
 }
 
-/* Finds the row for a place among `keys`, which may be SIZE_MAX. Only a dated table reads
- * `time`: INFINITY finds the key's latest row, and NaN finds none. */
+/* Finds the row for the key with this index in t->keys, which may be SIZE_MAX. Only a dated table reads `time`:
+ * INFINITY finds the key's latest row, and NaN finds none. */
 static inline struct side_match side_table_match(const struct side_table *t, size_t key, double time)
 {
     if (key != SIZE_MAX && side_table_is_dated(t)) return side_table_before(t, key, time);
@@ -105,7 +106,8 @@ static inline struct side_match side_table_match(const struct side_table *t, siz
     return (struct side_match){row, -INFINITY, INFINITY};
 }
 
-/* Finds the row for the key with this hash, in all layers. `time` is read as in side_table_match(). */
+/* Finds the row for the key with this hash, in the table and its `newer` ones. `time` is read as in
+ * side_table_match(). */
 static inline struct side_match side_table_find_hash(const struct side_table *t, uint64_t hash, double time)
 {
     struct side_match match = side_table_match(t, lookup_find(&t->keys, hash), time);
@@ -119,8 +121,8 @@ static inline struct side_match side_table_find_hash(const struct side_table *t,
     return match;
 }
 
-/* Finds the row for the key whose n columns match these texts, in all layers. `time` is read as in
- * side_table_match(). */
+/* Finds the row for the key whose n columns match these texts, in the table and its `newer` ones. `time` is read as
+ * in side_table_match(). */
 static inline struct side_match side_table_find(const struct side_table *t, const struct values_cfg *values,
                                                 const struct text *texts, size_t n, double time)
 {
@@ -130,7 +132,7 @@ static inline struct side_match side_table_find(const struct side_table *t, cons
     return side_table_find_hash(t, hash, time);
 }
 
-/* The rows of all layers, with those that newer layers replace. */
+/* Counts the rows of the table and all its `newer` ones, including rows that those replace. */
 static inline size_t side_table_all_rows(const struct side_table *t)
 {
     size_t n = 0;

@@ -17,8 +17,8 @@ enum number_form {
     N_FORMS
 };
 enum number_form spelling_of_number(struct text t);
-/* The digits of a whole number with `mark` between its thousands, in buf[VALUES_ID]; or else t. With points it is
- * below a billion, because 192.168.100.200 is an address. */
+/* Removes `mark` from between the thousands of a whole number, into buf[VALUES_ID]; any other t is returned as it
+ * is. With points the number must be below a billion, because 192.168.100.200 is an IP address. */
 struct text spelling_ungrouped_id(struct text t, char mark, char *buf);
 /* Whether the text begins as 5/1/2026 and 05-01-26 do. */
 static inline bool spelling_may_order_date(struct text t)
@@ -29,12 +29,13 @@ static inline bool spelling_may_order_date(struct text t)
 /* Returns the only order of day and month in which the text is a time, or DATES_OPEN. */
 enum date_order spelling_of_date(struct text t);
 
-/* Prints the number that `from` reads in t into buf[VALUES_ID], with a point. Gives t itself if `to` reads the same
- * number there, or if t is no number. */
+/* Prints the number that the settings `from` read in t into buf[VALUES_ID], with a decimal point. Gives t itself if
+ * the settings `to` read the same number there, or if t is no number. */
 struct text spelling_translate_number(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                       char *buf);
 
-/* Writes the date of a time as 2026-01-05, or gives t itself if `from` and `to` read the same date there. */
+/* Rewrites the date in a time as 2026-01-05, as the settings `from` read it. Gives t itself if the settings `to`
+ * read the same date there. */
 enum { SPELLING_TIME = 96 };
 struct text spelling_translate_time(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                     char buf[SPELLING_TIME]);

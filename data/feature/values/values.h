@@ -51,14 +51,15 @@ static inline bool values_may_have_spaces(struct text t)
 struct text values_trim(struct text t);
 /* Whether t is a common marker of a missing value. */
 bool values_missing(struct text t);
-/* Whether markers and ids match by their values, and not by their spelling. */
+/* Whether ids and markers of missing values match by their values, so that -1 is -1.0, and not by their spelling. */
 static inline bool values_match_by_value(const struct values_cfg *cfg)
 {
     return values_normalized(cfg) && !cfg->matches_spelling;
 }
-/* Trims *t and returns whether it is a value. The markers in `missing` are not, and unless `alone` is set, neither
- * are the common ones. A marker matches as an id, and also as a number if `is_numeric`. A list of one item matches
- * if its item does. With as_written nothing is trimmed, and only the bytes of the listed markers count. */
+/* Trims *t and returns whether it is a value, and not missing. The markers in `missing` mean missing, and unless
+ * `alone` is set, so do the common ones, such as NaN and NULL. A marker matches as an id, and also as a number if
+ * `is_numeric`. A list of one item matches if its item does. With data.values: as_written nothing is trimmed, and
+ * only the bytes of the listed markers count. */
 bool values_present_as(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone, bool is_numeric,
                        struct text *t);
 static inline bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone,
@@ -67,12 +68,12 @@ static inline bool values_present(const struct values_cfg *cfg, const struct lis
     return values_present_as(cfg, missing, alone, false, t);
 }
 
-/* values_present_as() for many texts with one list, and `alone` false. Two table look-ups
- * decide nearly all of them. */
+/* A fast test for missing values: values_present_as() for many texts with one list of markers, and `alone` false.
+ * Looking up a text's first and last byte decides nearly all of them. */
 struct values_screen {
     const struct values_cfg *cfg;
     const struct list_cfg *missing;
-    bool empty; /* an empty text is a value */
+    bool empty; /* an empty text counts as a value, and not as missing */
     uint8_t first[256], last[256];
 };
 void values_screen_init(struct values_screen *s, const struct values_cfg *cfg, const struct list_cfg *missing);
@@ -114,7 +115,8 @@ static inline bool values_is_word(struct text t)
     uint64_t bytes;
     if (t.n < sizeof bytes) return false;
     memcpy(&bytes, t.s, sizeof bytes);
-    /* Letters have the bit 0x40. The sum sets it unless the low bits are those of e. */
+    /* ASCII letters have the bit 0x40. The sum sets that bit in each byte unless its low bits are those of the
+     * letter e, which a number may have. */
     uint64_t not_e = ((bytes ^ 'e' * each) & 0x1f * each) + 0x3f * each;
     return bytes & not_e & 0x40 * each;
 }
@@ -141,7 +143,7 @@ struct text values_with_decimal_sign(const struct values_cfg *cfg, struct text t
  * data.decimal: comma, 54.781 becomes 54.7810. The result is t, or is in buf[VALUES_ID], where t may be. */
 struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *buf);
 
-/* Whether normalized would read this id differently from as_written, or reject it. */
+/* Whether data.values: normalized would read this id differently from as_written, or reject it. */
 bool values_differ(struct text t);
 
 /* Returns 1 for true, 0 for false, and -1 for any other text. */

@@ -83,7 +83,8 @@ static bool is_listed_by_value(const struct values_cfg *cfg, const struct list_c
         const struct text marker = raw_text_of(list->v[i]);
         if (!may_have_spellings(marker) || !may_have_spellings(item)) continue;
         if (is_numeric && are_same_number(cfg, marker, item)) return true;
-        /* As a number, 1.000 may be a thousand. */
+        /* In a numeric column only timestamps are compared as ids: 1.000 is the id 1, but as a number may be a
+         * thousand. */
         if (is_numeric && item.n < strlen("2026-01-05")) continue;
         if (raw_text_equal(values_id_by(cfg, marker, a), values_id_by(cfg, item, b))) return true;
     }
@@ -116,7 +117,8 @@ static void screen_bytes(uint8_t *table, const char *bytes, uint8_t flag)
     for (; *bytes; bytes++) table[(unsigned char)*bytes] |= flag;
 }
 
-/* Screens the other spellings of a marker. 7 is also 07 and .7e1, 1 is True, and a time zone may change a year. */
+/* Flags the first and last bytes with which a marker of missing values may be spelt otherwise. 7 is also 07 and
+ * .7e1, 1 is True, and a time zone may change a year. */
 static void screen_spellings(struct values_screen *s, const char *marker)
 {
     char buf[VALUES_ID];

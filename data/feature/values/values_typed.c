@@ -82,7 +82,8 @@ static bool is_iso_timestamp(struct text t)
            t.s[13] == ':' && is_digit(t.s[0]);
 }
 
-/* Whether a timestamp has a zone's name or a narrow space. Stored models have those as ids of their own spelling. */
+/* Whether a timestamp keeps its spelling as an id, because it has a zone's name or a narrow space. Stored models
+ * have hashed those as they are written. */
 static bool keeps_spelling(struct text t)
 {
     bool is_in_offset = false;

@@ -1,5 +1,5 @@
-/* Writes and checks the notes of the files that a converter reads. A line of a note has a file's stamp, the hash of
- * its contents, its kind and its word in the command. */
+/* Writes and checks the *notes* that list the files which a converter reads. A line has a hash of a file's inode,
+ * size and times, a hash of its contents, how it was found, and its word in the command. */
 #include "data/raw/convert/command_files.h"
 
 #include <ctype.h>
@@ -84,8 +84,8 @@ static bool find(const struct named_file *f, struct found_file *out)
     return true;
 }
 
-/* Hashes a file's contents. The hashes are cached by the files' stamps, because thousands of entries may note the
- * same program. */
+/* Hashes a file's contents. The hashes are cached by the files' inodes, sizes and times, because thousands of cache
+ * entries may list the same program. */
 static bool hash_contents(const struct found_file *f, uint64_t *out)
 {
     static struct known_hash {
@@ -162,7 +162,7 @@ static void add_line(const struct source_cfg *source, struct named_file *f, char
         buffer_printf(note, "%016" PRIx64 " %016" PRIx64 " %c%s\n", found.stamp, f->contents, kind, f->word);
 }
 
-/* Reads the next line of a note. False at its end. */
+/* Reads the next file from a text that command_files_note() has written. False at its end. */
 static bool next_line(const char **note, struct named_file *out)
 {
     _Static_assert(PATH_MAX > 4095, "the format below has the size of a word");
@@ -182,7 +182,7 @@ void command_files_note(const struct source_cfg *source, struct buffer *note)
         const struct text word = text_set_get(&words, i);
         struct named_file f;
         snprintf(f.word, sizeof f.word, "%.*s", (int)word.n, word.s);
-        /* A file that is a whole argument is part of the entry's name. */
+        /* A file that is a whole argument of the command is part of the cache key already. */
         if (!is_whole_argument(command, f.word) || !file_exists(f.word)) add_line(source, &f, AS_PATH, note);
         if (!strchr(f.word, '/')) add_line(source, &f, ON_PATH, note);
     }

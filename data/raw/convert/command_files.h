@@ -1,9 +1,8 @@
-/* Notices changes of the files that a converter names inside an argument, or finds on the PATH.
+/* Notices changes of the files that a converter (data.command) names inside an argument, or finds on the PATH.
  *
- * Which words of a command are files that it reads is only a guess. So these files are no part of a
- * name in the cache. An entry has a note of them instead, and a change leads on to another entry.
- * Interpreters such as python3 and sh are left out, because they differ between hosts and
- * environments while the converter stays the same.
+ * Which words of a command are files that it reads is only a guess. So these files are no part of the cache key. A
+ * cache entry has a *note* of them instead, and a change leads on to another entry. Interpreters such as python3 and
+ * sh are left out, because they differ between hosts and environments while the converter stays the same.
  *
  * Nothing here fails: a file that cannot be read is left out. One thread calls it at a time. */
 #ifndef MTPS_DATA_RAW_CONVERT_COMMAND_FILES_H
@@ -17,11 +16,12 @@
  * empty without a command. */
 void command_files_note(const struct source_cfg *source, struct buffer *note);
 
-/* Records in the source's cache which files the command has written, such as its log. Those count as unchanged in
- * all entries. Call it after the command has run, with the note from before. */
+/* Records in data.cache which files the source's command has written, such as its log. Those count as unchanged in
+ * all cache entries. Call it after the command has run, with the result of command_files_note() from before. */
 void command_files_record_written(const struct source_cfg *source, const char *note);
 
-/* Adds each noted file that now has other contents to the key, and returns whether there is one. */
+/* Adds each file whose contents have changed since command_files_note() wrote `note` to the cache key, and returns
+ * whether there is one. */
 bool command_files_hash_changes(const struct source_cfg *source, const char *note, struct source_hash *key);
 
 #endif

@@ -12,8 +12,9 @@ bool foreign_command_is(const struct source_cfg *source);
 /* ST_USAGE if the source has another user's command that is not allowed. The message shows the command. */
 enum status foreign_command_check(const struct source_cfg *source, struct error *err) MUST_USE;
 
-/* Allows the commands that the user has given in these settings, wherever they are stored too, and checks all
- * others. It is for an mtps command that stores the settings in a run of its own. Call it before threads read data. */
+/* Allows each data command that the user has given in these settings, even where another user has stored the same
+ * one, and refuses other users' remaining ones. It is for an mtps command that stores the settings in a run of its
+ * own. Call it before threads read data. */
 enum status foreign_command_adopt(const struct settings *s, struct error *err) MUST_USE;
 
 #endif

@@ -32,9 +32,9 @@
 
 enum {
     CACHE_VERSION = 1,
-    INFO_LIMIT = 16 << 20, /* the most bytes of KEY.known */
+    INFO_LIMIT = 16 << 20, /* the most bytes of a cache entry's KEY.known file */
     HASH_LIMIT = 64 << 20, /* files up to this size are identified by content */
-    SETTLED_S = 3          /* a larger file must be this old to be identified by its time */
+    SETTLED_S = 3          /* a file above HASH_LIMIT must be so many seconds old to be identified by its time */
 };
 
 /* Where the text of a file comes from. The values are part of cache keys. */
@@ -43,7 +43,7 @@ enum input_kind { PLAIN_TEXT, FROM_COMMAND, PARQUET, FROM_STDIN, FROM_ITEMS };
 struct conversion {
     struct conversion *next;
     struct source_hash key;    /* identifies the input within this process */
-    struct source_guard guard; /* the input's state before its cache key was computed */
+    struct source_guard guard; /* the input's inode, size and times before its cache key was computed */
     struct raw_converted text;
     char path[PATH_MAX + 64];
     uint64_t file; /* the hash of the input's name */
@@ -79,8 +79,8 @@ static enum input_kind kind_of(const struct source_cfg *source, const char *file
     return source_command_takes_file(source) ? FROM_COMMAND : PLAIN_TEXT;
 }
 
-/* Finds whether a file is Parquet. If a local file cannot be read, its reader reports that. A store's failure is
- * returned, so that it is not asked twice. */
+/* Finds whether a file is Parquet. If a local file cannot be read, its reader reports that. The failure of an object
+ * store is returned, so that the store is not asked twice. */
 static enum status is_parquet(const struct source_cfg *source, const char *file, bool *out, struct error *err)
 {
     *out = false;
@@ -159,8 +159,8 @@ static void add_recipe(struct source_hash *h, const struct source_cfg *source, e
     source_hash_text(h, file);
 }
 
-/* Adds a file's contents to the hash, or its state if it is large. Returns false if a later change of the file might
- * go unnoticed. */
+/* Adds a file's contents to the hash, or only its metadata if it is large. Returns false if a later change of the
+ * file might go unnoticed. */
 static bool add_contents(struct source_hash *h, const char *path)
 {
     struct source_guard state;
@@ -292,7 +292,7 @@ static enum status write_text(const struct source_cfg *source, enum input_kind k
                                           : run_command(source, file, file, compressor, err);
     if (st == ST_OK) st = source_compress_end(compressor, &m->text.bytes, &m->text.hash, err);
     source_compress_close(compressor);
-    /* A change of the file is also the better explanation of a failure. */
+    /* Check for a change of the file even if converting has failed, since the change explains the failure better. */
     if (strcmp(file, SOURCE_STREAM) != 0) TRY(source_guard_check(&m->guard, file, err));
     return st;
 }
@@ -334,8 +334,8 @@ static void write_info(const struct conversion *m, const char *info_path, uint64
     buffer_close(&info);
 }
 
-/* Gives the note of command_files.h to a cache entry without one, so that later changes are noticed. A colleague's
- * entry stays as it is, because our umask might hide it from its owner. */
+/* Adds the list of the converter's files (command_files.h) to a cache entry that lacks it, so that later changes are
+ * noticed. Another user's entry stays as it is, because our umask might hide it from its owner. */
 static void add_note(const struct source_cfg *source, const struct conversion *m, const char *info_path,
                      const struct stat *rows)
 {
@@ -380,7 +380,8 @@ static enum status convert_to_cache(const struct source_cfg *source, enum input_
     char info_path[PATH_MAX];
     struct atomic_file text;
     if (find_cached(source, *key, m, info_path)) return ST_OK;
-    /* The cache is swept once per process: a source may have thousands of files, and a sweep lists all. */
+    /* The cache is cleaned only once per process: a source may have thousands of files, and each cleaning lists all
+     * entries. */
     static atomic_flag swept = ATOMIC_FLAG_INIT;
     if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
     if (file_mkdirs(source->cache, NULL) != ST_OK || atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)

@@ -46,8 +46,8 @@ enum status raw_convert_path(const struct raw_form *form, const char *file, cons
 /* Whether data.cache has the file's text, so that reading the file runs no command. */
 bool raw_convert_is_cached(const struct source_cfg *source, const char *file);
 
-/* A hold on a file's converted text, for a process that reads ever new files. The text is forgotten when the last
- * hold on the file is released. A zeroed hold is released. */
+/* A reference that keeps a file's converted text available, for a process that reads ever new files. The text is
+ * forgotten when the last reference to the file is released. A zeroed one is released. */
 struct raw_convert_hold {
     struct raw_convert_hold *next;
     uint64_t file;

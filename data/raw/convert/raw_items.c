@@ -107,8 +107,9 @@ static bool is_replaced(const struct items_writer *w, const char *name)
     return replaced;
 }
 
-/* Whether an indicator has its list's name, and the file lacks that list, as rows to score lack labels. It is then
- * absent like any other label, and a reader that needs it reports that name. */
+/* Whether an output column of `items.in`, which tells if the item is in another list, has that list's name while the
+ * file lacks the list. That happens in rows to score, which have no labels. The column is then absent like any other
+ * label, and a reader that needs it reports that name. */
 static bool is_absent(const struct items_writer *w, size_t indicator)
 {
     const char *list = w->items->in.value[indicator];

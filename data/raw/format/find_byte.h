@@ -18,7 +18,7 @@ ALWAYS_INLINE uint64_t find_byte_in_16(const char *s, char c)
 #ifdef __SSE2__
     return (unsigned)__builtin_ia32_pmovmskb128(equal);
 #else
-    /* Each byte keeps another bit, and the product adds up the bytes of a half. */
+    /* The mask leaves each byte a different bit, and the multiplication adds up the eight bytes of a half. */
     const uint64_t bits = UINT64_C(0x8040201008040201), each = UINT64_C(0x0101010101010101);
     uint64_t half[2];
     memcpy(half, &equal, sizeof half);

@@ -34,7 +34,7 @@ static enum status caseless_make(struct caseless_names *out, const struct text *
     return ST_OK;
 }
 
-/* The place of the first name whose comparison with this one gives at least `order`. */
+/* Binary search: returns the index of the first name whose comparison with this one gives at least `order`. */
 static size_t caseless_bound(const struct caseless_names *all, struct text name, int order)
 {
     size_t low = 0, high = all->n;
@@ -231,7 +231,8 @@ static int as_it_is(int letter)
     return letter;
 }
 
-/* Whether a pattern matches the name, after each letter has been changed into `out`. */
+/* Whether a feature's name pattern matches the name once `change` has converted the case of its letters. `out` gets
+ * the converted name. */
 static bool fits_pattern(const struct named_columns *c, struct text name, int (*change)(int), char out[NAME_BYTES])
 {
     if (name.n >= NAME_BYTES) return false;
@@ -260,7 +261,8 @@ static const char *spelling(const struct named_columns *c, const struct header *
     for (size_t i = 1; i < found.n; i++)
         if (!raw_text_equal(found.v[i], found.v[0])) return NULL;
     if (found.n) return found.v[0].s;
-    /* A file that spells other names as configured has left this one out of the group. */
+    /* If the file spells other names exactly as configured, this one's capitals are taken as meant, and no pattern
+     * takes it. */
     if (is_feature || h->has_exact_name) return NULL;
     return fits_pattern(c, name, tolower, room) || fits_pattern(c, name, toupper, room) ? room : NULL;
 }

@@ -30,9 +30,8 @@ bool named_columns_has(const struct named_columns *c, struct text name);
 bool named_columns_has_in_any_case(const struct named_columns *c, struct text name);
 bool named_columns_has_pattern(const struct named_columns *c, struct text name);
 
-/* Rewrites in place those of the file's n names that differ from a configured one only in their
- * capitals, unless that could take a column from its present owner. `wanted` are further names,
- * which a reader has from the patterns. */
+/* Rewrites in place those of the header's n names that differ from a configured name only in their capitals, unless
+ * that could turn two different columns into one. `wanted` are further names, which a reader has from the patterns. */
 enum status named_columns_respell(const struct named_columns *c, const char *path, const struct list_cfg *wanted,
                                   const struct text *header, size_t n, struct error *err) MUST_USE;
 

@@ -88,8 +88,8 @@ void plain_row_set_field(const struct plain_row *r, size_t column)
 
 /* ---- values ---- */
 
-/* Gives the bytes of a text of up to SHORT bytes less '0', with its last byte on top and zeros
- * below its first. */
+/* Packs a text of up to SHORT bytes into one word, with '0' subtracted from each byte. Its last byte is the highest,
+ * and the bytes below its first are zero. */
 static uint64_t short_digits(struct text t)
 {
     static const uint64_t top[SHORT + 1] = {0,          1ull << 56, 1ull << 48, 1ull << 40, 1ull << 32,

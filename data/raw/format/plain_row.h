@@ -29,12 +29,12 @@ struct plain_row {
     struct raw_field *fields;
     const struct raw_wanted *want;
     const struct values_screen *screen; /* for the source's missing values */
-    struct values_screen strict;        /* `screen` as with data.values: normalized */
+    struct values_screen strict;        /* `screen`, but as with data.values: normalized, whatever is configured */
     uint64_t missing_key;
     bool reads_digits; /* an empty cell is a missing value, and a cell of digits never is */
 };
 
-/* Completes a row whose other members, but for those of a line, are set. */
+/* Finishes setting up a plain row. All its members must be set, except those that describe the current line. */
 void plain_row_init(struct plain_row *r);
 
 /* Finds the cells of a line. False unless it has n_cells of them. */
@@ -49,8 +49,8 @@ static inline bool plain_row_has(const struct plain_row *r, char byte)
 /* Sets r->fields[column]. */
 void plain_row_set_field(const struct plain_row *r, size_t column);
 
-/* Compute a key or a number for each of n columns that have the source's list of missing values. Bit i of the result
- * is set if column i has an unusual text, and so has no value yet. */
+/* Compute a key or a number for each of n columns, which must use the source's list of missing values. Bit i of the
+ * result is set if column i has a text that needs the general parser, and so has no value yet. */
 uint32_t plain_row_keys(const struct plain_row *r, const uint32_t *columns, size_t n, uint64_t *keys);
 uint32_t plain_row_numbers(const struct plain_row *r, const uint32_t *columns, size_t n, float *numbers);
 

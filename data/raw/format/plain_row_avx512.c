@@ -71,10 +71,10 @@ size_t plain_row_find_starts_avx512(struct text line, char delimiter, size_t mos
 }
 
 struct cells {
-    __mmask8 wanted, found; /* the lanes that have a column, and a short text of it */
+    __mmask8 wanted, found; /* the vector lanes that have a column, and those of them with a short text */
     lanes length;
     lanes bytes;  /* the line's bytes from the start of the cell's text on */
-    lanes on_top; /* the text with its last byte on top, and zeros below its first */
+    lanes on_top; /* the cell's text, with its last byte as the highest, and zeros below its first */
     lanes digits; /* `on_top` with '0' taken off each byte of the text */
 };
 

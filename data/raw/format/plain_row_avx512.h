@@ -9,8 +9,9 @@
  * after `most` of them. */
 size_t plain_row_find_starts_avx512(struct text line, char delimiter, size_t most, uint32_t *starts);
 
-/* Compute the keys or numbers of n columns, and return the bits of those with unusual texts. They set the bit in
- * *left of each column that they have not looked at, because its text is long or lies far from the previous columns. */
+/* Compute the keys or numbers of n columns, and return the bits of those whose texts need the general parser. They
+ * set the bit in *left of each column that they have not looked at, because its text is long or lies far from the
+ * previous columns. */
 uint32_t plain_row_keys_avx512(const struct plain_row *r, const uint32_t *columns, size_t n, uint64_t *keys,
                                uint32_t *left);
 uint32_t plain_row_numbers_avx512(const struct plain_row *r, const uint32_t *columns, size_t n, float *numbers,

@@ -38,8 +38,8 @@ struct probe {
 struct search {
     const struct source_cfg *source;
     const char *path;
-    uint64_t rows;              /* the offset after the header */
-    struct probe first, second; /* `second` is opened only for quotes */
+    uint64_t rows;              /* the offset at which the rows begin, after the header */
+    struct probe first, second; /* two parsers from the offset; `second` is opened only if a quote may be open there */
 };
 
 static enum status open_probe(const struct search *s, struct probe *p, struct error *err)
@@ -83,7 +83,7 @@ static enum status read_record(struct probe *p, struct error *err)
     return ST_OK;
 }
 
-/* Advances the probe that is behind, until both are at the same line or it has ended. */
+/* Advances whichever of two parsers is behind, until both are at the same line or it has ended. */
 static enum status meet(struct probe *a, struct probe *b, bool *met, struct error *err)
 {
     for (;;) {
@@ -95,8 +95,8 @@ static enum status meet(struct probe *a, struct probe *b, bool *met, struct erro
     }
 }
 
-/* Reads to the end of the record that a quote before the offset would have opened. The
- * search ends early where the lines are rows. */
+/* Reads to the end of the record, assuming that the offset lies inside a quoted cell. It gives up early if the
+ * following lines parse as ordinary rows. */
 static enum status close_quote(struct probe *p, uint64_t offset, enum raw_split_end *end, struct error *err)
 {
     start_probe(p, offset, SOURCE_LINE_MAX);
@@ -142,7 +142,7 @@ static enum status find_line(const struct search *s, uint64_t *offset, struct er
     struct text line;
     source_lines_seek(lines, *offset - 1, UINT64_MAX);
     TRY(source_lines_next(lines, &kind, &line, err));
-    /* The backslash of that partial line may come before the offset. */
+    /* Skip the partial line too, since the backslash that escapes its end may come before the offset. */
     for (bool skip = escapes; skip;) {
         TRY(source_lines_next(lines, &kind, &line, err));
         skip = kind == LINE_OK && line.n && line.s[line.n - 1] == '\\';

@@ -14,8 +14,8 @@
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
-/* Opens a text file of the source. A model that matches by spelling may have learnt UTF-8 as Latin-1, so its files keep
- * the configured encoding. */
+/* Opens a text file of the source. With values_cfg.matches_spelling the file keeps the configured encoding, since
+ * such a model may have learnt UTF-8 read as Latin-1. */
 enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
                               struct error *err) MUST_USE;
 

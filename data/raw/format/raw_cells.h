@@ -22,7 +22,7 @@ struct raw_cells {
     struct arena arena; /* owns the arrays */
     struct raw_wanted want;
     struct raw_names names;   /* the distinct wanted names */
-    uint32_t *first;          /* [n] for each name, its first wanted column */
+    uint32_t *first;          /* [n] for each distinct name, the first requested column that has it */
     uint32_t *next;           /* [n] for each column, the next one of the same name */
     struct text *texts;       /* [n] */
     struct raw_field *fields; /* [n] */
@@ -58,7 +58,8 @@ static inline void raw_cells_next_row(struct raw_cells *c)
 }
 /* Sets every requested column with this name to a typed value, whose bytes and items must last for the row. */
 void raw_cells_put_datum(struct raw_cells *c, size_t index, const struct datum *d, size_t offset);
-/* Unwraps a list that stands for its only value. Returns why the column's readers cannot take the value, or NULL. */
+/* Unwraps a list that stands for its only value, such as [12.7]. Returns why the column's features cannot take the
+ * value, or NULL. */
 const char *raw_cells_fit(struct raw_cells *c, size_t index, struct datum *d);
 #define RAW_NOT_SINGLE "got a list, but a feature takes a single value: set its `split`"
 #define RAW_NOT_FLAT "expected a list of single values: flatten it, or set weight_split for ids with weights"
@@ -67,8 +68,8 @@ enum status raw_cells_status(const struct raw_cells *c, struct error *err) MUST_
 
 /* The first feature that reads the column as a list, or NULL. */
 const struct feature_cfg *raw_cells_list_feature(const struct source_cfg *source, const char *column);
-/* Returns the enum raw_readers flags of the column with this index in `names`. Without data.typed_values, which lets
- * them decide about a value, only READ_KNOWN is set. */
+/* Returns how the features read the column with this index in `names`, as enum raw_readers flags. These only affect
+ * values with data.typed_values; without it, only READ_KNOWN is set. */
 unsigned raw_cells_readers(struct raw_cells *c, size_t index);
 
 #endif

@@ -17,7 +17,7 @@ enum { NAME_BYTES = 1024 };
 
 struct raw_json {
     struct raw_cells cells;
-    struct raw_names mappings; /* while names are collected: objects read whole */
+    struct raw_names mappings; /* while names are collected: the objects that stay one column of weighted ids */
     char *line;                /* a copy of the row, in which strings are decoded */
     size_t capacity;
     const char *record;       /* the row as it is written */
@@ -75,11 +75,12 @@ static bool is_column(const struct raw_json *j, struct text name)
            (j->mappings.n && raw_names_find(&j->mappings, name) != SIZE_MAX);
 }
 
-/* Whether a reader of the column needs the text of this array or object. Weights have no such reader. */
+/* Whether a feature or expression needs this array or object as a text, instead of typed items. Weighted ids never
+ * do. */
 static bool needs_text(struct raw_cells *c, size_t index, const struct datum *list)
 {
     if (c->forms[c->first[index]].pair) return false;
-    if (!c->want.source->values->typed) return true; /* its escaped letters are not composed */
+    if (!c->want.source->values->typed) return true; /* the list's escaped letters are then left uncomposed */
     for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i])
         if (!field_takes_lists(&c->forms[i])) return true;
     return !datum_is_flat(list, false);

@@ -23,11 +23,11 @@ enum { NO_FRAGMENT = UINT32_MAX, WEIGHT_BYTES = 32 };
 
 /* The separators of a format. */
 struct syntax {
-    char plain;    /* between plain values */
+    char plain;    /* between the values at the start of a line, which have no names */
     char items;    /* between items */
     char name;     /* between an item's column and the rest */
     char weight;   /* between an id and its weight; '\0': the rest is one value */
-    bool all;      /* every plain value is required */
+    bool all;      /* all the unnamed values at the start of a line are required */
     bool comments; /* an item that begins with # starts a comment */
 };
 
@@ -50,7 +50,7 @@ struct chain {
 
 struct raw_sparse {
     struct raw_cells cells;
-    const char *const *plain; /* names of the plain values */
+    const char *const *plain; /* the names of the unnamed values at the start of a line */
     size_t n_plain;
     struct fragment *fragments; /* the fragments of the current row */
     size_t n_fragments, capacity;

@@ -17,8 +17,8 @@
 
 enum {
     NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
-    LATER_FILES = 8,           /* JSON Lines: further files that give columns */
-    LATER_ROWS = 500,          /* the rows that are read of each further file */
+    LATER_FILES = 8,           /* JSON Lines: how many files after the first are searched for column names */
+    LATER_ROWS = 500,          /* the rows that are read of each of the LATER_FILES */
     READ_AHEAD_FROM = 64 << 10 /* bytes; a smaller compressed file is not worth a thread */
 };
 
@@ -46,7 +46,7 @@ struct text_rows {
     struct source_lines *lines;
     bool whole, hashed, ended;
     struct raw_bounds bounds; /* the range's bytes; 0 and the size on disk for a whole file */
-    uint64_t offset;          /* in the file, from which the range's lines count */
+    uint64_t offset;          /* the file offset from which the range's lines count */
     uint64_t lines_before;    /* the header's lines, unless `lines` has counted them */
     struct text record;
 };
@@ -414,8 +414,8 @@ static enum status read_start(struct text_rows *r, size_t n, size_t *file, struc
     return ST_OK;
 }
 
-/* Collects columns from the first rows of some files after `first`, evenly spaced up to the last, since a log may
- * gain a field on a later day. A file without rows is replaced by the one before it. */
+/* Collects column names from the first rows of some files after `first`, evenly spaced up to the last, since a log
+ * may gain a field on a later day. A file without rows is replaced by the one before it. */
 static enum status read_later_files(struct text_rows *r, size_t first, struct error *err)
 {
     size_t n_later = first < r->spec.n_files ? r->spec.n_files - 1 - first : 0;

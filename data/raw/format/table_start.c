@@ -25,7 +25,7 @@ struct search {
     size_t n;
 };
 
-/* What one delimiter makes of a line. */
+/* How a line splits into cells with one delimiter. */
 struct shape {
     size_t cells; /* the line's cells; 0 if its quotes are broken */
     size_t filled, numbers, of_patterns;
@@ -73,7 +73,8 @@ static bool is_title(struct text line, bool is_first, const struct shape *shape,
 struct start {
     const char *delimiter;
     size_t line;
-    size_t evidence; /* 0: none; 1: the first two lines are alike; more: 1 + its names */
+    size_t
+        evidence; /* how sure the header is: 0 not at all; 1 two lines have equally many cells; else 1 + configured names in it */
     bool is_in_doubt;
 };
 
@@ -97,8 +98,8 @@ static void propose(struct start *best, struct start start, size_t cells)
         best->is_in_doubt = true;
 }
 
-/* Looks for a header with this delimiter, and updates *best. Patterns name no column, so lines of equal length are
- * the last resort. */
+/* Looks for a header line with this delimiter, and updates *best. A configuration with only name patterns names no
+ * column to look for, so as a last resort the first line counts if the second has as many cells. */
 static enum status try_delimiter(struct search *s, const char *delimiter, struct start *best, struct error *err)
 {
     const size_t n = s->named->source->skip_lines ? 1 : s->n;

@@ -1,4 +1,4 @@
-/* Compares the states of a file. */
+/* Detects changes of a file by comparing its inode, size and times. */
 #include "data/raw/io/source_guard.h"
 
 #include <errno.h>
@@ -32,7 +32,7 @@ struct source_guard source_guard_of_object(const char *address, const struct obj
                                  .changed_ns = time + version->rewrites};
 }
 
-/* Gives the guard of an object, if it exists. *exists is false also for a folder. */
+/* Gives the size and times of an object in a store, if it exists. *exists is false also for a folder. */
 static enum status find_object(const char *address, struct source_guard *out, bool *exists, struct error *err)
 {
     enum object_kind kind;
@@ -90,7 +90,8 @@ enum status source_guard_error(const char *path, struct error *err)
                       "of a file that is still being written");
 }
 
-/* Fails unless `info` matches the guard. `result` is that of the stat() or fstat() that filled `info`. */
+/* Fails unless `info` has the inode, size and times recorded in `guard`. `result` is that of the stat() or fstat()
+ * that filled `info`. */
 static enum status compare(const struct source_guard *guard, int result, const struct stat *info, const char *path,
                            struct error *err)
 {

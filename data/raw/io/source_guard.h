@@ -22,10 +22,11 @@ struct source_guard {
 };
 
 struct source_guard source_guard_of(const struct stat *info);
-/* Makes the guard of an object. The address takes the place of the inode, and the times are those of the store. */
+/* Describes the current version of an object in a store, so that a change can be detected. The address takes the
+ * place of the inode, and the times are those of the store. */
 struct object_version;
 struct source_guard source_guard_of_object(const char *address, const struct object_version *version);
-/* Gives the present state of a path. Returns false unless it leads to a regular file or an object. */
+/* Gives the present inode, size and times of a path. Returns false unless it leads to a regular file or an object. */
 bool source_guard_of_file(const char *path, struct source_guard *out);
 bool source_exists(const char *path);
 bool source_guard_equal(const struct source_guard *a, const struct source_guard *b);
@@ -36,7 +37,7 @@ static inline int64_t source_guard_seconds(const struct source_guard *g)
     return g->modified_ns / 1000000000 - (g->modified_ns % 1000000000 < 0);
 }
 
-/* Takes the guard of a file. ST_NOINPUT if it does not exist. */
+/* Records a file's inode, size and times, for a later source_guard_check(). ST_NOINPUT if it does not exist. */
 enum status source_guard_take(const char *path, struct source_guard *out, struct error *err) MUST_USE;
 /* Checks that a file is unchanged. ST_NOINPUT if the path leads to another file, to none, or to changed contents. */
 enum status source_guard_check(const struct source_guard *guard, const char *path, struct error *err) MUST_USE;

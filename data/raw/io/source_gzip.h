@@ -18,8 +18,8 @@ struct source_gzip;
 struct source_gzip *source_gzip_open(source_gzip_input *input, void *arg);
 void source_gzip_close(struct source_gzip *g);
 
-/* Gives the next decompressed block, valid until the next call, and returns its length.
- * Returns 0 after damage, at the end of the file, and at bytes that begin no member. */
+/* Gives the next decompressed block, valid until the next call, and returns its length. Returns 0 after damage, at
+ * the end of the file, and at bytes that begin no gzip member. */
 size_t source_gzip_read(struct source_gzip *g, const void **block);
 /* Describes the damage that ended the reading, or returns NULL. */
 const char *source_gzip_damage(const struct source_gzip *g);
@@ -27,8 +27,8 @@ const char *source_gzip_damage(const struct source_gzip *g);
  * the last member ends. */
 uint64_t source_gzip_bytes_in(const struct source_gzip *g);
 
-/* Appends n bytes to `out` as one member, which holds no name or time. When memory is short,
- * it sets out->failed. */
+/* Compresses n bytes, and appends them to `out` as one gzip member, which holds no name or time. When memory is
+ * short, it sets out->failed. */
 void source_gzip_compress(const void *bytes, size_t n, struct buffer *out);
 
 #endif

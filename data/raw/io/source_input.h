@@ -10,7 +10,7 @@
 
 struct source_input {
     const char *path;             /* borrowed; NULL while the input is closed */
-    struct source_guard guard;    /* the input's state when it was opened */
+    struct source_guard guard;    /* the input's inode, size and times when it was opened */
     int fd;                       /* the descriptor if the input is a file, or -1 */
     struct object_reader *object; /* the reader if the input is in object storage, or NULL */
 };

@@ -8,10 +8,11 @@
 
 /* The keys whose rows `where` has dropped. A zeroed struct is empty. A `file` is that of raw_reader_file(). */
 struct dropped_keys {
-    uint64_t n_harmless; /* so many more dropped rows hide nothing (replace_rule.h) */
+    uint64_t
+        n_harmless; /* how many of the next dropped rows do not hide their keys' rows in other files (replace_rule.h) */
     struct key_set hashes;
     const char *file;   /* the file of the last dropped key */
-    size_t n_of_others; /* so many first hashes come from other files than `file` */
+    size_t n_of_others; /* the first so many of `hashes` come from other files than `file` */
 };
 
 static inline enum status dropped_keys_add(struct dropped_keys *d, const char *file, uint64_t hash, struct error *err)
@@ -26,8 +27,8 @@ static inline enum status dropped_keys_add(struct dropped_keys *d, const char *f
     return mem_error(err, "keys of a side table", d->hashes.n * sizeof hash);
 }
 
-/* Whether another file has dropped this key, and so hides its row. Within one file, `where` may choose among the
- * rows of a key. */
+/* Whether `where` has dropped this key's row in another file, which hides its row in this file too. Within one file,
+ * `where` may choose among the rows of a key. */
 static inline bool dropped_keys_hide(const struct dropped_keys *d, const char *file, uint64_t hash)
 {
     const uint32_t at = key_set_find(&d->hashes, hash);

@@ -23,9 +23,9 @@ enum {
 
 struct logged_event {
     struct moment at;
-    uint64_t cells; /* offset in its batch's cells: per column a 32-bit length, and bytes */
+    uint64_t cells; /* where its columns lie in its batch of files: per column a 32-bit length, and bytes */
     uint32_t batch;
-    _Atomic uint32_t n_used; /* rows have taken at least so many events, from this one on */
+    _Atomic uint32_t n_used; /* rows have found at least so many consecutive events, from this one on */
 };
 
 struct batch_of_events {
@@ -89,8 +89,8 @@ static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
                                                   "it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
 }
 
-/* Counts a row for a warning. The cache needs the count of each range. Other readers get one warning at
- * their end. */
+/* Counts a row for a warning. While data is prepared for the cache, which needs the count of each file range, it
+ * warns at once. Other readers get one warning at their end. */
 static void count_row(const struct events *e, _Atomic uint64_t *count, void (*warn)(const struct events *, uint64_t))
 {
     if (e->is_finished && read_warnings_current())
@@ -171,7 +171,7 @@ enum status events_index(struct events *e, struct time_span period, struct time_
     for (size_t slot = 0, i = 0; slot <= n_slots; slot++) {
         e->directory[slot] = (uint32_t)i;
         for (; i < e->n && e->v[i].at.key >> e->shift == slot; i++)
-            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* the event's neighbours may be new */
+            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* new events may now lie among the used ones that follow */
     }
     e->complete = period;
     return copy_spans(&e->unknown, unknown, err);
@@ -213,9 +213,9 @@ static uint32_t first_from(const struct events *e, uint64_t key, double time)
     return low;
 }
 
-/* Counts the events of a window that no row has taken before. It jumps over the others, and leaves
- * longer jumps behind, so that a busy key does not take quadratic time. Threads may shorten each
- * other's jumps, which only costs time. */
+/* Marks the events in a row's window as found, and counts those that no row has found before. It jumps over the
+ * others by n_used, and lengthens those jumps, so that a busy key does not take quadratic time. Threads may shorten
+ * each other's jumps, which only costs time. */
 static void mark_used(struct events *e, uint32_t first, uint32_t end)
 {
     for (uint32_t i = first, n; i < end; i += n ? n : 1) {
@@ -338,7 +338,8 @@ void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id),
 
 /* ---- reading ---- */
 
-/* The reader of an event log's files. It reads the columns of the moments, those of `where`, and the kept ones. */
+/* The reader of an event log's files. It reads the columns of the key and the time, those of `where`, and those that
+ * are joined. */
 struct events_reader {
     struct events *e;
     const struct events_batch *batch;
@@ -440,7 +441,8 @@ static enum status note_time(struct time_list *l, double time, struct error *err
     return ST_OK;
 }
 
-/* Adds the reader's current row as an event or a heartbeat. ST_DATA means a bad row. */
+/* Adds the reader's current row as an event or, if it has no key, as a sign that the log was being written. ST_DATA
+ * means a bad row. */
 static enum status add_row(struct events_reader *r, struct error *err)
 {
     const struct raw_field *fields = raw_reader_fields(r->rows);

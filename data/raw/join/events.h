@@ -21,13 +21,13 @@ enum status events_create(const struct join_cfg *cfg, const char *const *names, 
 void events_destroy(struct events *e);
 const char *const *events_columns(const struct events *e, size_t *n);
 
-/* What reading a batch has found. */
+/* What events_add() has found in a batch of an event log's files. */
 struct events_read {
     uint64_t n_rows;  /* rows that are not bad */
     uint64_t n;       /* events that have a key and a time, and pass `where` */
     uint64_t n_until; /* those events with a time up to events_batch.until */
-    /* The periods that the times of all rows cover. A row without any column of the key and of `match` is a
-     * heartbeat. */
+    /* The periods that the times of all rows cover. That includes *heartbeats*: rows without any column of the key
+     * and of `match`, which only show that the log was being written. */
     struct time_stretches stretches;
 };
 
@@ -41,12 +41,12 @@ struct events_batch {
 enum status events_add(struct events *e, const struct events_batch *batch, struct bad_rows *bad,
                        struct events_read *out, struct error *err) MUST_USE;
 bool events_has(const struct events *e, uint64_t id);
-/* Drops the batches for which keep() is false. */
+/* Drops the events of each batch of files for whose id keep() is false. */
 void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id), const void *arg);
 
-/* Makes the table ready for events_find() after batches have come or gone. It has all events of
- * `period`, but knows nothing about rows whose times lie within one of the `unknown` periods, which
- * are in order and apart. They are copied. */
+/* Makes the table ready for events_find() after events have been added or dropped. It has all events of `period`,
+ * but knows nothing about rows whose times lie within one of the `unknown` periods, which are in order and apart.
+ * They are copied. */
 enum status events_index(struct events *e, struct time_span period, struct time_spans unknown,
                          struct error *err) MUST_USE;
 
@@ -66,11 +66,12 @@ enum event_match {
 enum event_match events_find(struct events *e, struct moment row, struct text *texts, struct raw_field *fields,
                              double *happened);
 
-/* Events that a row has found for the first time: as its earliest one, or as a further one. */
+/* How many events rows have found for the first time: as the earliest in a row's window, which is joined, or as a
+ * further one. */
 struct events_used {
     uint64_t joined, repeated;
 };
-/* Returns how many events of the batch `id` rows have used since the last call. */
+/* Returns how many events of the batch of files `id` rows have found since the last call. */
 struct events_used events_take_used(struct events *e, uint64_t id);
 /* Returns how many rows since the last call got no labels only for lack of their key or time. */
 uint64_t events_take_unmatchable(struct events *e);
@@ -78,9 +79,10 @@ uint64_t events_take_unmatchable(struct events *e);
 /* Whether the table has all events of a row at this time. */
 bool events_cover(const struct events *e, double time);
 
-/* Copies the result of stretches_doubtful(), which changes no label. */
+/* Stores the periods without events that may be outages (stretches_doubtful()). They change no label. */
 enum status events_set_doubtful(struct events *e, struct time_spans silences, struct error *err) MUST_USE;
-/* Whether a row at this time lies in a silence of events_set_doubtful(), and is covered all the same. */
+/* Whether a row at this time gets its label although it lies in a possible outage of the event log
+ * (events_set_doubtful()). */
 bool events_doubt(const struct events *e, double time);
 
 #endif

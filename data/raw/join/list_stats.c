@@ -19,7 +19,7 @@ struct list_stats {
     const char *const *names;
     size_t n;
     struct text_set keys;
-    uint64_t *counts; /* [keys, 1 + n] all rows, then those with a 1 per column */
+    uint64_t *counts; /* [keys, 1 + n] for each key, all its rows, and then those with a 1 in each column */
     uint64_t *totals; /* [1 + n] sums over all keys */
     size_t capacity;
     char (*digits)[NUMBER_TEXT]; /* [n] the numbers of the last row returned, as texts */

@@ -17,7 +17,8 @@ struct moment_way {
     const struct values_cfg *values;
     uint64_t seed;
     bool trims; /* spaces around the key's values do not count, as in side tables */
-    /* Whether misread values give warnings. For the rows that look up events, those come from elsewhere. */
+    /* Whether times that are probably misread give warnings. For the main rows that look up events, other code gives
+     * those. */
     bool is_watched;
     struct moment_expr time, *of;
     size_t n_of;
@@ -66,7 +67,7 @@ static enum status parse_key(struct moments *m, struct moment_way *w, const stru
     return ST_OK;
 }
 
-/* Adds a way to read moments, whose key is made of `first` and `more`. */
+/* Adds a way to read a key and a time from a row. The key is made of the expressions in `first` and `more`. */
 static enum status add(struct moments *m, struct moment_way way, const struct text_cfg *time,
                        const struct list_cfg *first, const struct list_cfg *more, const struct raw_columns *known,
                        struct error *err)

@@ -13,26 +13,26 @@ struct moment {
     double time;  /* in seconds; NaN: missing */
 };
 
-/* The ways in which moments are read from a row, numbered in the order of adding. A zeroed
- * struct has none. Threads may share it once all are added. */
+/* One or more ways to read a key and a time from a row, numbered in the order of adding. A zeroed struct has none.
+ * Threads may share it once all are added. */
 struct moments {
-    struct raw_names columns; /* the columns that the ways read */
+    struct raw_names columns; /* the columns that the expressions of the keys and times read */
     struct moment_way *ways;
     size_t n, capacity;
     struct arena arena;
 };
 void moments_close(struct moments *m);
 
-/* The moments_add functions add a way to read a moment. `known` has the columns of the rows, and the configuration
- * is borrowed. */
-/* Adds a way that reads the key of an event log, with the time of either an event or a row. */
+/* The moments_add functions each add a way to read a key and a time from a row. `known` has the columns of the rows,
+ * and the configuration is borrowed. */
+/* Adds a way to read a row's key for an event log, together with `time`: that of an event, or that of a main row. */
 enum status moments_add_events(struct moments *m, const struct join_cfg *cfg, const struct text_cfg *time,
                                const struct raw_columns *known, struct error *err) MUST_USE;
-/* Adds a way that reads data.time, with a key that is never missing. */
+/* Adds a way to read a row's data.time, with a key that is never missing. */
 enum status moments_add_time(struct moments *m, const struct data_cfg *data, const struct raw_columns *known,
                              struct error *err) MUST_USE;
 
-/* Whether the fields of m->columns have a value for any part of this way's key. */
+/* Whether a row has a value for any column of the key with the number `way`. The fields are those of m->columns. */
 bool moments_have_key_part(const struct moments *m, size_t way, const struct raw_field *fields);
 
 /* One thread's memory for reading, zeroed at first. */
@@ -42,7 +42,8 @@ struct moment_scratch {
 };
 void moment_scratch_close(struct moment_scratch *s);
 
-/* Reads a row's moments into out[m->n], from the fields of m->columns. ST_DATA means a bad row. */
+/* Reads each of a row's pairs of key and time into out[m->n], from the fields of m->columns. ST_DATA means a bad
+ * row. */
 enum status moments_read(const struct moments *m, const struct raw_field *fields, struct moment_scratch *s,
                          struct moment *out, struct error *err) MUST_USE;
 

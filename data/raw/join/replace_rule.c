@@ -26,7 +26,8 @@ enum replace_rule replace_rule_of(const struct join_cfg *join)
 /* The *tail* of a table is its last files, as far as `where` keeps none of their rows. */
 struct tail {
     uint64_t n_rows;
-    uint64_t n_kept, n_hidden; /* the rows that pass `where`; those of them with a key of the tail */
+    uint64_t n_kept,
+        n_hidden; /* the rows that pass `where`; those of them whose key is also in the last, rejected files */
 };
 
 /* A scan of a side table. It reads the key, the inputs of `as_of`, and then those of `where`. */
@@ -152,8 +153,9 @@ static bool has_upper_bound(const char *text)
     return false;
 }
 
-/* Whether the tail's files look like later snapshots, since they would hide most kept rows. An upper bound such as
- * `day <= 2` suggests dates. `hidden == 0` or `stock > 0` may really take down many items. */
+/* Whether a side table's last files, of which `where` keeps no row, look like later snapshots, since they would hide
+ * most kept rows. An upper bound such as `day <= 2` suggests dates. `hidden == 0` or `stock > 0` may really take
+ * down many items. */
 static bool are_snapshots(const struct join_cfg *join, const struct tail *t)
 {
     const double most_hidden = has_upper_bound(join->source.where.text) ? 0.5 : 0.9;

@@ -10,8 +10,9 @@
 
 /* The keys that are being prefetched, for one table and one thread. A zeroed struct is ready. */
 struct side_ahead {
-    uint64_t at_directory, at_keys; /* the hashes whose next step reads the directory, and the keys */
-    size_t at_offsets;              /* the row whose next step reads the offsets */
+    uint64_t at_directory,
+        at_keys;       /* the key hashes whose next prefetch is of the table's hash directory, and of its keys */
+    size_t at_offsets; /* the row whose cell offsets are prefetched next */
 };
 
 /* Whether the table is large enough for prefetching. A smaller one stays in the processor's cache. */
@@ -20,8 +21,8 @@ static inline bool side_ahead_pays(const struct side_table *t)
     return t->keys.n >= 8192;
 }
 
-/* Begins to prefetch for key[n] of a row that comes four or more rows later, unless a text is empty. It looks only
- * at the oldest layer. */
+/* Begins to prefetch the side table's row for key[n], which is looked up four or more rows later, unless a text is
+ * empty. It ignores t->newer. */
 void side_ahead_add(struct side_ahead *a, const struct side_table *t, const struct values_cfg *values,
                     const struct text *key, size_t n);
 

@@ -58,7 +58,8 @@ static enum status same_hash(const struct side_rows *rows, uint64_t hash, struct
 
 /* ---- one row for each key ---- */
 
-/* Sorts hashes with their rows by insertion, since only the few keys of one entry of the directory are out of order. */
+/* Sorts key hashes with their rows by insertion. That is fast, since only the few keys that share a slot of the hash
+ * directory are out of order. */
 static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
 {
     for (size_t i = 1; i < n; i++) {
@@ -74,8 +75,8 @@ static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
     }
 }
 
-/* A counting sort: each entry of the directory first tells where its keys end, and moves back to their
- * beginning as they are placed. The threads place the keys of an entry in any order, which the last step sorts. */
+/* A counting sort of keys into the hash directory: each slot first tells where its keys end, and moves back to their
+ * beginning as they are placed. The threads place the keys of a slot in any order, which the last step sorts. */
 struct indexing {
     const struct side_table *table;
     const struct side_rows *read;

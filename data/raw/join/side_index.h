@@ -10,7 +10,7 @@
  */
 enum { SIDE_INDEX_DATED_BYTES = 56 };
 
-/* The key of a row that has been read, which is in the cells after its n_cells. */
+/* The key of a side table's row, which is stored in the cells after the row's n_cells. */
 struct side_row_key {
     struct text columns[JOIN_MAX_KEYS]; /* results of side_key() */
     size_t n;

@@ -58,11 +58,12 @@ struct side_reader {
     struct expr *where; /* selects the table's rows; NULL: all rows */
     struct expr *as_of; /* gives a row's time; NULL: the table is not dated */
 
-    struct side_thread alone; /* its reader is NULL if the table is stored statistics */
-    enum status failure;      /* to be returned after the last batch */
+    struct side_thread
+        alone;           /* the calling thread's own reading; it has no reader if the table is stored list statistics */
+    enum status failure; /* to be returned after the last batch */
     struct error why;
 
-    /* For a table of list statistics: the counts, in which rows with the same key are one. */
+    /* For a table of list statistics: the counts, in which rows with the same key are added up. */
     struct list_stats *tally;
     struct stored_stats kept;
     struct raw_field *kept_fields; /* [n_columns] */
@@ -342,7 +343,8 @@ static void put_last_file_first(struct raw_ranges *all)
     }
 }
 
-/* Takes the guard of each file. Returns false unless all ranges are small, and still cover their files. */
+/* Records each file's size and times, to detect changes. Returns false unless all ranges are small, and still cover
+ * their files. */
 static bool guard_files(struct side_reader *r)
 {
     const struct raw_ranges *all = &r->ranges;
@@ -382,8 +384,8 @@ static void close_thread(struct side_thread *t)
     buffer_close(&t->batch.text);
 }
 
-/* Prepares the threads, or leaves the files to the caller alone if they do not suit threads. That reader also
- * reports their faults. */
+/* Prepares the reading threads, or leaves the files to the calling thread if they do not suit threads. That thread
+ * then also reports what is wrong with the files. */
 static enum status open_threads(struct side_reader *r, struct error *err)
 {
     const struct source_cfg *source = &r->spec->cfg->source;
@@ -421,7 +423,7 @@ static enum status parse_expression(const struct source_cfg *source, const struc
 
 static enum status list_columns(struct side_reader *r, struct error *err)
 {
-    /* Statistics are the same whoever reads them. */
+    /* List statistics use no markers of missing values, so that they are the same whichever feature reads them. */
     static const struct list_cfg nothing;
     const struct raw_join_spec *spec = r->spec;
     const struct items_cfg *items = &spec->cfg->source.items;
@@ -435,7 +437,7 @@ static enum status list_columns(struct side_reader *r, struct error *err)
     for (size_t k = 0; k < n_keys; k++) r->names[k] = spec->cfg->keys.v[k];
     if (items->given) TRY(list_stats_create(&spec->cfg->source, spec->names, spec->n, &r->tally, err));
     for (size_t i = 0; i < spec->n; i++) {
-        /* A row counts by its key. */
+        /* The column of counts has no input of its own, so it reads the key. */
         const bool counts = items->count && !strcmp(items->count, spec->names[i]);
         r->names[n_keys + i] = counts ? r->names[0] : spec->names[i];
         r->missing[n_keys + i] = items->given ? &nothing : spec->missing[i];

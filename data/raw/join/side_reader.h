@@ -13,7 +13,7 @@ struct side_row {
     uint64_t hash; /* of the row's key and time */
     double time;   /* the row's time; 0 in a table that is not dated */
     const char *file;
-    uint64_t line;  /* the row's line in its file; 0 for statistics, which have no single line */
+    uint64_t line;  /* the row's line in its file; 0 for list statistics, which have no single line */
     bool is_wanted; /* it passes `where`; other rows come only with `replace` */
 };
 
@@ -49,7 +49,7 @@ enum side_reading {
 };
 
 struct side_reader;
-/* Opens a reader of a side table. The spec and the ledger are borrowed. Close *out also after a failure. */
+/* Opens a reader of a side table. `spec` and `bad` are borrowed. Close *out also after a failure. */
 enum status side_reader_open(const struct raw_join_spec *spec, struct bad_rows *bad, enum side_reading how,
                              struct side_reader **out, struct error *err) MUST_USE;
 void side_reader_close(struct side_reader *r);

@@ -18,20 +18,22 @@
 /* Hashes all settings that affect the statistics of a join with `items`. */
 struct source_hash stored_stats_recipe(const struct join_cfg *join);
 
-/* Append the two parts of the stored statistics. stored_stats_put_files() is quick once the files are converted.
- * stored_stats_put_rows() computes the table within `limit` bytes and appends its names and rows. Bad rows are
- * skipped here, because preparing the data reports them. */
+/* Append the two parts of the stored list statistics: their files, and their rows. stored_stats_put_files() is quick
+ * once the files are converted. stored_stats_put_rows() computes the table within `limit` bytes and appends its
+ * names and rows. Bad rows are skipped here, because preparing the data reports them. */
 enum status stored_stats_put_files(const struct join_cfg *join, struct buffer *out, struct error *err) MUST_USE;
 enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit, struct buffer *out,
                                   struct error *err) MUST_USE;
 
-/* A reader of join->kept. All texts that it returns point into those bytes. */
+/* A reader of the list statistics that a model has stored, in join->kept. All texts that it returns point into those
+ * bytes. */
 struct stored_stats {
     size_t n_files, n_rows, width;
     const char *file, *row; /* the next file and the next row to read */
     const char *names;
 };
-/* Opens a reader of join->kept. ST_DATA if the bytes are not a table with the join's columns. */
+/* Opens a reader of a model's stored list statistics, join->kept. ST_DATA if the bytes are not a table with the
+ * join's columns. */
 enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *out, struct error *err) MUST_USE;
 /* Returns the next of n_files files. The path is that of the original file. */
 struct raw_converted stored_stats_file(struct stored_stats *k);

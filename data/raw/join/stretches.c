@@ -8,11 +8,11 @@ enum {
     LEAST_SILENCE_S = 3600,
     DAY_S = 24 * 3600,
     WEEK_S = 7 * DAY_S,
-    EVENTS_MISSED = 20, /* events lacking in a long silence; by chance, once in 500 million */
-    EVENTS_AT_EDGE = 8, /* mean distances by which a log may extend beyond its first and last event */
+    EVENTS_MISSED = 20, /* a silence is long if so many events were due in it; by chance, once in 500 million */
+    EVENTS_AT_EDGE = 8, /* a log covers up to so many mean distances between events beyond its first and last one */
     SLACK_S = 60,
     FEW = 8,
-    SMALL = 20 /* a stretch is small below 1 / SMALL of the largest */
+    SMALL = 20 /* a covered period is small below 1 / SMALL of the largest */
 };
 
 static double long_silence(const struct time_list *times)
@@ -22,8 +22,8 @@ static double long_silence(const struct time_list *times)
     return fmax(LEAST_SILENCE_S, EVENTS_MISSED * seconds / fmax((double)times->n - 1, 1));
 }
 
-/* The end of a stretch. Its last few times are ignored if they lie far after the others, since they
- * come from clocks that are ahead. A stretch with few times is taken as it is. */
+/* Returns the time that a covered period of the log reaches. Its last few times are ignored if they lie far after
+ * the others, since they come from clocks that are ahead. A period with few times is taken as it is. */
 static double reached_by(const double *sorted, size_t n)
 {
     size_t n_doubted = n < FEW ? 0 : 1 + n / SMALL;
@@ -101,12 +101,12 @@ static double mean_distance(struct time_stretches sorted)
     return n > 1 ? seconds / (double)(n - 1) : (double)LEAST_SILENCE_S / EVENTS_AT_EDGE;
 }
 
-/* The periods between the stretches of a log. */
+/* The periods without events between those that an event log covers. */
 struct silences {
-    struct time_spans spans; /* in order, without those that a heartbeat vouches for */
+    struct time_spans spans; /* the silences in order, except where rows without a key show that the log was running */
     struct time_span log;
     double chance_length; /* a silence of up to this length may be chance */
-    double common_length; /* 0 if silences are rare */
+    double common_length; /* a length that silences often reach; 0 if they are rare */
 };
 
 static double length_of(struct time_span x)
@@ -190,14 +190,14 @@ static struct time_span inner_part(const struct silences *all, struct time_span 
     return (struct time_span){x.first + all->chance_length / 2, x.last - all->chance_length / 2};
 }
 
-/* The times of the rows that a long silence leaves without a label. */
+/* Returns the times of the rows that get no label because of a long silence of the event log. */
 static struct time_span rows_of_silence(const struct silences *all, struct time_span x, double early, double wait)
 {
     const double most_factor = 1.75; /* a lost day doubles the silence between two dates */
     if (recurs(all, x, DAY_S) != RARELY || recurs(all, x, WEEK_S) != RARELY)
         return (struct time_span){x.first + early, x.last - wait};
-    /* The silence may be a holiday or an outage. Only an outage has rows in it, and the warning about those rows
-     * then reveals it. */
+    /* The silence may be a holiday or an outage. Only in an outage does the main log have rows, and the warning that
+     * those get no label then reveals it. */
     if (length_of(x) < fmin(wait, most_factor * all->common_length)) return inner_part(all, x);
     return (struct time_span){x.first - wait, x.last + early};
 }
@@ -211,8 +211,8 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
     qsort(s.v, s.n, sizeof *s.v, compare_firsts);
     const struct silences all = find_silences(s, arena);
     const double edge = EVENTS_AT_EDGE * mean_distance(s);
-    /* At both ends only a whole window counts, because the windows of the first and last rows
-     * of any sound log reach beyond its events. */
+    /* At both ends of the event log, a row loses its label only if its whole window lies outside. The windows of the
+     * first and last rows of any sound log reach beyond its events. */
     rows.v[0].last = all.log.first - edge - wait;
     for (size_t i = 0; i < all.spans.n; i++)
         if (length_of(all.spans.v[i]) > all.chance_length)

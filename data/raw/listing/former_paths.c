@@ -22,7 +22,7 @@ static void split(const char *text, struct pattern *out)
     if (!out->glob) out->glob = "";
 }
 
-/* Reads the fixed part as a folder, and gives the length with which its files begin. */
+/* Ends the pattern's part before its wildcards with a slash, as a folder, and returns its length. */
 static size_t end_with_slash(struct pattern *p)
 {
     size_t n = strlen(p->fixed);
@@ -108,8 +108,8 @@ static void join(const struct pattern *p, const char *rest, char out[PATH_MAX])
     if (snprintf(out, PATH_MAX, "%s%s", p->fixed, rest) >= PATH_MAX) out[0] = '\0';
 }
 
-/* Takes the pattern that ends most like the path, or like one of its folders from byte `first` on. Of equal ones,
- * `likely` wins. False if none has a name in common. */
+/* Guesses a file's former path from the old pattern whose last folder names match most of those in `path`, or in one
+ * of its folders from byte `first` on. Of equal ones, the pattern `likely` wins. False if none has a name in common. */
 static bool guess_by_names(const struct list_cfg *then, size_t likely, const char *path, size_t first,
                            char out[PATH_MAX])
 {
@@ -157,7 +157,7 @@ void former_path_guess(const struct list_cfg *then, const struct list_cfg *now, 
     split(then->v[own], &p);
     if (are_paired && !may_match(p.glob, f.rest) && guess_by_beginning(then->v[own], now->v[own], path, out)) return;
     if (!are_paired || !end_alike(then->v[own], now->v[own])) {
-        /* A folder above the pattern's own may have the old name by chance. */
+        /* Match only from the new pattern's own folder on, since one above it may have the old name by chance. */
         const size_t first = are_paired ? (size_t)(f.rest - path) : 0;
         if (guess_by_names(then, own, path, first, out)) return;
     }

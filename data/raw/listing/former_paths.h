@@ -11,7 +11,8 @@
 #include "common/base/containers/sets.h"
 #include "common/config/settings.h"
 
-/* Gives the path under the patterns `then` of a file that the patterns `now` have found. */
+/* Guesses the path that a file had before it moved. The patterns `now` have found it at `path`, and the patterns
+ * `then` found it before. */
 void former_path_guess(const struct list_cfg *then, const struct list_cfg *now, const char *path, char out[PATH_MAX]);
 
 bool former_patterns_are_same(const struct list_cfg *a, const struct list_cfg *b);

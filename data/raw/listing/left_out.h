@@ -7,7 +7,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/config/settings.h"
 
-/* The hash by which a list knows a file of a source. */
+/* Returns the hash that stands for a source's file in a list of left-out files. */
 uint64_t left_out_entry(const struct source_cfg *source, const char *path);
 
 /* Appends a file to a list of left-out files. A list is a text, so ranks can send it and two lists can be joined. ""

@@ -1,5 +1,5 @@
-/* A walk takes a pattern part by part. Once the parts are used up, all that is below counts. In
- * a table, the log takes the place of the folders. */
+/* A walk through the folders matches a pattern name by name. Once the pattern is used up, all that is below counts.
+ * In a table such as Delta Lake, its transaction log lists the files instead. */
 #include "data/raw/listing/listing.h"
 
 #include <errno.h>
@@ -18,11 +18,11 @@
 
 struct walk {
     const struct listing *l;
-    double since; /* what was seen of a store before this time is asked for again */
+    double since; /* a listing of an object store from before this time is made again */
     bool is_glob;
     bool takes_folders; /* folders that the glob matches count too */
     size_t n_files, n_matches;
-    const struct table_format *table; /* the format of the last table that was met */
+    const struct table_format *table; /* the format, such as Delta Lake, of the last table that was met */
     char path[PATH_MAX];
 };
 
@@ -58,8 +58,8 @@ static enum status report(const struct walk *w, enum status st, const struct err
     return st;
 }
 
-/* Reports that w->path cannot be read. Files come and go in a followed folder, and a glob
- * passes over what is not there or, with a warning, what belongs to others. */
+/* Reports that w->path cannot be read, unless that is harmless. Files come and go in a followed folder. A glob
+ * passes over what is not there, or what it has no permission to read, with a warning. */
 static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, int code, struct error *err)
 {
     struct error why;
@@ -77,8 +77,8 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
 
 /* ---- tables ---- */
 
-/* Refuses a table whose log cannot be read. With a glob it only gets a warning, because the user may know that its
- * rows were only ever appended. */
+/* Refuses a table, such as Iceberg, whose transaction log cannot be read. With a glob it only gets a warning,
+ * because the user may know that its rows were only ever appended. */
 static enum status without_log(const struct walk *w, const char *root, const char *why, struct error *err)
 {
     static atomic_flag warned = ATOMIC_FLAG_INIT;
@@ -100,7 +100,8 @@ static enum status without_log(const struct walk *w, const char *root, const cha
     return ST_OK;
 }
 
-/* Visits the live files in the folder f, whose path in the table is `inside`. */
+/* Visits the files in the folder f that the table's transaction log lists as current. `inside` is the folder's path
+ * within the table. */
 static enum status walk_log(struct walk *w, const struct folder *f, const struct table_log *log, const char *inside,
                             struct error *err)
 {
@@ -118,7 +119,7 @@ static enum status walk_log(struct walk *w, const struct folder *f, const struct
     return ST_OK;
 }
 
-/* Sets *done if the folder lies in a table whose log has decided on its files. */
+/* If the folder lies in a table such as Delta Lake, visits its files by the transaction log, and sets *done. */
 static enum status walk_table(struct walk *w, const struct folder *f, bool *done, struct error *err)
 {
     char real[PATH_MAX], root[2 * PATH_MAX];
@@ -190,8 +191,8 @@ static enum status walk_entry(struct walk *w, const struct folder *f, struct sto
     if ((size_t)snprintf(w->path + f->length, space, "%s", e.name) >= space)
         return unreadable(w, false, false, ENAMETOOLONG, err);
     enum name_kind name = name_kind_of(e.name, part);
-    /* A glob of a finished source takes the auxiliary files that a shell would give it. A bare
-     * star rather means the folder, so there they are reported, unless they are empty. */
+    /* A glob of a finished source takes the auxiliary files, such as markers and checksums, that a shell would give
+     * it. A bare star rather means the whole folder, so there they are only reported, unless they are empty. */
     bool as_in_shell = part && !rest && !w->l->followed && !w->takes_folders;
     bool is_auxiliary = name == NAME_AUXILIARY || is_done_file(w, e.name);
     if (is_auxiliary && !as_in_shell) return ST_OK;
@@ -240,7 +241,8 @@ static bool is_inside_itself(const struct folder *f)
     return false;
 }
 
-/* Walks w->path. The folders above it are known to be no tables, unless `may_be_in_table`. */
+/* Lists the folder w->path. Unless `may_be_in_table`, it is known that no folder above it is a table such as Delta
+ * Lake. */
 static enum status walk_folder(struct walk *w, struct folder *f, bool may_be_in_table, struct error *err)
 {
     struct storage_info info;
@@ -284,7 +286,8 @@ const char *listing_fixed_part(const char *glob, char out[PATH_MAX])
     return *glob ? rest : NULL;
 }
 
-/* Takes w->path as it is. A file that is named counts, whatever its name and its table say. */
+/* Takes w->path literally, and not as a glob. A file that is named so counts, even if its name looks temporary or a
+ * table's transaction log omits it. */
 static enum status walk_named(struct walk *w, struct error *err)
 {
     struct storage_info info;
@@ -334,8 +337,8 @@ static enum status nothing_found(const struct walk *w, const char *pattern, stru
                       "temporary names such as *.tmp");
 }
 
-/* Starts to follow the store that a pattern names. Sets *is_known unless it has never answered. After that, the
- * objects that are known still count while it is away. */
+/* Starts to poll the object store that a pattern names. Sets *is_known if the store has ever answered. From then on,
+ * the known objects still count while it is unreachable. */
 static enum status follow_store(struct walk *w, const char *pattern, bool *is_known, struct error *err)
 {
     struct error why;

@@ -12,22 +12,22 @@
 #include "data/raw/listing/storage.h"
 #include "data/raw/listing/tables.h"
 
-/* The nearest done file in a file's folder or above it. */
+/* The nearest marker of completion, such as _SUCCESS, in a data file's folder or above it. */
 struct done_file {
     bool exists;
     bool in_root;         /* it lies in the folder in which the pattern begins */
     size_t folder_length; /* the length of the path of its folder */
     int64_t modified_ns, changed_ns;
 };
-/* Whether the done file came after the file. Copying tools keep the times of modification, and
- * may bring the done file first, so the times of arrival must agree too. */
+/* Whether the marker of completion came after the data file. Copying tools keep the times of modification, and may
+ * bring the marker first, so the times of arrival must agree too. */
 bool done_file_covers(const struct done_file *done, const struct source_guard *file);
 
 struct listed_file {
     const char *path; /* valid during the call */
     bool temporary;   /* its name or a folder above it marks the file as temporary, so it does not count */
-    /* The format of the table whose log names the file, or NULL. Such a file needs no done file. Nobody has looked
-     * whether it exists. */
+    /* The format, such as Delta Lake, of the table whose transaction log names the file, or NULL. Such a file needs
+     * no done file. Nobody has looked whether it exists. */
     const struct table_format *table;
     struct done_file done;
     bool in_root;
@@ -36,23 +36,24 @@ struct listed_file {
 };
 
 struct listing {
-    /* Whether the source is followed. It then may not be a table that rewrites its rows, and need not exist yet. Its
-     * globs match files and folders alike; otherwise folders count where no file matches. */
+    /* Whether the source is a followed job's. It then need not exist yet, and may not be a table whose format moves
+     * old rows into new files. Its globs match files and folders alike; otherwise folders count where no file
+     * matches. */
     bool followed;
     const struct list_cfg *done_files; /* the names of done files, or NULL */
-    struct storage_changes *changes;   /* is told of every folder; or NULL */
+    struct storage_changes *changes;   /* watches each folder that is listed for changes; or NULL */
     enum status (*visit)(void *arg, const struct listed_file *f, struct error *err);
-    /* Is told of each folder or log that cannot be read, and the walk goes on. If it is NULL, the first of them ends
-     * the walk. */
+    /* Is told of each folder or table's transaction log that cannot be read, and the walk goes on. If it is NULL,
+     * the first of them ends the walk. */
     void (*unavailable)(void *arg, const struct error *why);
     void *arg;
-    /* A listing of a store that is younger than this is used again. That of a followed source is
+    /* A listing of an object store that is younger than so many seconds is used again. That of a followed source is
      * kept up to date by `changes`. */
     double reused_seconds;
 };
 
-/* Visits the files of a pattern, in no particular order. ST_USAGE for a table whose files cannot
- * be told. Unless the source is followed, ST_NOINPUT if no file counts. */
+/* Visits the files of a pattern, in no particular order. ST_USAGE for a table, such as Iceberg, whose current files
+ * cannot be determined. Unless the source is followed, ST_NOINPUT if no file counts. */
 enum status listing_walk(const struct listing *l, const char *pattern, struct error *err) MUST_USE;
 
 /* Copies what a glob says before its first wildcard, without the escapes. If there is a
@@ -71,8 +72,8 @@ struct found_files {
     size_t n, capacity;
     struct arena arena;
 };
-/* Lists a finished source in the order of raw_expand(), and warns of temporary files. A file
- * that a table's log names and that is missing is ST_NOINPUT. done_files may be NULL, and
+/* Lists the files of a source that is not followed, in the order of raw_expand(), and warns of temporary files. A
+ * file that a table's transaction log names and that is missing is ST_NOINPUT. done_files may be NULL, and
  * reused_seconds is that of struct listing. */
 enum status listing_find(const struct source_cfg *source, const struct list_cfg *done_files, double reused_seconds,
                          struct found_files *out, struct error *err) MUST_USE;

@@ -41,7 +41,8 @@ static bool resumes(const struct settings *then, const struct settings *run)
     return st == ST_OK && !n && !run->follow.enabled;
 }
 
-/* Gives the tree of `then` the run's patterns of one source. False if it keeps its own. */
+/* Copies one source's file patterns from the run's config.yaml into the tree of `then`, the checkpoint's settings.
+ * False if that keeps its own. */
 static bool take_patterns(struct settings *then, const struct source_cfg *old, const struct settings *run,
                           const struct source_cfg *now, const char *key)
 {
@@ -107,7 +108,7 @@ const char *present_paths_pattern(struct arena *arena, const char *folder, const
     return arena_printf(arena, "%s/%s", escaped, item);
 }
 
-/* Anchors a word that names a file. A program without a slash comes from PATH. */
+/* Puts `folder` before a command's word if it names a file there. A program without a slash comes from PATH. */
 const char *present_paths_word(struct arena *arena, const char *folder, const char *item, size_t place)
 {
     if (!present_paths_is_relative(item) || (!place && !strchr(item, '/'))) return item;

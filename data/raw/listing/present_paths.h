@@ -21,8 +21,8 @@ bool present_paths_is_relative(const char *path);
 typedef const char *present_paths_item(struct arena *arena, const char *folder, const char *item, size_t place);
 present_paths_item present_paths_pattern, present_paths_word;
 
-/* Makes the stored paths of all sources start at `home`, which is absolute or NULL. Those of --set stay as they are,
- * and so does the printed configuration. */
+/* Makes the relative paths that are stored for all sources start at the folder `home`, which is absolute or NULL.
+ * Those of --set stay as they are, and so does the printed configuration. */
 enum status present_paths_anchor(struct settings *s, const char *home, struct error *err) MUST_USE;
 /* Whether present_paths_anchor() has made `now` of `stored`. */
 bool present_paths_are_anchored(const struct list_cfg *now, const struct list_cfg *stored);

@@ -38,7 +38,8 @@ int storage_stat(const char *path, struct storage_info *out)
     struct stat info;
     *out = (struct storage_info){0};
     if (address_is(path)) return objects_stat(path, out);
-    /* A file that grows on another host would seem to rest. Old files are not worth a round trip. */
+    /* With cached attributes, a file that grows on another host would seem unchanged, so they are fetched afresh.
+     * Old files are not worth that round trip. */
     bool is_old = !stat(path, &info) && clock_unix_seconds() - (double)info.st_ctime > CLOCK_DOUBT_S;
     if (!is_old && shared_file_stat(path, &info)) return errno;
     *out = (struct storage_info){kind_of(IFTODT(info.st_mode)), source_guard_of(&info)};

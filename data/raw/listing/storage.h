@@ -11,15 +11,15 @@
 
 enum storage_kind { STORAGE_UNKNOWN, STORAGE_FILE, STORAGE_FOLDER, STORAGE_OTHER };
 
-/* Sets the error for an errno value that a storage function gave. A store's own words are kept until this thread's
- * next call. */
+/* Sets the error for an errno value that a storage function gave. An object store's own message is kept until this
+ * thread's next call. */
 enum status storage_error(const char *path, int code, struct error *err);
 
-/* Makes sure that this process has seen an object, or the list of a folder, since that time of clock_seconds(). For
- * an address, the other functions answer from what it has seen. `deep` says that the subfolders will be wanted too.
- * It does nothing for a path. */
+/* Makes sure that this process has asked the object store about an object, or listed a folder, since that time of
+ * clock_seconds(). For an address, the other storage functions answer from those results. `deep` says that the
+ * subfolders will be wanted too. It does nothing for a local path. */
 int storage_survey(const char *path, bool deep, double since);
-/* Surveys the folder of an object of which nothing is known, since more of its objects will be asked for. */
+/* Lists the folder of an object of which nothing is known yet, since more of its objects will be asked for. */
 void storage_survey_beside(const char *path);
 
 struct storage_info {
@@ -33,8 +33,8 @@ bool storage_has(const char *folder, const char *name);
 int storage_resolve(const char *path, char out[PATH_MAX]);
 /* Whether the files at this path get their times from this host's clock. */
 bool storage_is_local(const char *path);
-/* The seconds that have surely passed since one of the file's times; 0 or less if it proves
- * nothing. A file server's clock may be wrong, and some stores keep the times of the writer. */
+/* Returns the seconds that have surely passed since time_ns, one of the file's times; 0 or less if it proves
+ * nothing. A file server's clock may be wrong, and some object stores keep the times of the writer. */
 double storage_least_age(const char *path, int64_t time_ns);
 /* Reads a whole file, and appends a zero. The caller frees *text with mem_free(). */
 enum status storage_read(const char *path, char **text, size_t *n, struct error *err) MUST_USE;

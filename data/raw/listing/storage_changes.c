@@ -14,8 +14,8 @@
 #include "data/raw/objects/object_patience.h"
 #include "data/raw/objects/prefix_watch.h"
 
-/* The numbers of folders at addresses. An object appears whole, as if by a rename. A file of
- * HDFS or of another file system is seen while it grows. */
+/* The special numbers that storage_changes_add() gives folders at remote addresses. An object appears whole, as if
+ * by a rename. A file of HDFS or of another file system is seen while it grows. */
 enum { FOLDER_OF_OBJECTS = -2, FOLDER_OF_REMOTE_FILES = -3 };
 static const double FIRST_LOOK_SECONDS = 10;
 
@@ -139,7 +139,8 @@ bool storage_changes_await(struct storage_changes *c, double seconds)
             for (const char *at = events; at < events + n;) {
                 const struct inotify_event *e = (const void *)at;
                 enum storage_change k = e->mask & IN_MOVED_TO ? CHANGE_RENAMED : CHANGE_WRITTEN;
-                /* A change that finds no memory only delays its file, like another host's. */
+                /* If memory is short, the change is lost. That only delays its file until the next listing, as with
+                 * another host's changes. */
                 if (e->len) key_set_add(&c->heard, key_of(k, e->wd, e->name));
                 at += sizeof *e + e->len;
             }

@@ -55,9 +55,9 @@ int objects_stat(const char *address, struct storage_info *out)
     return 0;
 }
 
-/* Whether the store has `name` in the folder. The names are those of folders, or of files in one. Keys whose rights
- * end at a prefix are refused above it, where they can see no table either. An outage must not pass for that answer,
- * so it is left to the caller's next request to report. */
+/* Whether the object store has `name` in the folder. The name is that of a subfolder, or of a file in one.
+ * Credentials that are limited to a prefix are refused above it, which counts as "no". An outage must not pass for
+ * that answer, so it gives true, and the caller's next request reports it. */
 bool objects_has(const char *folder, const char *name)
 {
     char address[2 * PATH_MAX];

@@ -14,7 +14,7 @@ struct table_log {
     struct text_set paths; /* of all files that were ever added, relative to the table's folder */
     bool *live;            /* [paths.n] */
     size_t capacity;
-    /* Why the live files, read as they are, do not give the table's rows; else NULL. */
+    /* Why the table's current files, read as they are, do not give its rows; else NULL. */
     const char *unusable;
 };
 void table_log_close(struct table_log *log);

@@ -13,10 +13,11 @@ struct table_format {
     bool rewrites;    /* the format moves old rows into new files */
 };
 
-/* Whether a folder that has an entry of this name may be a table. */
+/* Whether this is the name of a transaction log's folder, so that the folder which has it may be a table such as
+ * Delta Lake. */
 bool tables_is_log_name(const char *name);
 
-/* Finds the table that an absolute path without links is in, or gives NULL. Shortens the path
+/* Finds the table, such as Delta Lake, that an absolute path without links is in, or gives NULL. Shortens the path
  * to the table's own folder. */
 const struct table_format *tables_find(char *path);
 

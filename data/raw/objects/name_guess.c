@@ -14,7 +14,8 @@ enum { MOST_SERIES = 32, GUESSED_SERIES = 4, LONGEST_NUMBER = 18, TIME_DIGITS = 
 
 struct series {
     uint64_t shape;
-    const struct object_node *last, *before; /* the series' last two names, by their numbers */
+    const struct object_node *last,
+        *before; /* the last two of the names that differ only in their digits, by their numbers */
 };
 
 static bool is_digit(char c)
@@ -22,7 +23,7 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* Hashes what is not a digit, and where the numbers are. */
+/* Hashes a name without the values of its numbers, so that names of one series get the same hash. */
 static uint64_t shape_of(const char *name)
 {
     uint64_t hash = 0;

@@ -39,6 +39,6 @@ enum status object_request(enum status (*request)(void *arg, struct error *err),
     remote_give_up_when(NULL);
     remote_set_patience(own);
     if (st == ST_IO && (follows || is_stopping())) return ST_STOPPED;
-    /* Keys that have expired may be renewed, so a followed file is worth another try. */
+    /* Credentials that have expired may be renewed, so a followed file is worth another try. */
     return st == ST_USAGE && follows ? ST_NOINPUT : st;
 }

@@ -1,6 +1,6 @@
-/* How long the requests of readers are repeated. While a job follows a store they outlast any
- * outage, since a reader that gave up would take its file for a broken one. A failing request ends
- * with ST_STOPPED once the followers are leaving, or the process is asked to stop. Thread-safe. */
+/* How long the requests to an object store are retried. While a job follows a store they outlast any outage, since a
+ * reader that gave up would take its file for a broken one. A failing request ends with ST_STOPPED once the job
+ * stops following, or the process is asked to stop. Thread-safe. */
 #ifndef MTPS_DATA_RAW_OBJECTS_OBJECT_PATIENCE_H
 #define MTPS_DATA_RAW_OBJECTS_OBJECT_PATIENCE_H
 
@@ -13,8 +13,8 @@ void object_follower_change(enum object_follower from, enum object_follower to);
 /* Sets the function that tells whether this process was asked to stop. */
 void object_stop_when(bool (*stopping)(void));
 
-/* Calls request(arg, err), whose retries outlast any outage while a job follows a store, unless the thread has set a
- * patience of its own. */
+/* Calls request(arg, err), whose retries outlast any outage while a job follows an object store, unless the thread
+ * has set its own time limit for retries. */
 enum status object_request(enum status (*request)(void *arg, struct error *err), void *arg, struct error *err) MUST_USE;
 
 #endif

@@ -19,8 +19,9 @@ enum {
     WINDOW_GROWTH = 8,        /* a reader prefetches so many times what it has read in order */
     MOST_AWAITED_BYTES = 256 << 20,
     MOST_AWAITED = 1024,
-    /* The limits for bytes that have been read. They are kept for a while, because ranges share the header and their
-     * ends. There must be room for all ranges that one pass fetches ahead, or readers stall. */
+    /* The limits for cached bytes that have been read already. They are kept for a while, because neighbouring file
+     * ranges share the header and their ends. There must be room for all ranges that one pass fetches ahead, or
+     * readers stall. */
     MOST_SPENT_BYTES = 96 << 20,
     MOST_SPENT = 512,
     FORGOTTEN_SECONDS = 120 /* prefetched bytes that stay unread so long are given up */
@@ -30,8 +31,8 @@ struct object {
     struct object *next;
     char *address;
     struct object_version version;
-    size_t refs;         /* the readers and extents that refer to the object */
-    double confirmed_at; /* when the last request began that has found this version */
+    size_t refs;         /* the readers and cached byte ranges that refer to the object */
+    double confirmed_at; /* when the latest request began that found this version still in the store */
     bool is_confirming, has_changed;
 };
 
@@ -162,7 +163,8 @@ static enum status fill(struct extent *e, struct error *err)
     enum status st =
         e->bytes ? object_request(request_range, &request, err) : mem_error(err, o->address, e->end - e->begin);
     pthread_mutex_lock(&all.lock);
-    /* confirm() tells the object tree if the object has changed, and its error is the better explanation. */
+    /* If the object has changed, confirm() updates what is known of it (object_tree.h), and its error is the better
+     * explanation. */
     if (st == ST_NOINPUT) TRY(confirm(o, clock_seconds(), err));
     return st;
 }
@@ -232,8 +234,8 @@ static void remove_extent(struct extent **at)
     mem_free(e);
 }
 
-/* Removes the useless extents, and the least recently used of the spent ones if they are too
- * many. Returns whether there is room for more that are awaited. */
+/* Frees cached byte ranges that have failed or are no longer wanted, and the least recently used of those already
+ * read if they are too many. Returns whether there is room to prefetch more. */
 static bool make_room(void)
 {
     const double now = clock_seconds();
@@ -283,8 +285,8 @@ static struct extent *add_extent(struct object *o, uint64_t begin, uint64_t end,
     return *at = e;
 }
 
-/* Queues what is missing of these bytes. Unless it lies before `urgent`, it can wait until it is
- * worth a request. */
+/* Queues the parts of the bytes from `begin` to `end` that are not cached. A part that begins at or after `urgent`
+ * waits until it is large enough to be worth a request. */
 static void queue_missing(struct object *o, uint64_t begin, uint64_t urgent, uint64_t end,
                           const struct object_reader *owner)
 {
@@ -353,7 +355,8 @@ static void read_ahead(struct object_reader *r, uint64_t offset, uint64_t end)
     queue_missing(r->object, offset, end + window / 2, least(end + window, r->limit), r);
 }
 
-/* Fetches an extent or waits for it. Afterwards it is confirmed, or has failed on another thread. */
+/* Fetches a byte range or waits for it. Afterwards its version has been confirmed by the store, or it has failed on
+ * another thread. */
 static enum status await_extent(struct extent *e, struct error *err)
 {
     if (e->state == QUEUED) TRY(fetch(e, err));

@@ -14,7 +14,7 @@
 enum { OBJECT_LEAST_FETCH = 64 << 10 }; /* a shorter read fetches so many bytes */
 
 struct object_reader;
-/* Opens the version that object_tree.h knows. */
+/* Opens an object for reading, in the version that this process last saw (object_tree.h). */
 enum status object_reader_open(const char *address, struct object_reader **out, struct object_version *version,
                                struct error *err) MUST_USE;
 void object_reader_close(struct object_reader *r);
@@ -26,7 +26,7 @@ enum status object_reader_read(struct object_reader *r, uint64_t offset, void *t
 void object_reader_limit(struct object_reader *r, uint64_t end);
 
 /* Prefetches exactly these bytes, which some reader will want soon, unless much is waiting to be read already. With
- * n = 0 it only asks for the tag. A failure is left to that reader. */
+ * n = 0 it only asks the store for the object's version tag. A failure is left to that reader. */
 void object_expect(const char *address, uint64_t offset, uint64_t n);
 
 #endif

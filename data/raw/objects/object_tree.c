@@ -93,8 +93,8 @@ static struct text next_part(struct text part)
     return part;
 }
 
-/* Returns the node of an address, or NULL. Sets *is_settled if a listing above has shown whether there is such a
- * node. */
+/* Returns the node of an address, or NULL. Sets *is_settled if the listing of a folder above it has shown whether
+ * there is such a node. */
 static struct object_node *look_up(const char *address, bool *is_settled)
 {
     struct object_node *node = &top;
@@ -311,7 +311,7 @@ static enum status stat_node(const char *address, struct object_node *out, bool 
     pthread_mutex_unlock(&lock);
     *changed |= a.changed;
     if (exists && !node) return mem_error(err, address, sizeof *node);
-    /* A listing that began later has no tag. */
+    /* A listing that began later may have replaced the answer, and it gives no version tag. So ask again. */
     if (exists && out->is_file && !out->version.has_tag) return stat_node(address, out, changed, err);
     return ST_OK;
 }
@@ -325,7 +325,8 @@ enum status object_tree_stat(const char *address, struct object_version *out, bo
 }
 
 /* Warns if an object hides a folder with its name. An address without a final slash means the object, if there is
- * one with contents. The keys may not allow the listing, so its failure is no error. A file system cannot have both. */
+ * one with contents. The credentials may not allow the listing, so its failure is no error. A file system cannot
+ * have both. */
 static void warn_of_hidden_folder(const char *address)
 {
     static const double PATIENCE_SECONDS = 1;

@@ -11,8 +11,8 @@
 
 struct object_version {
     struct remote_info info; /* its tag counts only with `has_tag` */
-    uint32_t rewrites;       /* seen replacements that kept the size and the second */
-    bool has_tag;            /* the store was asked for the tag, which may still be 0 */
+    uint32_t rewrites;       /* how often the object was seen replaced with the same size and the same second */
+    bool has_tag;            /* the store was asked for the object's version tag, which may still be 0 */
 };
 bool object_version_equal(const struct object_version *a, const struct object_version *b);
 
@@ -27,7 +27,7 @@ enum status object_tree_file(const char *address, struct object_version *out, st
 /* As remote_checksum(), of the version that object_tree_file() gives. */
 enum status object_tree_checksum(const char *address, struct object_version *version, uint64_t *checksum,
                                  struct error *err) MUST_USE;
-/* Whether object_tree_find() takes no request. */
+/* Whether object_tree_find() can answer without asking the store. */
 bool object_tree_knows(const char *address);
 /* Records a folder as empty, because listing it is not allowed. */
 void object_tree_rule_out(const char *folder);

@@ -13,10 +13,10 @@ enum {
     SMALL_PAGES = 2,   /* a listing of so many pages is made as often as it is wanted */
     MEDIUM_PAGES = 20, /* a listing of so many pages still fits into a minute's requests */
     NEWEST_FOLDERS = 8,
-    TURNS = 6 /* one of so many steps goes to the folders that take turns */
+    TURNS = 6 /* one in so many requests lists a folder that is unlikely to get new objects */
 };
-/* The pace of polling: 90 requests a minute for the steps. That leaves 30 for medium listings, of which the pause
- * allows one of 20 pages in a minute, or several smaller ones. */
+/* The pace of polling: 90 requests a minute for the regular steps. That leaves 30 for listings of up to MEDIUM_PAGES
+ * pages: one of 20 pages in a minute, or several smaller ones. */
 static const double SECONDS_PER_REQUEST = 60.0 / 88, SECONDS_PER_MEDIUM_PAGE = 6;
 static const double FULL_SECONDS_PER_PAGE = 0.9, LEAST_FULL_SECONDS = 300;
 
@@ -25,18 +25,18 @@ struct place {
     const char *address;
     size_t parent; /* the parent folder's index; SIZE_MAX for the prefix */
     size_t pages;
-    int64_t newest;   /* one in so many steps goes to the folders that take turns */
+    int64_t newest;   /* the latest time of modification among the folder's own objects */
     bool is_unlisted; /* the folder is new, and has never been listed */
-    double weight;    /* how likely new objects are here; 0: the folder takes turns */
+    double weight;    /* how likely new objects are here; 0: unlikely, so it is listed only now and then */
     double listed_at;
 };
 
-/* A request that is made again and again. */
+/* A request to the store that is repeated to find new objects. */
 struct target {
     const char *address;
     bool is_guess, is_folder;
     size_t pages;
-    double weight, due; /* each turn moves `due` on by 1 / weight */
+    double weight, due; /* how often it is made, and when next; each time moves `due` on by 1 / weight */
 };
 
 struct prefix_plan {
@@ -44,10 +44,10 @@ struct prefix_plan {
     bool is_file, is_surveyed, has_warned;
     size_t n_objects;
     uint64_t n_steps;
-    double full_at, medium_at; /* the times of the last full listing and the next medium one */
-    size_t turn;               /* the folder that had the last turn */
+    double full_at, medium_at; /* the times of the last full listing, and of the next one of up to MEDIUM_PAGES */
+    size_t turn;               /* the last listed of the folders that are unlikely to get new objects */
 
-    struct arena arena; /* holds the addresses until the next survey */
+    struct arena arena; /* holds the addresses until `places` is rebuilt */
     struct place *places;
     struct target *targets;
     size_t n_places, max_places, n_targets, max_targets;
@@ -210,8 +210,8 @@ static bool list_new_folder(struct prefix_plan *p, struct prefix_step *out)
     return false;
 }
 
-/* Plans the listing of a likely folder of medium size, if one is due. Such folders take turns, on requests of their
- * own. */
+/* Plans the listing of a folder of up to MEDIUM_PAGES pages that is likely to get new objects, if one is due. Such
+ * folders take turns, on requests of their own. */
 static bool list_medium_folder(struct prefix_plan *p, double now, struct prefix_step *out)
 {
     struct place *best = NULL;
@@ -226,8 +226,8 @@ static bool list_medium_folder(struct prefix_plan *p, double now, struct prefix_
     return set_step(out, STEP_LIST, best->address, 0);
 }
 
-/* Plans the listing of the next unlikely folder. The turns go backwards, since late objects mostly belong to recent
- * folders. */
+/* Plans the listing of the next folder that is unlikely to get new objects. The turns go backwards, since late
+ * objects mostly belong to recent folders. */
 static bool take_turn(struct prefix_plan *p, struct prefix_step *out)
 {
     for (size_t i = 0; i < p->n_places; i++) {

@@ -36,7 +36,7 @@ static enum status take_step(const struct prefix_step *step, bool *changed, stru
     return st == ST_NOINPUT ? ST_OK : st;
 }
 
-/* Returns whether failing has begun or ceased. */
+/* Records the status of the last request, and returns whether requests have just begun or ceased to fail. */
 static bool set_status(struct prefix_watch *w, enum status st, const struct error *why)
 {
     pthread_mutex_lock(&w->lock);
@@ -70,7 +70,8 @@ static void *watch_main(void *watch)
         st = take_step(&step, &changed, &why);
         if (w->stop) break;
         if (set_status(w, st, &why) || changed) eventfd_write(w->changed, 1);
-        /* What was found may lead to more: a new folder has objects, and a guess a successor. */
+        /* After a find, ask again at once: a new folder has objects, and a rightly guessed name may have a
+         * successor. */
         const bool hurries = changed && (step.what == STEP_STAT || !follows_change);
         next = hurries ? 0 : began + fmax(step.pause, w->poll_seconds);
     }

@@ -9,10 +9,10 @@
 #include "data/raw/format/raw_cells.h"
 #include "data/raw/parquet/arrow_datum.h"
 
-/* A distinct wanted name. */
+/* One distinct name among the requested columns, and how it is read from the current batch. */
 struct cell {
     const struct arrow_column *column; /* NULL if the column is absent, or the cell is a key of a map */
-    const struct field_form *form;     /* of its first wanted column */
+    const struct field_form *form;     /* how the first requested column of this name is read */
     float *of_half;                    /* [65536] the value of each float16 that has occurred, or 0 */
     uint64_t *keys;                    /* the key of each entry of the batch's dictionary; 0 if it is read as text */
     size_t keys_capacity;
@@ -36,7 +36,7 @@ struct plain_column {
 struct arrow_rows {
     struct raw_cells cells;
     struct cell *v;         /* [cells.names.n] */
-    struct raw_names outer; /* the structs and maps that wanted names may be inside of */
+    struct raw_names outer; /* the structs and maps that may contain a requested column, as "a" does for "a.b" */
     struct arrow_reading reading;
     struct buffer name; /* the dotted name of the column or member at hand */
     /* The batch's columns whose members differ from row to row. */
@@ -45,7 +45,7 @@ struct arrow_rows {
         size_t name; /* the column's index into `outer` */
     } * varying;
     size_t n_varying, varying_capacity;
-    /* The cells by their kind in the current batch; each array is [cells.names.n]. */
+    /* The requested columns by their kind in the current batch; each array is [cells.names.n]. */
     struct plain_column *strings, *keys, *integers, *floats;
     size_t *others;
     size_t n_strings, n_keys, n_integers, n_floats, n_others;
@@ -118,7 +118,7 @@ static struct text set_name(struct arrow_rows *r, size_t outer, struct text memb
     return r->name.failed ? empty : (struct text){r->name.text, r->name.n};
 }
 
-/* Returns the length after which the names of the current column's members follow. */
+/* Appends a dot to the current dotted name, and returns the length after which a member's name follows. */
 static size_t enter(struct arrow_rows *r)
 {
     buffer_puts(&r->name, ".");
@@ -282,7 +282,8 @@ static bool find_keys(struct arrow_rows *r, struct cell *cell, const struct arro
     for (size_t i = 0; i < entries->n; i++) {
         struct text t = arrow_bytes((struct arrow_value){entries, i});
         bool plain = (entries->ascii || raw_text_is_ascii(t)) && values_screen_present(&r->screen, false, &t);
-        /* With data.values: as_written, the features must see a text that they warn about. */
+        /* With data.values: as_written, a text that the features would warn about must reach them as a text, and not
+         * as a hash. */
         plain = plain && (values_normalized(r->reading.values) || !values_differ(t));
         char buf[VALUES_ID];
         if (plain) t = values_id_by(r->reading.values, t, buf);

@@ -1,4 +1,4 @@
-/* Starts the decoder and passes connections to it. */
+/* Starts the Python process that decodes Parquet, and passes connections to it. */
 #include "data/raw/parquet/parquet_decoder.h"
 
 #include <errno.h>
@@ -34,8 +34,8 @@ struct parquet_connection {
     bool answering, broken;
 };
 
-/* The process's only decoder, whatever its configurations. Importing the library takes longer than reading most
- * files. */
+/* The Python process that decodes Parquet. There is only one, whatever the configurations, because importing pyarrow
+ * takes longer than reading most files. */
 static struct {
     pthread_mutex_t lock;
     pid_t pid;
@@ -134,7 +134,7 @@ static enum status no_library(const char *python, const char *why, struct error 
                       "set MTPS_PYTHON to a Python that has it");
 }
 
-/* Sends the program, which answers whether it has found pyarrow. */
+/* Sends the decoder's source code to the new Python process, which answers whether it has found pyarrow. */
 static enum status greet(const char *python, struct error *err)
 {
     struct parquet_message m;
@@ -216,7 +216,8 @@ struct parquet_memory parquet_decoder_memory(void)
 
 /* ---- connections ---- */
 
-/* Passes the decoder's end of a connection, after starting the decoder if need be. */
+/* Sends the two descriptors of a new connection to the Python process that decodes Parquet, after starting it if
+ * need be. */
 static enum status pass_locked(const int fds[2], struct error *err)
 {
     char any = 0;

@@ -32,9 +32,9 @@ enum parquet_message_kind {
     MESSAGE_BATCH = 1, /* a record batch (arrow_batch.h) */
     MESSAGE_END,
     MESSAGE_ERROR,  /* a line of text */
-    MESSAGE_GROUPS, /* the rows before the first group, then a parquet_group for each */
+    MESSAGE_GROUPS, /* the number of rows before the first selected row group, then a parquet_group for each */
     MESSAGE_NO_LIBRARY,
-    MESSAGE_SPANS /* parquet_span in ascending order */
+    MESSAGE_SPANS /* the byte ranges that the next batches need, as parquet_span in ascending order */
 };
 enum { MESSAGE_FROM_FRAME = 1 };
 
@@ -53,23 +53,23 @@ struct parquet_span {
 };
 
 struct parquet_connection;
-/* Sends a request and gives the connection on which it is answered. ST_NOINPUT, with a
- * hint on what to install, if there is no decoder. */
+/* Sends a request about an open file to the Python process that decodes Parquet, and gives the connection on which
+ * it is answered. ST_NOINPUT, with a hint on what to install, if there is no such decoder. */
 enum status parquet_decoder_ask(int file, struct text request, struct parquet_connection **out,
                                 struct error *err) MUST_USE;
-/* Sends blocks for a request to write. False if the decoder has ended. */
+/* Sends blocks of rows to the decoder process, after a request to write a file. False if it has ended. */
 bool parquet_decoder_send(struct parquet_connection *c, struct text bytes) MUST_USE;
 /* Gives the next message, whose bytes are valid until the next call or the release. False if
  * the decoder has ended, or if memory is short. */
 bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *m, const char **bytes) MUST_USE;
 /* Abandons the rest of the answer, if there is any. The connection may be used again. */
 void parquet_decoder_release(struct parquet_connection *c);
-/* Releases the connection and ends its process, which may still wait for blocks. */
+/* Releases the connection and ends its decoder process, which may still wait for rows to write. */
 void parquet_decoder_drop(struct parquet_connection *c);
 
 /* The memory of the decoder's processes, without the pages of files. It is zeroed if no decoder runs. */
 struct parquet_memory {
-    uint64_t library;    /* bytes of the first process, which the others share */
+    uint64_t library;    /* bytes of the parent Python process, which those of the connections share */
     uint64_t connection; /* the most bytes that a connection's process has added */
     size_t connections;  /* the most connections that were open at once */
 };

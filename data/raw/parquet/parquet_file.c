@@ -217,7 +217,7 @@ enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch *
     enum status st = arrow_batch_parse(&f->batch, (struct text){f->message, m.bytes}, &why);
     if (st == ST_DATA) return damaged(f, raw_text_of(why.text), err);
     if (st != ST_OK) return error_set(err, st, "%s: %s", f->path, why.text);
-    /* No row of a changed file is delivered, because one pass trains on it at once. */
+    /* No row of a changed file is given out, because a reader that makes a single pass trains on it at once. */
     TRY(source_input_check(&f->input, err));
     f->batch.from_frame = m.flags & MESSAGE_FROM_FRAME;
     f->rows_read += f->batch.columns->n;

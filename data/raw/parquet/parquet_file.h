@@ -23,7 +23,7 @@ struct parquet_selection {
     size_t n_columns;
     bool marks_empty; /* a row that is null in all columns of the file is null in its batch */
     bool only_groups; /* no batches are wanted */
-    /* If not 0, the batches show all columns, and about so many rows of the maps. */
+    /* If not 0, only a sample is read: the names of all columns, and about so many rows of the map columns. */
     uint64_t sample;
 };
 

@@ -12,9 +12,11 @@ struct parquet_sparse {
     uint64_t footer; /* the offset at which the footer begins */
 };
 
-/* Makes the file with the footer. The caller closes out->fd, unless that is -1. */
+/* Makes a sparse file in memory that has a Parquet object's size and footer. The caller closes out->fd, unless that
+ * is -1. */
 enum status parquet_sparse_open(struct source_input *in, struct parquet_sparse *out, struct error *err) MUST_USE;
-/* Replaces the chunks in the file by those of a MESSAGE_SPANS. */
+/* Replaces the column chunks in the sparse file by the byte ranges that the decoder has asked for with
+ * MESSAGE_SPANS. */
 enum status parquet_sparse_fill(struct source_input *in, const struct parquet_sparse *s, struct text spans,
                                 struct error *err) MUST_USE;
 /* Begins to fetch the first and the last bytes, which every reader of the object needs. */

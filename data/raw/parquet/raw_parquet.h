@@ -17,7 +17,7 @@
 
 extern const struct raw_kind raw_parquet_kind;
 
-/* Whether the names of a source with so many files come from all of them. */
+/* Whether a source with so many files has its column names read from all of them, and not from a sample. */
 bool raw_parquet_names_are_complete(size_t n_files);
 
 /* Appends about n_rows rows of the source's map columns as JSON Lines, so that `init` can

@@ -4,8 +4,8 @@
 
 #include "data/raw/vectors/vector_reader.h"
 
-/* A sketch is a small summary of a row, so that a whole table can be compared in little memory. That of "no vector"
- * is all zeros. */
+/* A sketch is a small summary of an embedding row, so that a whole table of vectors can be compared in little
+ * memory. That of "no vector" is all zeros. */
 enum { VECTOR_SKETCH_SUMS = 8 };
 struct vector_sketch {
     uint64_t hash;
@@ -21,12 +21,13 @@ struct vector_counts {
     uint64_t unlike;  /* changed ids that differ by more than rounding explains */
 };
 
-/* Counts one id, and returns whether its row must be replaced. */
+/* Counts one id by how its vector has changed from the stored one to the one just read, and returns whether its
+ * embedding row must be replaced. */
 bool vector_counts_note(struct vector_counts *c, struct vector_sketch stored, struct vector_sketch read);
 void vector_counts_add(struct vector_counts *to, const struct vector_counts *more);
 
-/* Detects a new encoder: ST_MISMATCH if most of the known ids have got unlike vectors. Unless the files are the
- * whole table, a few such ids are taken for corrections. */
+/* Detects that another encoder has made the vectors: ST_MISMATCH if those of most known ids differ by more than
+ * rounding. Unless the files are the whole table, a few such ids are taken for corrections. */
 enum status vector_counts_check(const struct vector_counts *c, const struct vector_source *source, bool is_whole,
                                 struct error *err) MUST_USE;
 

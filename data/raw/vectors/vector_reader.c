@@ -42,7 +42,7 @@ struct reading {
     struct dropped_keys dropped;
     struct key_set seen;
     const char *file;            /* the file that is being read */
-    size_t n_of_others;          /* the first keys of `seen`, which come from other files */
+    size_t n_of_others;          /* the first so many keys of `seen` come from other files than the current one */
     struct pending_row *pending; /* [batch.n] in the order of the files */
     float *rows;                 /* the vectors that `pending` points to */
     struct vector_batch batch;
@@ -229,7 +229,7 @@ enum status vector_read_mean(struct vector_source source, float *mean, struct er
     /* Centring a single vector would leave nothing of it. */
     for (size_t j = 0; j < cfg->dim; j++) mean[j] = sum.n > 1 ? (float)(sum.v[j] / (double)sum.n) : 0;
     if (cfg->dtype == ROWS_BF16) bfloat16_round(cfg->dim, mean);
-    /* Zeros are not stored, and later files would then get another mean. */
+    /* A mean of zeros would not be stored, and later files would then get another mean. */
     if (sum.n && vector_is_zero(mean, cfg->dim)) mean[0] = FLT_MIN;
     mem_free(sum.v);
     return st;
