@@ -21,11 +21,9 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 #define OVERLAP_NO_ERA SIZE_MAX
 
 struct overlap_group {
-    struct text
-        states[OVERLAP_ERAS]; /* the group's stored state at the start of each era; empty: the group lacks that era */
-    const uint64_t *marks[OVERLAP_ERAS]; /* the row fingerprints of each state's pending events, or NULL */
-    double
-        last_events; /* how many of the group's last folded events no row has repeated yet (counter_state_last_events()) */
+    struct text states[OVERLAP_ERAS];      /* the stored state that begins each era; empty: the group lacks it */
+    const uint64_t *marks[OVERLAP_ERAS];   /* the row fingerprints of each state's pending events, or NULL */
+    double last_events;                    /* the events of counter_state_last_events() that no row has repeated yet */
     bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
 };
 
@@ -68,11 +66,10 @@ struct redelivery {
 struct overlap {
     const struct counter_cfg *cfg;
     struct counter_snapshots snapshots; /* the stored counter states; at least one */
-    const struct group_table
-        *tables;         /* [snapshots.n] the stored states of the rows' groups, the newest snapshot first */
-    size_t counter;      /* the counter's index in `tables` */
-    struct text columns; /* the columns of the rows' fingerprints */
-    bool are_new;        /* old rows are late ones, and not repeats (overlap_are_new()); false until that is known */
+    const struct group_table *tables;   /* [snapshots.n] the stored states of the rows' groups, newest first */
+    size_t counter;                     /* the counter's index in `tables` */
+    struct text columns;                /* the columns of the rows' fingerprints */
+    bool are_new; /* old rows are late ones, and not repeats (overlap_are_new()); false until that is known */
     struct redelivery again;
     struct buffer *replaced; /* gets the marks (stored/marks.h) of the stored events that rows replace; or NULL */
 
@@ -105,8 +102,7 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, 
  * and era 0 from nothing. An event that becomes known late may belong to a later era than its row. */
 struct overlap_eras {
     size_t of_value, of_event; /* each is the index of an era, or OVERLAP_NO_ERA */
-    bool
-        is_surplus; /* the event is new, although it has the time of the last folded ones: rows have repeated all of those */
+    bool is_surplus;           /* rows have repeated all stored events of its time, so the event is new */
 };
 /* Finds from which stored states a row's value and its event continue. Call it once for each row of the group. */
 struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g, const struct counter_row *row,

@@ -15,8 +15,7 @@ static inline bool cell_has_any(struct text t, const char *bytes)
 
 struct cell_parts {
     struct text rest;
-    const char *split,
-        *pair; /* the separators of list items and of their weights; NULL if there is no list, or no weights */
+    const char *split, *pair; /* separators of list items and of their weights; NULL: no list; no weights */
 };
 /* Begins to iterate over the parts of a cell that may be numbers: its text, its list's items, or their weights. A
  * list in brackets has none, because data.decimal does not apply to it. */

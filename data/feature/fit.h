@@ -56,9 +56,8 @@ static inline bool fit_is_extreme(const struct fit_limits *l, float label, float
  * loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);
-double fit_distinct_share(const struct fit *f,
-                          size_t id); /* an id feature's distinct keys per row of one lane's batch: U_f / B */
-double fit_mean_per_row(const struct fit *f, size_t id); /* an id feature's mean number of ids per row: N / B */
+double fit_distinct_share(const struct fit *f, size_t id); /* distinct keys per row in a lane's batch: U_f / B */
+double fit_mean_per_row(const struct fit *f, size_t id);   /* an id feature's mean number of ids per row: N / B */
 /* The users' lists of items, for list counters without times (data/prepared/retrieval/histories.h). Batches take
  * their ids from them. The statistics only borrow them, and fit_arrays() leaves them out. */
 struct histories;

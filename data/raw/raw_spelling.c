@@ -14,8 +14,7 @@
 #include "data/raw/format/raw_text_rows.h"
 
 enum {
-    LEAST_ROWS =
-        256, /* rows examined if data.decimal or data.dates is not set, so that one odd value does not decide */
+    LEAST_ROWS = 256,  /* rows examined without data.decimal or data.dates, so no odd value decides */
     MOST_ROWS = 20000, /* the most rows examined, unless a file from the command line has proved nothing by then */
     KNOWN_PROBES = 16
 };

@@ -12,8 +12,7 @@ struct filling {
 };
 
 struct rounds {
-    struct filling
-        filling[ROW_READERS]; /* each reader's current block; piece i of the files has the reader i % n_readers */
+    struct filling filling[ROW_READERS]; /* each reader's block; file piece i has the reader i % n_readers */
     struct row_block ready[ROW_READERS]; /* [n_ready] the blocks that wait for the consumers */
     const struct row_rounds *plan;
     size_t n_ready;

@@ -9,11 +9,9 @@
 #include "data/feature/schema.h"
 
 struct counter_fate {
-    const struct counter_cfg
-        *earlier;            /* the earlier run's counter whose states are taken over; NULL: the counter starts empty */
+    const struct counter_cfg *earlier; /* the old counter whose states it takes; NULL: it starts empty */
     const char *changed_key; /* the changed setting that makes the counter start empty; NULL if the counter is new */
-    bool
-        may_be_declared; /* hot_start.rename could declare that the changed setting means the same (common/config/same_meaning.h) */
+    bool may_be_declared;    /* hot_start.rename could excuse the changed setting (common/config/same_meaning.h) */
 };
 
 /* Decides whether `cfg`, a counter of the settings `now`, can take over the states of a counter of the earlier

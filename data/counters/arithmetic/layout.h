@@ -29,8 +29,7 @@ struct counter_head {
     uint32_t n_pending;
     double latest; /* the time of the latest row that gave an event */
     double last;   /* when the latest event in the totals became known; -INFINITY: they have none */
-    double n,
-        sum; /* the weight and sum of the events since the last gap, without pending ones; with a half-life, as of `last` */
+    double n, sum; /* the weight and sum of non-pending events since the last gap; with a half-life, as of `last` */
 };
 
 struct counter_pending {

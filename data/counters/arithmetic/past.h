@@ -15,8 +15,7 @@ typedef bool counter_skips(const void *arg, const char *column, uint64_t part, d
  * need not be counted again. */
 struct counter_stand_in {
     struct text snapshots;
-    bool
-        is_usable; /* the stored states cover the files that data.train names; if not, the members below mean nothing */
+    bool is_usable; /* the stored states cover data.train's files; if not, the members below mean nothing */
     const struct source_cfg *newer; /* the files that data.train has gained since the states were stored, or NULL */
     bool are_files_gone;            /* data.train names files that no longer exist */
     bool has_valid; /* the stored counter states also cover the files of data.valid, as those of a bundle do */

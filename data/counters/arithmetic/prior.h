@@ -32,8 +32,7 @@ double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
 /* Gathers the first events of a log, whose mean is a counter's prior. A zeroed struct has none. Like a buffer, it
  * remembers that an allocation has failed. The members are private. */
 struct counter_first_events {
-    struct counter_moment
-        *moments; /* the number and sum of the events at each time; not cumulative, as they are in a state */
+    struct counter_moment *moments; /* the number and sum of the events at each time; not cumulative */
     size_t n, capacity;
     bool is_full; /* the prior has enough events, so rows after `until` are not needed */
     double until;

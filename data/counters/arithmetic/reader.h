@@ -1,4 +1,4 @@
-/* Reads what counters need of a row: the group and the time that it asks about, and its event.
+/* Reads what counters need of a row: its group and time, and the event that it adds to its group.
  *
  *   counter_reading_begin(reading, fields, NULL);
  *   TRY(counter_read_query(reading, i, &row, err));

@@ -15,10 +15,7 @@ enum {
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
 };
-enum {
-    LATER_GROUPS,
-    OLD_GROUPS
-}; /* the bins of groups whose rows are all later than the stored states, and of the rest */
+enum { LATER_GROUPS, OLD_GROUPS }; /* bins of groups with only rows after the stored states, and the rest */
 
 struct record_range {
     struct spool *spool;

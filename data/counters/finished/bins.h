@@ -50,16 +50,14 @@ struct bin_counter {
 struct bin_worker {
     struct bins_job *job;
     struct arena arena;
-    struct bin_counter *counters; /* [plan->n] */
-    struct snapshot_draft
-        *drafts; /* [plan->n_families] this thread's new stored states; the caller opens them if job->writer is set */
+    struct bin_counter *counters;  /* [plan->n] */
+    struct snapshot_draft *drafts; /* [plan->n_families] write new states; the caller opens them if job->writer */
     struct counter_outbox outbox;
 
     /* The remaining members belong to the range of group hashes that is being counted. */
     size_t family;
     const struct planned_family *f;
-    struct group_table
-        stored[COUNTER_MOST_SNAPSHOTS]; /* the groups that each earlier run has stored, the newest run first */
+    struct group_table stored[COUNTER_MOST_SNAPSHOTS]; /* the groups stored by earlier runs, newest first */
     struct group_table made; /* the new states of the groups that have rows; stored[0] lists these groups first too */
     struct key_set old_groups;
     struct buffer idle; /* the encoded groups that have no rows, if they are not loaded into `stored` */

@@ -9,9 +9,8 @@
 struct counter_keeper {
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    struct text columns; /* the columns that the stored fingerprints of rows cover */
-    uint64_t
-        most_pending; /* about so many of the latest events stay pending, and so recognisable; 0: only those that must */
+    struct text columns;           /* the columns that the stored fingerprints of rows cover */
+    uint64_t most_pending;         /* about so many latest events are stored one by one; 0: only those that must be */
     const char *folder;            /* a folder for the state files, which all processes share */
     bool is_named;                 /* the state files get names; only a single process can do without */
     bool is_for_bundle;            /* no fingerprints of rows are stored, and `columns` is not read */

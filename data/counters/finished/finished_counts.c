@@ -1,9 +1,9 @@
 /* Counters are computed in a pass of their own:
  *
- *   1. Each member reads its ranges, and sends each row to the owner of its group (scan.h).
+ *   1. Each process reads its ranges, and sends each row to the one that counts its group (scan.h).
  *      So it does with the files that come before these (history.h).
- *   2. The members tell each other the first events that they have read, which give the priors.
- *   3. Each member works on its groups, bin by bin (bins.h). It sends their values back to the rows
+ *   2. The processes tell each other the first events that they have read, which give the priors.
+ *   3. Each process works on its groups, bin by bin (bins.h). It sends their values back to the rows
  *      (values.h), and writes their new states to its own file (counting.h).
  *
  * Readers then find rows by range and line (lines.h). */
@@ -41,8 +41,7 @@ struct earlier_rows {
     size_t n;
     bool has_stand_in;
     bool must_be_later; /* stored states replace the training files, which is exact only if all rows are later */
-    struct counter_copies
-        *copies; /* finds rows that repeat those of the files counted first; NULL: repeats count too */
+    struct counter_copies *copies; /* finds repeats of rows in the files counted first; NULL: all count */
 };
 
 /* Replaces the training files in `e` by the counter states stored at their end, if those have the counters which[n].

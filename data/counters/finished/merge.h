@@ -9,8 +9,7 @@
 
 struct counter_merge_spec {
     const struct counter_records *records;
-    size_t family,
-        counter; /* the plan's index of the counters that share their groups, and this counter's among them */
+    size_t family, counter;           /* the index in plan->families, and the counter's index in that family */
     const struct group_table *tables; /* the groups that each earlier run has stored, the newest run first */
     const struct spool *spool;        /* holds the records of the rows, in its bin `bin` */
     size_t bin;

@@ -1,4 +1,4 @@
-/* Sends records between the members of a team in bounded memory. The members fill buffers, swap
+/* Sends records between the processes of a team in bounded memory. They fill buffers, swap
  * them in a *round*, and repeat until all are done:
  *
  *   enum status st = record_exchange_begin(&x, err);
@@ -8,7 +8,7 @@
  *   }
  *   return record_exchange_end(&x, st, err);
  *
- * Records from one member to another keep their order. A failure at any member is returned by
+ * Records from one process to another keep their order. A failure in any process is returned by
  * record_exchange_end() at all of them. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_RECORD_EXCHANGE_H
 #define MTPS_DATA_COUNTERS_FINISHED_RECORD_EXCHANGE_H

@@ -32,14 +32,12 @@ struct counter_records {
     const struct counter_plan *plan;
     size_t n_threads;
     struct spool spool; /* the records; those of plan->families[f] are in the bins from f * COUNTER_BINS on */
-    struct counter_first_events
-        *first; /* [plan->n] for each counter's prior, the earliest events that this process has read */
+    struct counter_first_events *first; /* [plan->n] this process's earliest events, for the priors */
     /* [plan->n_families] The times of the rows that this process has read, and after counter_records_finish() of all
      * processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_pause
-        *pauses;          /* [plan->n_families] where this process's evaluated rows begin, and those before them end */
-    uint64_t *first_rows; /* [plan->n_families] the smallest fingerprint among the rows of the earliest time */
+    struct counter_pause *pauses; /* [plan->n_families] the time without rows before the evaluated ones */
+    uint64_t *first_rows;         /* [plan->n_families] the smallest fingerprint among the rows of the earliest time */
     struct counter_timeline *timeline; /* counts the events of this process's rows by time, unless it is NULL */
     /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
     struct text columns;

@@ -13,8 +13,7 @@ enum {
     FAR_AHEAD_S = 86400,
     LEAST_PENDING = 1 << 16, /* so few pending events cost a run no time worth saving */
     REPEATED_ONE_IN = 8,
-    FEW_ONE_IN =
-        100 /* one event in so many is a negligible share; more events far ahead are a log that goes on after a pause */
+    FEW_ONE_IN = 100 /* one event in so many is negligible; more far ahead are a log resumed after a pause */
 };
 
 /* The numbers of events in one period: read now, and stored by earlier runs. The rows may repeat the stored events,

@@ -158,8 +158,7 @@ enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct e
 /* The head of the recorded rows of one delivery and counter. The changes of a pass are a series of such blocks. */
 struct followed_block {
     uint64_t definition;
-    uint64_t
-        n_released; /* items in an earlier release's format (common/upgrade); if 0, `bytes` of row records follow */
+    uint64_t n_released; /* items in an old format (common/upgrade); if 0, `bytes` of row records follow */
     uint64_t bytes;
     double unused;
 };

@@ -6,10 +6,9 @@
 #include "data/counters/stored/group_table.h"
 
 struct drafted_counter {
-    struct counter_snapshot
-        snapshot;     /* the summary of the states written so far; the caller sets its times, columns and is_by_key */
-    double old_until; /* the time up to which n_old counts; the caller may set it */
-    uint64_t n_old;   /* pending events that are no later than old_until */
+    struct counter_snapshot snapshot; /* describes the written states; the caller sets times, columns and is_by_key */
+    double old_until;                 /* the time up to which n_old counts; the caller may set it */
+    uint64_t n_old;                   /* pending events that are no later than old_until */
     struct key_set period_keys;
     struct snapshot_period *periods; /* [period_keys.n] */
     size_t max_periods;

@@ -12,8 +12,7 @@
 
 struct part {
     size_t begin, end; /* the subexpression's range of the parser's instructions */
-    bool
-        is_range; /* it reads no task or parameter, and so is still the parser's code; its one step is filled in at the end */
+    bool is_range;     /* it reads no task or parameter, so stays parser's code; its step is filled in last */
     bool is_string;
 };
 

@@ -26,9 +26,8 @@
 
 struct side_table {
     struct lookup_keys keys;
-    const uint32_t
-        *first; /* where each key's rows begin in the order of key and time; NULL: one row per key, without times */
-    const double *times; /* [n_rows] the rows' times in Unix seconds, in the order of key and time */
+    const uint32_t *first; /* where each key's rows begin in `times`; NULL: one row per key, without times */
+    const double *times;   /* [n_rows] the rows' times in Unix seconds, in the order of key and time */
     size_t n_rows;
     const uint32_t *rows; /* [n_rows] the rows in the order of key and time; NULL: they are stored in that order */
     size_t n_cells;       /* cells in a row */

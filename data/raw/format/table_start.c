@@ -73,8 +73,7 @@ static bool is_title(struct text line, bool is_first, const struct shape *shape,
 struct start {
     const char *delimiter;
     size_t line;
-    size_t
-        evidence; /* how sure the header is: 0 not at all; 1 two lines have equally many cells; else 1 + configured names in it */
+    size_t evidence; /* for a header; 0: none; 1: two lines have equally many cells; more: 1 + known names */
     bool is_in_doubt;
 };
 

@@ -8,8 +8,7 @@
 
 /* The keys whose rows `where` has dropped. A zeroed struct is empty. A `file` is that of raw_reader_file(). */
 struct dropped_keys {
-    uint64_t
-        n_harmless; /* how many of the next dropped rows do not hide their keys' rows in other files (replace_rule.h) */
+    uint64_t n_harmless; /* so many more dropped rows do not hide their keys in other files (replace_rule.h) */
     struct key_set hashes;
     const char *file;   /* the file of the last dropped key */
     size_t n_of_others; /* the first so many of `hashes` come from other files than `file` */

@@ -26,8 +26,7 @@ enum replace_rule replace_rule_of(const struct join_cfg *join)
 /* The *tail* of a table is its last files, as far as `where` keeps none of their rows. */
 struct tail {
     uint64_t n_rows;
-    uint64_t n_kept,
-        n_hidden; /* the rows that pass `where`; those of them whose key is also in the last, rejected files */
+    uint64_t n_kept, n_hidden; /* rows that pass `where`; those whose key the last, rejected files have */
 };
 
 /* A scan of a side table. It reads the key, the inputs of `as_of`, and then those of `where`. */

@@ -10,9 +10,8 @@
 
 /* The keys that are being prefetched, for one table and one thread. A zeroed struct is ready. */
 struct side_ahead {
-    uint64_t at_directory,
-        at_keys;       /* the key hashes whose next prefetch is of the table's hash directory, and of its keys */
-    size_t at_offsets; /* the row whose cell offsets are prefetched next */
+    uint64_t at_directory, at_keys; /* key hashes whose next prefetch is of the directory, and of the keys */
+    size_t at_offsets;              /* the row whose cell offsets are prefetched next */
 };
 
 /* Whether the table is large enough for prefetching. A smaller one stays in the processor's cache. */

@@ -58,9 +58,8 @@ struct side_reader {
     struct expr *where; /* selects the table's rows; NULL: all rows */
     struct expr *as_of; /* gives a row's time; NULL: the table is not dated */
 
-    struct side_thread
-        alone;           /* the calling thread's own reading; it has no reader if the table is stored list statistics */
-    enum status failure; /* to be returned after the last batch */
+    struct side_thread alone; /* the calling thread; it has no reader for stored list statistics */
+    enum status failure;      /* to be returned after the last batch */
     struct error why;
 
     /* For a table of list statistics: the counts, in which rows with the same key are added up. */

@@ -14,8 +14,7 @@ enum { MOST_SERIES = 32, GUESSED_SERIES = 4, LONGEST_NUMBER = 18, TIME_DIGITS = 
 
 struct series {
     uint64_t shape;
-    const struct object_node *last,
-        *before; /* the last two of the names that differ only in their digits, by their numbers */
+    const struct object_node *last, *before; /* the last two names that differ only in digits, by their numbers */
 };
 
 static bool is_digit(char c)
