@@ -50,10 +50,9 @@ struct list_recall {
     struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
     double error; /* the standard error of the recall in served[0][0] */
     struct metric_repeats repeats;
-    double early; /* list_queries_early_share() */
+    double early; /* the share of rows from before the end of the bundle's counters */
 };
 
-/* the share of rows from before the end of the bundle's counters */
 enum status list_recall_measure(const struct list_recall_spec *spec, struct list_recall *out,
                                 struct error *err) MUST_USE;
 
