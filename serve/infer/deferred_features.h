@@ -12,8 +12,8 @@
 struct deferred_features;
 
 /* Prepares to compute some features for a whole chunk at once (deferred), and not row by row. `part` selects the
- * features and columns to parse; NULL selects all. The fields of the columns in is_read[n_columns], which may be
- * NULL, and of those that named scores read are valid after each row. *out is NULL if no feature can be deferred. */
+ * features and columns to parse; NULL selects all. After each row, a column's field is valid if a named score reads
+ * it, or if is_read[n_columns] marks it. is_read may be NULL. *out is NULL if no feature can be deferred. */
 enum status deferred_features_create(const struct mtps_model *m, const struct row_part *part, const bool *is_read,
                                      struct deferred_features **out, struct error *err) MUST_USE;
 void deferred_features_destroy(struct deferred_features *l);
