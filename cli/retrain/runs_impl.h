@@ -1,0 +1,49 @@
+/* What the files that implement runs.h share. */
+#ifndef MTPS_CLI_RETRAIN_RUNS_IMPL_H
+#define MTPS_CLI_RETRAIN_RUNS_IMPL_H
+
+#include "cli/retrain/runs.h"
+
+enum { NOTE_SIZE = 80 };
+
+/* ---- runs_folder.c ---- */
+
+const char *runs_path_of(char out[PATH_MAX], const struct run_series *r, uint64_t number);
+/* Removes a run. It is renamed first, because a run that has lost only the files that mark it as ours would stay for
+ * ever. */
+enum status runs_remove(const struct run_series *r, const char *run, struct error *err) MUST_USE;
+/* Lowers *number to that of the newest run before it, or to 0. */
+enum status runs_step_back(const struct run_series *r, uint64_t *number, struct error *err) MUST_USE;
+enum status runs_link_to_current(const struct run_series *r, const char *name, struct error *err) MUST_USE;
+/* Gives the run that a link leads to. `out` is empty if there is no such link. */
+void runs_follow_link(const struct run_series *r, const char *name, char out[PATH_MAX]);
+/* Whether the run was meant for today's --publish. */
+bool runs_is_published_here(const struct run_series *r, const char *run);
+bool runs_has_todays_note(const struct run_series *r, const char *run);
+
+/* ---- runs_versions.c ---- */
+
+enum status runs_settle_announcement(const struct run_series *r, struct error *err) MUST_USE;
+/* Returns the number of the version that the run has published at --publish, or 0. */
+uint64_t runs_version_of_run(const struct run_series *r, const char *run);
+bool runs_has_reissued(const char *run, const struct served_version *v);
+bool runs_has_published(const struct run_series *r, const char *run, const struct served_version *v);
+/* Whether the run's version is gone from a folder of versions that still has its shared files, or another version
+ * has taken its number. */
+bool runs_has_lost_version(const struct run_series *r, const char *run);
+/* Removes the versions that the run was exported again as (reissue.h). publish.keep spares exported versions, and
+ * these may have users who are erased later. */
+enum status runs_remove_reissues(const struct run_series *r, const char *run, struct error *err) MUST_USE;
+
+/* ---- runs_source.c ---- */
+
+/* Refuses the retraining if it may lose erased ids, because a run that should supply them cannot be read. `mtps
+ * forget` writes to all runs, so the others matter only if there is no r->source. */
+enum status runs_check_erasures(struct run_series *r, struct error *err) MUST_USE;
+/* Chooses the run that a new one starts from. Users roll back by removing the newest version, and its run must then
+ * not live on in later models. The link `served` stays, so that the same files do not publish that run again. */
+enum status runs_choose_source(struct run_series *r, struct error *err) MUST_USE;
+enum status runs_verify_source(struct run_series *r, struct error *err) MUST_USE;
+void runs_warn_of_source(const struct run_series *r);
+
+#endif
