@@ -15,7 +15,8 @@ mtps_library(arrow SOURCES parquet/arrow_batch.c parquet/arrow_datum.c PUBLIC mt
 mtps_library(raw
   SOURCES
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
-    later_columns.c raw_path.c raw_range.c raw_reader.c raw_spelling.c row_rounds.c row_sample.c schema_check.c
+    later_columns.c raw_path.c raw_plan.c raw_range.c raw_reader.c raw_rows.c raw_spelling.c
+    row_rounds.c row_sample.c schema_check.c
     convert/command_files.c convert/foreign_command.c convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     format/named_columns.c format/plain_row.c format/plain_row_avx512.c
     format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/json_datum.c format/raw_slot.c
