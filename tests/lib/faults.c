@@ -4,7 +4,7 @@
  *     CALL PATH ACTION RANK TIMES;
  *
  * CALL:   fsync, read, write, readdir, flock, unlink, statvfs, hash, piece or clock; or look, which stands
- *         for stat, lstat, access, opendir and glob.
+ *         for stat, lstat, access, opendir and glob; or mkdtemp, which only waits, and does so after the call.
  * PATH:   a part of the file's path, or `*` for any. The call `piece` sends a message
  *         of more than 64 KiB, and its PATH is the channel: control or workers.
  * ACTION: milliseconds to wait before the call; the name of an error; `hold`, which
@@ -203,6 +203,14 @@ int fsync(int fd)
     NEXT(fsync)
     FAIL_AS("fsync", fd);
     return next(fd);
+}
+
+char *mkdtemp(char *pattern)
+{
+    NEXT(mkdtemp)
+    char *made = next(pattern);
+    if (made && has_rules()) meet("mkdtemp", made);
+    return made;
 }
 
 int flock(int fd, int operation)

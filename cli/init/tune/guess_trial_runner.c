@@ -376,24 +376,30 @@ static void on_signal(int number)
     stopped = number;
 }
 
-enum status trial_runner_open(struct guess *g, struct trial_runner **out, struct error *err)
+static void catch_signals(struct trial_runner *r)
 {
-    struct trial_runner *r = mem_zeroed(1, sizeof *r);
-    if (!r) return mem_error(err, "trial", sizeof *r);
-    r->g = g;
-    enum status st = find_input(r, err);
-    if (st == ST_OK) st = scratch_folder("init", r->dir, sizeof r->dir, err);
-    if (st != ST_OK) {
-        mem_free(r);
-        return st;
-    }
-    scratch_declare(r->dir);
     const struct sigaction catch = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
     stopped = 0;
     for (size_t i = 0; i < N_SIGNALS; i++) {
         sigaction(stop_signals[i], NULL, &r->before[i]);
         if (r->before[i].sa_handler != SIG_IGN) sigaction(stop_signals[i], &catch, NULL);
     }
+}
+
+enum status trial_runner_open(struct guess *g, struct trial_runner **out, struct error *err)
+{
+    struct trial_runner *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "trial", sizeof *r);
+    r->g = g;
+    enum status st = find_input(r, err);
+    /* Signals are caught before the folder is made, because one that came in between would leave it behind. */
+    catch_signals(r);
+    if (st == ST_OK) st = scratch_folder("init", r->dir, sizeof r->dir, err);
+    if (st != ST_OK) {
+        trial_runner_close(r);
+        return st;
+    }
+    scratch_declare(r->dir);
     *out = r;
     return ST_OK;
 }
@@ -402,7 +408,7 @@ void trial_runner_close(struct trial_runner *r)
 {
     struct error ignored;
     for (size_t i = 0; i < TRIAL_FOLDS; i++) fork_server_stop(&r->servers[i]);
-    (void)!file_remove_tree(r->dir, &ignored);
+    if (*r->dir) (void)!file_remove_tree(r->dir, &ignored);
     for (size_t i = 0; i < N_SIGNALS; i++) sigaction(stop_signals[i], &r->before[i], NULL);
     mem_free(r);
     if (stopped) raise(stopped);

@@ -217,12 +217,20 @@ check "as well as it said" awk -v auc="$(json auc <"$out")" 'BEGIN { exit !(auc 
 # The best possible log loss is 0.325, and that of the base rate 0.64.
 check "and is not overconfident" awk -v loss="$(json logloss <"$out")" 'BEGIN { exit !(loss < 0.48) }'
 check "no folder is left" test -z "$(ls trials)"
-TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o stopped.yaml 2>stopped.log &
-pid=$!
-while [ -z "$(ls trials)" ] && kill -0 "$pid" 2>/dev/null; do sleep 0.01; done
-kill "$pid"
-wait "$pid" || true
-check "a signal ends the trials and leaves nothing" test -z "$(ls trials)" -a ! -e stopped.yaml
+# interrupts SENTENCE CALL PATTERN: init is held at that call on its folder, and gets a signal once a path matches.
+interrupts() {
+    touch hold
+    TMPDIR="$PWD/trials" LD_PRELOAD=$BUILD/tests/libmtps_faults.so FAULTS="$2 mtps-init- hold -1 0;" \
+        "$MTPS" init --data steps.csv --label y -o stopped.yaml 2>stopped.log &
+    local pid=$!
+    while ! compgen -G "$3" >/dev/null && kill -0 "$pid" 2>/dev/null; do sleep 0.01; done
+    kill "$pid"
+    rm hold
+    wait "$pid" || true
+    check "$1" test -z "$(ls trials)" -a ! -e stopped.yaml
+}
+interrupts "a signal ends the trials and leaves nothing" read 'trials/*/*'
+interrupts "also just after their folder was made" mkdtemp 'trials/*'
 
 # ---- odd cells and odd names
 awk 'BEGIN { srand(2); print "who\tcost\tday\tembedding\tclick"; for (i = 0; i < 600; i++)
