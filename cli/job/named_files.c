@@ -5,6 +5,8 @@
 #include "common/base/mem.h"
 #include "common/config/config.h"
 #include "data/raw/raw.h"
+#include "data/raw/raw_spelling.h"
+#include "data/raw/schema_check.h"
 
 static bool is_set_by_command(const struct settings *s, const char *key)
 {
@@ -43,6 +45,14 @@ static bool suggests_other_decimal(const struct data_cfg *d, const char *delimit
     return !has_semicolons && (is_new || !strcmp(delimiter, ","));
 }
 
+/* Whether the model has learnt its files by data.decimal although they have the other sign, and so 1.375 as 1375. */
+static bool has_learnt_against_files(const struct settings *s)
+{
+    const struct data_cfg *d = &s->data;
+    return d->values.reading == READ_NORMALIZED && d->values.matches_spelling && schema_can_read_header(s, &d->train) &&
+           raw_spelling_has_other_sign(&d->train);
+}
+
 void named_files_describe(const struct settings *s, struct source_cfg *source)
 {
     const struct data_cfg *d = &s->data;
@@ -53,6 +63,8 @@ void named_files_describe(const struct settings *s, struct source_cfg *source)
     source->named.given = d->eval.named.given || !n_own || n_own < count_common(source, source);
     source->named.doubts_decimal =
         !n_own && !is_set_by_command(s, "data.decimal") && suggests_other_decimal(d, source->delimiter);
+    if (source->named.given && source->named.decimal == DECIMAL_OPEN && has_learnt_against_files(s))
+        source->named.decimal = d->values.decimal;
 }
 
 static bool are_same(const struct list_cfg *a, const struct list_cfg *b)

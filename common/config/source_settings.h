@@ -17,6 +17,13 @@ const struct settings *source_draft(const struct source_cfg *source);
  * that is the default, which every stored configuration spells out. */
 bool source_delimiter_is_open(const struct source_cfg *source);
 
+/* Whether rows of JSON Lines, Parquet and data frames with only nulls are skipped. A model with data.match_spelling
+ * has learnt them, whatever `skip_empty_rows` says. */
+static inline bool source_skips_null_rows(const struct source_cfg *source)
+{
+    return source->skip_empty_rows && !(source->values && source->values->matches_spelling);
+}
+
 /* Whether data.typed_values is `unwrapped` (data/feature/wrapped_values.h). */
 bool source_values_are_unwrapped(const struct settings *s);
 

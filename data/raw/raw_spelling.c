@@ -300,23 +300,38 @@ static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, con
     return st;
 }
 
-enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err)
+/* Gives the evidence of the decimal sign in the source's first file. Only a local CSV or TSV file has any. */
+static enum status probe_first(const struct source_cfg *source, struct evidence *out, struct error *err)
 {
     const char **files = NULL;
     size_t n = 0;
     struct raw_form form;
-    struct evidence e = {0};
-    *out = false;
+    *out = (struct evidence){0};
     if (source->items.given || source_names_values(source->format)) return ST_OK;
     for (size_t i = 0; i < source->files.n; i++)
         if (address_is(source->files.v[i])) return ST_OK;
     enum status st = raw_expand(source, &files, &n, err);
     if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
     const struct raw_kind_spec spec = {.want = &(struct raw_wanted){.source = &form.source}, .form = &form};
-    if (st == ST_OK && n && is_table(&form)) st = probe(&spec, DECIMALS, form.first, &e, err);
-    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && (needs_sign(&e) || e.has_grouped_id || !e.has_semicolons);
+    if (st == ST_OK && n && is_table(&form)) st = probe(&spec, DECIMALS, form.first, out, err);
     mem_free(files);
     return st;
+}
+
+enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err)
+{
+    struct evidence e;
+    const enum status st = probe_first(source, &e, err);
+    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && (needs_sign(&e) || e.has_grouped_id || !e.has_semicolons);
+    return st;
+}
+
+bool raw_spelling_has_other_sign(const struct source_cfg *source)
+{
+    struct evidence e;
+    struct error ignored;
+    if (source->values->decimal == DECIMAL_OPEN || probe_first(source, &e, &ignored) != ST_OK) return false;
+    return proven_sign(&e) != DECIMAL_OPEN && proven_sign(&e) != source->values->decimal;
 }
 
 /* ---- the spelling of a file ---- */
@@ -405,6 +420,27 @@ static enum status check_strings(const struct raw_spelling *s, const struct raw_
     return ST_OK;
 }
 
+/* Whether the model may have been trained on files like this one, and have read them by data.decimal against their
+ * own sign. A model with `matches_spelling` reads its training files in that way. */
+static bool may_have_learnt_otherwise(const struct raw_spelling *s)
+{
+    return s->configured->matches_spelling && s->configured->decimal != DECIMAL_OPEN &&
+           s->stage[DECIMALS] == TRANSLATED && s->want->source->named.decimal == DECIMAL_OPEN;
+}
+
+/* Refuses a row with a number, such as 2.375, that has one value by data.decimal and another by the file's sign. */
+static enum status check_signs_agree(const struct raw_spelling *s, const struct raw_row *row, struct error *err)
+{
+    for (size_t i = 0; i < s->want->n; i++) {
+        const struct column_kind *kind = &s->want->kinds[i];
+        const struct text cell = cell_of(row, i);
+        if (cell_reads_thousands(s->configured, kind, cell) || cell_reads_thousands(&s->of_file, kind, cell))
+            return refuse(s, row->file,
+                          "the file contradicts data.decimal, by which the model may have learnt such files", err);
+    }
+    return ST_OK;
+}
+
 /* ---- translating ---- */
 
 static struct text translate_part(const struct raw_spelling *s, const struct column_kind *kind, struct text t,
@@ -465,6 +501,7 @@ enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, 
     for (enum aspect a = is_table(s->spec->form) ? DECIMALS : DATES; a < N_ASPECTS; a++)
         if (s->stage[a] == UNSEEN && depends_on(s, a, row)) TRY(settle(s, a, row, err));
     if (s->stage[DECIMALS] != TRANSLATED && s->stage[DATES] != TRANSLATED) return ST_OK;
+    if (may_have_learnt_otherwise(s)) TRY(check_signs_agree(s, row, err));
     for (size_t i = 0; i < s->want->n; i++) {
         const struct text cell = cell_of(row, i);
         s->fields[i] = row->fields[i];
@@ -509,7 +546,7 @@ static enum stage first_stage(int stated, int configured, bool may_be_other)
 static bool may_have_other_sign(const struct raw_spelling *s)
 {
     const bool is_set = s->configured->decimal != DECIMAL_OPEN, is_by_value = !s->configured->matches_spelling;
-    if (is_table(s->spec->form)) return is_set || is_by_value || s->want->source->named.given;
+    if (is_table(s->spec->form)) return is_by_value || s->want->source->named.given;
     return is_set && is_by_value && may_differ(s);
 }
 
@@ -526,7 +563,8 @@ static enum status plan(struct raw_spelling *s, struct error *err)
         if (s->want->kinds[i].time) s->times[s->n_times++] = i;
     const enum date_order dates = s->configured->dates;
     s->first_stage[DECIMALS] = first_stage(named->decimal, s->configured->decimal, may_have_other_sign(s));
-    s->first_stage[DATES] = s->n_times ? first_stage(named->dates, dates, dates || named->given) : AS_CONFIGURED;
+    const bool may_have_other_order = named->given || (dates && !s->configured->matches_spelling);
+    s->first_stage[DATES] = s->n_times ? first_stage(named->dates, dates, may_have_other_order) : AS_CONFIGURED;
     return ST_OK;
 }
 

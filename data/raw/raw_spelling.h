@@ -4,6 +4,7 @@
  * configured one, its numbers and times are translated into the configured one. Training and scoring follow the same
  * rules, so that a model reads a copy of its training file as it has learnt it. Only files that a command names
  * (struct named_files) can settle an open order of dates. JSON Lines and Parquet prove no decimal sign.
+ * A model with data.match_spelling reads the files of its configuration by the keys alone.
  *
  * Nothing is read twice until a row has a value that a spelling could change. The file is then probed from its start,
  * so the result depends neither on ranges nor on threads. */
@@ -33,5 +34,8 @@ struct text raw_spelling_written(const struct raw_spelling *s, size_t column);
  * a value that data.decimal would change, such as 1.234 or the id 4,0. It reads only local files, and the source
  * must be no stream. */
 enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
+/* Whether the source's first file proves another sign than data.decimal names. False if it is not local or cannot be
+ * read. The source must be no stream. */
+bool raw_spelling_has_other_sign(const struct source_cfg *source);
 
 #endif

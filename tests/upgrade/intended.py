@@ -109,9 +109,9 @@ def scores_as_with_states(old, new, fact):
     return gains_states(old, new, fact) and new.facts.get(fact, 0) > with_states - MOST_AUC_LOSS
 
 
-def has_wrong_decimal(old, new, _):
-    """The drawn files have decimal points."""
-    return "comma" in (old.settings.get("data.decimal"), new.settings.get("data.decimal"))
+def has_wrong_decimal(_old, new, _):
+    """The drawn files have decimal points. A stored model goes on reading them by its key."""
+    return new.settings.get("data.decimal") == "comma" and not new.settings.get("data.match_spelling")
 
 
 def has_factor(old, new, fact):
@@ -190,7 +190,7 @@ INTENDED = [
              lambda old, new, fact: "placeholders" in old.drawn["story"] and task_of(new, fact) == "watch"),
     Intended("A new model without `version` reads values by their meaning, and ple has two levels.", "train|pause|rerun|python run",
              ALL_BUT_FAILURES, changed("version", r"model\.experts\.levels")),
-    Intended("A file that proves decimal points overrides `decimal: comma`, which has read its 1.375 as 1375.", ".*",
+    Intended("For a new model, a file that proves decimal points overrides `decimal: comma`.", ".*",
              ALL_BUT_FAILURES, has_wrong_decimal),
     Intended("A hot start without a mode loads the network too.", "hot start", ALL_BUT_FAILURES, changed(r"hot_start\.mode")),
     Intended("A hot start keeps the buckets that still suit the values.", "train|pause|hot start", ALL_BUT_FAILURES, keeps_buckets),

@@ -366,7 +366,8 @@ static const struct option data_rows[] = {
      .help =
          "With values: normalized, compares the markers in `missing` by their spelling, so that -1 does not match -1.0 or [-1], and "
          "keeps the decimal comma in ids such as 17,0. A row can then have different scores in a file and in "
-         "a request. Stored models that were trained in this way have it set."},
+         "a request. Configured files cannot override data.decimal or data.dates. With any `values`, rows of only "
+         "nulls are examples. Stored models that were trained in this way have it set."},
     {"slot", OPTION_GROUP, .group = &slot, AT(data_cfg, slot), .needs = {NEED_SLOT_FILES},
      .help = "Settings of format: slot. An absent slot is an empty list. "
              "Slots that no feature uses are ignored."},

@@ -9,6 +9,7 @@
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
 #include "common/config/config.h"
+#include "common/config/source_settings.h"
 #include "data/feature/wrapped_values.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/digest.h"
@@ -509,6 +510,8 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     source_hash_add(&in->rules, &(uint64_t){SEGMENT_EXPRESSIONS}, sizeof(uint64_t));
     if (shared_vectors_apply(&in->layout)) source_hash_text(&in->rules, "vectors shared by hash");
     hash_spelling(&in->rules, in->spec->source);
+    /* With data.values: as_written, the schema's text does not tell whether such rows are skipped. */
+    if (source_skips_null_rows(in->spec->source)) source_hash_text(&in->rules, "skip null rows");
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
     const struct file_hashes *meaning = unpack(&u, 1, sizeof *meaning);
     in->meaning = meaning->with_paths;

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/jsonin.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/source_settings.h"
 #include "data/raw/format/json_datum.h"
 #include "data/raw/format/raw_cells.h"
 
@@ -179,7 +180,7 @@ enum status raw_json_parse(struct raw_json *j, struct text record, enum raw_pars
         jsonin_fault(&r, "expected an object, which starts with {");
     jsonin_end(&r);
     TRY(raw_cells_status(&j->cells, err));
-    if (j->has_value || !j->cells.want.source->skip_empty_rows) *parsed = PARSED_ROW;
+    if (j->has_value || !source_skips_null_rows(j->cells.want.source)) *parsed = PARSED_ROW;
     if (!r.why) return ST_OK;
     *parsed = PARSED_BAD;
     snprintf(fault->why, sizeof fault->why, "%s%s", j->misfit ? "" : "invalid JSON: ", r.why);

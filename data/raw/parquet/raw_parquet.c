@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/base/read_warnings.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/source_settings.h"
 #include "data/feature/task_columns.h"
 #include "data/raw/parquet/arrow_datum.h"
 #include "data/raw/parquet/arrow_rows.h"
@@ -150,7 +151,7 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
     struct parquet_rows *r = self;
     const struct parquet_selection wanted = {range->begin, range->end, r->spec.want->names,
                                              .n_columns = r->spec.want->n,
-                                             .marks_empty = r->spec.want->source->skip_empty_rows};
+                                             .marks_empty = source_skips_null_rows(r->spec.want->source)};
     r->path = path;
     r->next = r->n = r->given = 0;
     TRY(raw_convert_check(r->spec.form, path, err));
@@ -187,7 +188,7 @@ static enum status next_batch(struct parquet_rows *r, struct error *err)
  * columns. A stored frame has all columns, and pandas marks a missing float as NaN. */
 static bool is_skipped(const struct parquet_rows *r, size_t row)
 {
-    if (!r->file.is_frame || !r->spec.want->source->skip_empty_rows) return !arrow_is_valid(r->root, row);
+    if (!r->file.is_frame || !source_skips_null_rows(r->spec.want->source)) return !arrow_is_valid(r->root, row);
     for (size_t k = 0; k < r->root->n_children; k++) {
         const struct arrow_value v = arrow_at(&r->root->children[k], row);
         if (v.column && (v.column->type != ARROW_FLOAT || !isnan(arrow_float(v)))) return false;

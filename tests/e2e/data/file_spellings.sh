@@ -258,4 +258,29 @@ scores "those by its key" stored large.csv doubtful.csv
 tr ';' , <doubtful.csv | cut -d, -f2,3 | sed -e '1s/^/lat,/' -e '2,$s/^/0,/' >bare.csv
 tr -d . <bare.csv >whole.csv
 scores "a file that proves no sign by its key" stored whole.csv bare.csv
+
+# A stored model may have learnt the 1.375 of a file with decimal points as 1375, and keeps doing so.
+weighed() { # WEIGHT
+    awk -v w="$1" 'BEGIN { srand(6); print "id,price,click"
+        for (n = 0; n < 200; n++) printf "%d,%s,%d\n", n % 5, n % 2 ? w : "0.5", rand() < .5 }'
+}
+as_stored=("${two_numbers[@]}" --set data.decimal=comma --set data.match_spelling=true)
+weighed 1375 >meant.csv
+weighed 1.375 | tee learnt.csv >copy.csv
+train as-meant "${as_stored[@]}" --set data.train=meant.csv
+train as-learnt "${as_stored[@]}" --set data.train=learnt.csv
+same "a stored model goes on learning by its key" "$(digest as-meant)" "$(digest as-learnt)"
+scores "its training file by its key" as-learnt meant.csv learnt.csv
+scores "a file like it by its key" as-learnt meant.csv copy.csv
+rm learnt.csv
+expect_error 65 'may have learnt' "without the training file, nothing tells what is meant" \
+    "$MTPS" predict as-learnt.bundle copy.csv
+scores "it with the key" as-learnt meant.csv copy.csv --set data.decimal=comma
+weighed '"1,375"' | sed 's/0\.5/"0,5"/' >quoted.csv
+train of-commas "${as_stored[@]}" --set data.train=quoted.csv
+expect_error 65 'may have learnt' "a stored model of commas changes no score in silence" "$MTPS" predict of-commas copy.csv
+scores "points with the key" of-commas quoted.csv copy.csv --set data.decimal=point
+sed 's/1,375/1,5/' quoted.csv >halves.csv
+weighed 1.5 >clear.csv
+scores "points that it cannot have misread" of-commas halves.csv clear.csv
 finish

@@ -60,6 +60,13 @@ for format in parquet jsonl; do
     same "predict keeps the empty rows of $format" 305 "$("$MTPS" predict -q csv "gappy.$format" | wc -l)"
     same "a value in a column that nothing reads keeps its row" 302 \
         "$("$MTPS" predict -q csv "noted.$format" --set data.skip_empty_rows=true | wc -l)"
+    # A stored model has learnt such rows even with the key, so its run must find as many when it resumes.
+    for skips in true false; do
+        expect_exit 0 "a stored model trains with skip_empty_rows: $skips" "$MTPS" train -q job.yaml --run-dir "$format-$skips" \
+            --set "data.train.files=[gappy.$format]" --set data.match_spelling=true --set "data.skip_empty_rows=$skips"
+    done
+    same "  and keeps the empty rows of $format" "$(digest "$format-false")" "$(digest "$format-true")"
+    same "  also when it scores" 305 "$("$MTPS" predict -q "$format-true" "gappy.$format" | wc -l)"
 done
 
 # Without data.typed_values, the escaped letters of a JSON list are not composed, as stored models expect.
