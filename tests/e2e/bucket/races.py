@@ -1,6 +1,7 @@
 """Jobs, exports and servers that meet at one address at the worst moment. The proxy holds a request to make
 each moment last."""
 
+import os
 import shutil
 import signal
 from pathlib import Path
@@ -14,6 +15,17 @@ BRIEF = ["--run-dir", "brief", "--set", "data.train=third", "--set", "publish.ke
 
 def listed(address):
     return [version["version"] for version in ask("fetch", address, "--list")["versions"]]
+
+
+def freeze(job, store):
+    """Stops a job between two renewals of its lease. Its rclone goes on, and would deliver one that has begun."""
+
+    def renewals():
+        return sum(method == "PUT" and "/STARTED" in path for method, path, *_ in store.requests())
+
+    before = renewals()
+    job.until(lambda: renewals() > before, "a renewal")
+    job.child.send_signal(signal.SIGSTOP)
 
 
 def check_replaced_job(store):
@@ -31,7 +43,7 @@ def check_replaced_job(store):
         deliver(3)
         gate.until_reached()
         deliver(9, folder="other")
-        old.child.send_signal(signal.SIGSTOP)
+        freeze(old, store)
         new = Job(MODELS, "--run-dir", "new", "--set", "data.train=other")
         new.until_published(3)
         old.child.send_signal(signal.SIGCONT)
@@ -179,6 +191,7 @@ def check_copied_folder(store):
 
 
 with store_for_all() as the_store:
+    os.environ["RCLONE_TIMEOUT"] = "10m"  # A request that timed out would be repeated, and pass its gate.
     check_replaced_job(the_store)
     check_guard()
     check_fetching(the_store)

@@ -33,7 +33,7 @@ same "nothing is lost: one process gives the same model" "$(digest ranks)" "$(di
 # ---- an mpirun that hangs ----
 
 stopped_at=$(step_of_run)
-in_background "${endless[@]}" --workers 1
+in_background "${endless[@]}" --workers 1 -q # a log would fill the pipe that mpirun no longer reads
 until_true is_past "$stopped_at"
 kill -STOP "$(pgrep -P "$job")"
 kill -TERM "$job"

@@ -26,7 +26,7 @@ YAML
 long=("$MTPS" train job.yaml --run-dir run --set "checkpoint.mirror=$at/run" --set 'checkpoint.every=2000 steps'
     --set train.epochs=1000000)
 in_background "${long[@]}"
-until_true grep -rqs MANIFEST store/b/run/index
+until_true grep -rqs --include='*.json' MANIFEST store/b/run/index # an upload has another name until it is whole
 kill -KILL "$job"
 wait "$job" 2>/dev/null || true
 refused() { expect_error 66 "$2: the run has not finished" "$1" "$MTPS" export "$2" -o served; } # SENTENCE RUN

@@ -1,5 +1,6 @@
 """The cases of processes.sh."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -35,8 +36,11 @@ def starts(function, *arguments, **options):
 
 
 def children(pid):
-    lists = pathlib.Path(f"/proc/{pid}/task").glob("*/children")
-    return [int(child) for path in lists for child in path.read_text().split()]
+    found = []
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has just ended
+            found += map(int, pathlib.Path(f"/proc/{pid}/task/{thread}/children").read_text().split())
+    return found
 
 
 def training_of(pid):
@@ -98,15 +102,11 @@ def test_an_ended_fit_leaves_no_process():
 
 
 def test_an_interrupt_ends_the_command_that_gives_the_rows():
-    command = ["sh", "-c", "echo $$ >query.tmp; mv query.tmp query; exec sleep 600", "{file}"]
+    # Python misses a signal that comes just before a blocking read, so the command waits until that read sleeps.
+    pid = os.getpid()
+    until_asleep = f"until grep -q '^State:.S' /proc/{pid}/status; do sleep 0.02; done"
+    command = ["sh", "-c", f"echo $$ >query; {until_asleep}; kill -INT {pid}; exec sleep 600", "{file}"]
     X.assign(click=y).to_csv("rows.csv", index=False)
-
-    def interrupt():
-        while not os.path.exists("query"):
-            time.sleep(0.02)
-        os.kill(os.getpid(), signal.SIGINT)
-
-    threading.Thread(target=interrupt).start()
     config = {**CONFIG, "tasks": ["click"], "data": {"train": {"command": command}}}
     refuses(KeyboardInterrupt, "", mtps.Estimator(config).fit, "rows.csv")
     if is_running(pid := int(pathlib.Path("query").read_text())):
