@@ -117,7 +117,7 @@ static enum status fetch(const struct args *a, struct error *err)
 {
     struct bucket_cache cache;
     const struct bucket_reader reader = {
-        .n_versions = a->versions, .is_in_use = keeps_all_without_versions, .arg = &cache};
+        .n_versions = a->versions, .wants_erasures = true, .is_in_use = keeps_all_without_versions, .arg = &cache};
     TRY(check_folder(a->dir, err));
     enum status st = bucket_cache_open(&cache, a->address, a->dir, err);
     if (st == ST_OK) st = bucket_cache_update(&cache, &reader, err);

@@ -115,7 +115,8 @@ static void remove_damaged_copies(struct bucket_watch *w)
 static void look(struct bucket_watch *w, bool again)
 {
     struct error why;
-    const struct bucket_reader server = {w->spec.n_versions, try_to_open, is_open, refuse, w};
+    const struct bucket_reader server = {
+        .n_versions = w->spec.n_versions, .can_use = try_to_open, .is_in_use = is_open, .refuse = refuse, .arg = w};
     if (again) {
         bucket_cache_forget(&w->cache);
         key_set_clear(&w->refused);

@@ -2,6 +2,7 @@
 
 #include "common/base/os/file.h"
 #include "serve/infer/bundle.h"
+#include "serve/versions/erasures.h"
 
 enum { MOST_ROUNDS = 32 }; /* attempts of one update, each after a version has vanished */
 
@@ -53,6 +54,15 @@ static enum status update_warm_up(struct bucket_cache *c, const struct bucket_in
     if (stamp != c->warm_up || !file_exists(path)) TRY(remote_download(address, path, err));
     c->warm_up = stamp;
     return ST_OK;
+}
+
+static enum status copy_erasures(const struct bucket_cache *c, const struct bucket_index *x, struct error *err)
+{
+    char path[PATH_MAX], address[PATH_MAX];
+    if (x->is_one_version || !bucket_index_object(x, ERASURES_FILE)) return ST_OK;
+    TRY(bucket_join(path, c->files.folder.dir, ERASURES_FILE, err));
+    TRY(bucket_join(address, c->address, ERASURES_FILE, err));
+    return remote_download(address, path, err);
 }
 
 /* Lists the store again to see whether a version has vanished. A missing object is a fault only if its version is
@@ -114,6 +124,7 @@ static enum status run_round(struct round *r, struct error *err)
     c->state = 0;
     c->newest = r->index->n_versions ? r->index->versions[0].number : 0;
     TRY(update_warm_up(c, r->index, err));
+    if (r->reader->wants_erasures) TRY(copy_erasures(c, r->index, err));
     size_t n_usable = 0;
     while (n_usable < r->reader->n_versions && r->n_tried < r->index->n_versions) {
         bool is_usable = false;

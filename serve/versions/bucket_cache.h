@@ -23,7 +23,8 @@ void bucket_cache_close(struct bucket_cache *c);
 
 /* What the reader of the folder wants. Each function may be NULL. */
 struct bucket_reader {
-    size_t n_versions; /* how many usable versions to fetch, from the newest on */
+    size_t n_versions;   /* how many usable versions to fetch, from the newest on */
+    bool wants_erasures; /* also copies the erased ids (erasures.h), for a folder that others may write to */
     /* Judges a version that has arrived. If it gives false, an older one is fetched in its place. */
     bool (*can_use)(void *arg, uint64_t version);
     /* Returns true to keep a version that would be removed. */
