@@ -160,9 +160,9 @@ bool table_folder_is(const char *path)
     return has_tables;
 }
 
-enum status table_folder_refuse_foreign(const struct table_folder *f, struct error *err)
+enum status table_folder_refuse_format(const char *path, struct error *err)
 {
-    error_set(err, ST_DATA, "%s: mtps cannot read this format", f->foreign.path);
+    error_set(err, ST_DATA, "%s: mtps cannot read this format", path);
     return error_hint(err, ST_DATA, "save the table as Parquet or CSV, with the columns id and vector");
 }
 
@@ -170,7 +170,7 @@ enum status table_folder_list(const char *path, struct table_folder *out, struct
 {
     if (!is_run(path)) TRY(list(out, path, err));
     if (out->n) return ST_OK;
-    if (out->foreign.path) return table_folder_refuse_foreign(out, err);
+    if (out->foreign.path) return table_folder_refuse_format(out->foreign.path, err);
     error_set(err, ST_NOINPUT, "%s has no vectors", path);
     return error_hint(err, ST_NOINPUT, "name a folder with a file TABLE.parquet or TABLE.csv for each table");
 }

@@ -24,8 +24,8 @@ bool table_folder_is(const char *path);
 /* Lists the files of the embedding tables in a folder. ST_NOINPUT if there is none, and ST_DATA if a table has two
  * files, or if all files are in other programs' formats. */
 enum status table_folder_list(const char *path, struct table_folder *out, struct error *err) MUST_USE;
-/* Gives ST_DATA for f->foreign, a file in another program's format. */
-enum status table_folder_refuse_foreign(const struct table_folder *f, struct error *err) MUST_USE;
+/* Gives ST_DATA for a file in another program's format. */
+enum status table_folder_refuse_format(const char *path, struct error *err) MUST_USE;
 /* Adds a file under a name of the caller's choice. Both texts are borrowed. */
 enum status table_folder_add(struct table_folder *f, struct table_file file, struct error *err) MUST_USE;
 /* The file of a table, or NULL. */

@@ -7,6 +7,7 @@
 #include "cli/job/vectors/table_folder.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/os/file.h"
 #include "common/base/text/nearest.h"
 #include "common/config/load/dims.h"
 #include "common/store/ckpt/ckpt_imported.h"
@@ -69,6 +70,27 @@ static enum status refuse_name(const struct table_file *file, const char *meant,
                       schema->n_tables ? schema->table_names[0] : "user_id");
 }
 
+/* Refuses a file TABLE.txt or TABLE.json for a table that has no other file. Many folders have files with these
+ * endings, so only the name of a table marks one as vectors. */
+static enum status refuse_text_files(const struct table_folder *f, const struct schema *schema, struct error *err)
+{
+    static const char *const endings[] = {".txt", ".json"};
+    const struct settings *s = schema->settings;
+    enum status st = ST_OK;
+    for (size_t t = 0; t < schema->n_tables; t++) {
+        const char *table = schema->table_names[t];
+        if (table_folder_find(f, table) || is_excluded(s, table)) continue;
+        for (size_t i = 0; st == ST_OK && i < sizeof endings / sizeof *endings; i++) {
+            struct buffer path = {0};
+            table_folder_put_stem(s->hot_start.from, table, &path);
+            buffer_puts(&path, endings[i]);
+            if (!path.failed && file_exists(path.text)) st = table_folder_refuse_format(path.text, err);
+            buffer_close(&path);
+        }
+    }
+    return st;
+}
+
 /* Checks the files' names against the model's tables. A folder may have more tables than the model, but a misnamed
  * file would leave a table untrained. */
 static enum status check_names(const struct table_folder *f, const struct schema *schema, struct error *err)
@@ -77,8 +99,9 @@ static enum status check_names(const struct table_folder *f, const struct schema
     const char *foreign = f->foreign.table;
     bool fits_any = false;
     if (foreign && id_rule_table(schema, foreign) != SIZE_MAX && !table_folder_find(f, foreign))
-        return table_folder_refuse_foreign(f, err);
+        return table_folder_refuse_format(f->foreign.path, err);
     if (s->hot_start.rename.n) return ST_OK;
+    TRY(refuse_text_files(f, schema, err));
     for (const struct table_file *file = f->files; file < f->files + f->n; file++) {
         const bool fits = id_rule_table(schema, file->table) != SIZE_MAX;
         const char *meant = fits || is_excluded(s, file->table) ? NULL : meant_table(f, schema, file->table);
@@ -128,10 +151,21 @@ bool vector_start_is(const char *from)
     return is;
 }
 
+/* Finds the checkpoint of a source that has no readable vectors, and names unreadable ones if there is none. */
+static enum status find_checkpoint(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)
+{
+    const enum status st = hot_start_find(s, hashes, h, err);
+    if (st != ST_NOINPUT || !s->hot_start.from || !file_is_dir(s->hot_start.from)) return st;
+    struct preview model = open_preview(s);
+    const enum status refusal = model.schema ? refuse_text_files(&(struct table_folder){0}, model.schema, err) : ST_OK;
+    close_preview(&model);
+    return refusal == ST_OK ? st : refusal;
+}
+
 enum status vector_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)
 {
     if (s->pretrain.settings || !s->hot_start.from || !table_folder_is(s->hot_start.from))
-        return hot_start_find(s, hashes, h, err);
+        return find_checkpoint(s, hashes, h, err);
     struct preview model = open_preview(s);
     struct table_folder folder = {0};
     const enum status st = import(s, model.schema, &folder, h, err);

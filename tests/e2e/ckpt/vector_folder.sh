@@ -114,6 +114,15 @@ refuses 65 'table item has two files' both
 refuses 78 "items.parquet: the model has no table 'items'" typo
 refuses 78 "the model has no table 'embeddings'" unknown
 refuses 65 'item.npy: mtps cannot read' numpy
+for file in user.txt user.json; do
+    mkdir "from-$file" && echo 'u1 0.5 0.5' >"from-$file/$file"
+    refuses 65 "$file: mtps cannot read" $file
+done
+check "  with the formats that are read" grep -q '^hint: .*Parquet or CSV' "$err"
+cp dumped/item.parquet from-user.txt
+refuses 65 'user.txt: mtps cannot read' user.txt
+mv from-user.txt/{user,item}.txt
+expect_exit 0 "a text file beside a table's vectors is passed over" train beside-text --from from-user.txt
 refuses 78 'dim is 2, but its imported vectors have dim 3' plain "${dnn[@]}" --set tables.item.dim=2
 
 expect_exit 0 "Python passes frames by id" "$python" -B "$TOP/tests/e2e/ckpt/vector_folder.py" train
