@@ -2,9 +2,12 @@
  * schema reports their faults later. */
 #include "data/feature/task_columns.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "common/base/containers/name_index.h"
+#include "common/config/source_settings.h"
+#include "data/counters/arithmetic/past.h"
 #include "data/feature/schema_plan.h"
 
 static bool reads(const struct text_cfg *text, const char *column)
@@ -67,10 +70,21 @@ bool task_columns_expects_absent(const struct settings *s, const char *column)
     return is_label && is_listed(optional, column) && (is_typed || is_frozen);
 }
 
-bool task_columns_may_come_later(const struct settings *s, const char *column)
+static bool lacks_label(const struct settings *s, size_t task, const struct list_cfg *absent)
 {
-    if (s && s->hot_start.from && !s->follow.enabled && task_columns_reader(s, column)) return true;
-    return task_columns_expects_absent(s, column);
+    if (task >= s->n_ranking_tasks && is_listed(absent, s->retrieve->item_column)) return true;
+    for (size_t i = 0; i < absent->n; i++)
+        if (reads(&s->tasks[task].label, absent->v[i])) return true;
+    return false;
+}
+
+bool task_columns_may_come_later(const struct settings *s, const char *column, const struct list_cfg *absent)
+{
+    if (task_columns_expects_absent(s, column)) return true;
+    if (!s || !s->hot_start.from || s->follow.enabled || !task_columns_reader(s, column)) return false;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (!lacks_label(s, k, absent)) return true;
+    return false;
 }
 
 bool task_columns_expects_no_label(const struct settings *s, const struct task_cfg *t)
@@ -100,6 +114,37 @@ bool task_columns_only_features_read(const struct settings *s, const char *colum
 {
     return !s->follow.enabled && is_of_features(s, column) && !first_task_of(s, column) &&
            !is_needed_elsewhere(s, column);
+}
+
+static bool is_of_counters(const struct data_cfg *d, const char *column)
+{
+    for (const struct counter_cfg *c = d->counters; c < d->counters + d->n_counters; c++) {
+        const struct text_cfg *texts[] = {&c->time, &c->where, &c->sum, &c->mean, &c->value, &c->once_per, NULL};
+        for (size_t i = 0; texts[i]; i++)
+            if (reads(texts[i], column)) return true;
+        for (size_t k = 0; k < c->of.n; k++)
+            if (reads(&(struct text_cfg){c->of.v[k], c->of.at, c->time.values}, column)) return true;
+    }
+    return false;
+}
+
+static bool fits_feature_pattern(const struct settings *s, const char *column)
+{
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++)
+        for (size_t i = 0; i < f->names.n; i++)
+            if (!fnmatch(f->names.v[i], column, FNM_NOESCAPE)) return true;
+    return false;
+}
+
+bool task_columns_is_retired(const struct source_cfg *source, const char *column)
+{
+    const struct settings *s = source_settings(source);
+    if (!s || !s->data.counter_past) return false;
+    const struct text names = s->data.counter_past->columns;
+    bool was_read = false;
+    for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1) was_read |= !strcmp(names.s + at, column);
+    return was_read && !is_of_features(s, column) && !fits_feature_pattern(s, column) && !first_task_of(s, column) &&
+           !is_needed_elsewhere(s, column) && !is_of_counters(&s->data, column) && !reads(&s->data.user, column);
 }
 
 static bool suffice(const char *const *columns, size_t n, const struct text_cfg *text)

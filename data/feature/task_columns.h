@@ -13,6 +13,9 @@ const struct task_cfg *task_columns_reader(const struct settings *s, const char 
 /* Whether features name the column, and no task, filter, join, data.time or data.group does. It is false in a
  * followed job, which leaves a file without such a column out until it is repaired. */
 bool task_columns_only_features_read(const struct settings *s, const char *column);
+/* Whether the column is read only because the fingerprints of an earlier run's rows cover it (data.counter_past). The
+ * log may have dropped it, so any file may lack it without a warning. */
+bool task_columns_is_retired(const struct source_cfg *source, const char *column);
 
 /* Whether the task's label, `present` or `duration` reads the column. */
 bool task_columns_label_reads(const struct task_cfg *t, const char *column);
@@ -23,9 +26,9 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column);
 /* Whether a label reads the column, and a hot start that loads the network lists it in data.optional_columns, as --from
  * does for old labels: on its command line, or with frozen weights. Its absence then needs no warning. `s` may be NULL. */
 bool task_columns_expects_absent(const struct settings *s, const char *column);
-/* Whether single files may lack the column without a warning. In a hot start, the older files lack the label of an
- * added task. */
-bool task_columns_may_come_later(const struct settings *s, const char *column);
+/* Whether a file may lack the column without a warning. In a hot start, the older files lack the label of an added
+ * task, but they have some other label. `absent` has all the wanted columns that the file lacks. */
+bool task_columns_may_come_later(const struct settings *s, const char *column, const struct list_cfg *absent);
 /* Whether the task's label reads a column that is expected to be absent. */
 bool task_columns_expects_no_label(const struct settings *s, const struct task_cfg *t);
 

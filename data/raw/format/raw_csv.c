@@ -247,7 +247,6 @@ static void warn_of_absent_column(const struct settings *s, const struct task_cf
                                   const char *path, const char *name)
 {
     char subject[PATH_MAX];
-    if (task_columns_may_come_later(s, name)) return;
     snprintf(subject, sizeof subject, "%s %s", task->name, s->follow.enabled ? path : "");
     read_warn((struct read_warning){.subject = subject, .path = path},
               WARNED_PATH " has no column '%s', which task %s reads: its values are missing in all rows without it",
@@ -263,9 +262,10 @@ static void warn_of_absent_feature(const char *path, const char *name)
 
 /* Accepts that the file lacks a feature's column, or a task's if the rows can have the label of some task. */
 static enum status no_column(struct raw_csv *c, const char *path, const char *name,
-                             struct error *err)
+                             const struct list_cfg *absent, struct error *err)
 {
     const struct settings *s = c->want.source->settings;
+    if (task_columns_is_retired(c->want.source, name)) return ST_OK;
     const struct task_cfg *task = s ? task_columns_reader(s, name) : NULL;
     struct raw_names known = {0};
     enum status st = raw_csv_names(c, &known, err);
@@ -274,11 +274,9 @@ static enum status no_column(struct raw_csv *c, const char *path, const char *na
         if (flag) st = raw_names_add(&known, raw_text_of(flag), &place, err);
     }
     if (st == ST_OK && task && task_columns_have_a_label(s, known.v, known.n)) {
-        warn_of_absent_column(s, task, path, name);
-        c->lacks_columns = true;
+        if (!task_columns_may_come_later(s, name, absent)) warn_of_absent_column(s, task, path, name);
     } else if (st == ST_OK && s && task_columns_only_features_read(s, name)) {
         warn_of_absent_feature(path, name);
-        c->lacks_columns = true;
     } else if (st == ST_OK) {
         st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);
         const char *near = nearest_word(name, known.v, known.n);
@@ -314,21 +312,25 @@ static enum status find_columns(struct raw_csv *c, const char *path, struct erro
     struct text_set names = {0};
     uint32_t *cell = mem_array(c->n_fields + 1, sizeof *cell);
     enum status st = ST_OK;
-    c->lacks_columns = false;
-    if (!cell || !index_cells(c, &names, cell)) st = mem_error(err, "header", c->n_fields);
+    struct list_cfg absent = {.v = mem_array(c->want.n + 1, sizeof *absent.v)};
+    if (!cell || !absent.v || !index_cells(c, &names, cell)) st = mem_error(err, "header", c->n_fields);
+    for (size_t i = 0; st == ST_OK && i < c->want.n; i++)
+        if (text_set_find(&names, raw_text_of(c->want.names[i])) == SET_NONE) absent.v[absent.n++] = c->want.names[i];
+    c->lacks_columns = absent.n > 0;
     for (size_t i = 0; st == ST_OK && i < c->want.n; i++) {
         const char *name = c->want.names[i];
         uint32_t found = text_set_find(&names, raw_text_of(name));
         c->place[i] = SET_NONE;
         c->fields[i].v = found == SET_NONE ? NULL : &c->texts[i];
         if (found == SET_NONE)
-            st = no_column(c, path, name, err);
+            st = no_column(c, path, name, &absent, err);
         else if (cell[found] == SET_NONE)
             st = error_set(err, ST_DATA, "%s: has two columns named '%s'", path, name);
         else
             c->place[i] = cell[found];
     }
     text_set_close(&names);
+    mem_free(absent.v);
     mem_free(cell);
     return st;
 }

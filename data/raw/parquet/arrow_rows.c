@@ -335,13 +335,14 @@ enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batc
     return memory_status(r, err);
 }
 
-const char *arrow_rows_absent(const struct arrow_rows *r)
+size_t arrow_rows_absent(const struct arrow_rows *r, const char **out)
 {
+    size_t n = 0;
     for (size_t i = 0; i < r->cells.names.n; i++) {
         const char *name = r->cells.names.v[i];
-        if (!r->v[i].column && !strchr(name, '.')) return name;
+        if (!r->v[i].column && !strchr(name, '.')) out[n++] = name;
     }
-    return NULL;
+    return n;
 }
 
 /* ---- rows ---- */

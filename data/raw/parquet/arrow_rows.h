@@ -16,8 +16,9 @@ void arrow_rows_destroy(struct arrow_rows *r);
 /* Finds the wanted columns in a batch, which is borrowed. ST_DATA if one occurs twice or
  * has a type that is not supported. */
 enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batch, struct error *err) MUST_USE;
-/* Returns a wanted column that the bound batch lacks and that cannot be a map's key, or NULL. */
-const char *arrow_rows_absent(const struct arrow_rows *r);
+/* Lists the wanted columns that the bound batch lacks and that cannot be a map's keys, and returns their number.
+ * `out` has room for all wanted columns. */
+size_t arrow_rows_absent(const struct arrow_rows *r, const char **out);
 /* Reads a row of the batch of arrow_rows_bind(). The fields are valid until the next call. For a bad row they are
  * NULL, and *fault says why. */
 enum status arrow_rows_get(struct arrow_rows *r, size_t row, const struct raw_field **fields, struct raw_fault *fault,

@@ -160,12 +160,21 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
 
 /* Warns of a wanted column that the file lacks. It may have been added on a later day, but also renamed. One line is
  * enough for a process, however many files and threads it has. */
-static void warn_of_absent_column(const struct parquet_rows *r)
+static enum status warn_of_absent_column(const struct parquet_rows *r, struct error *err)
 {
-    const char *name = arrow_rows_absent(r->rows);
-    if (name && !task_columns_may_come_later(r->spec.want->source->settings, name))
+    const struct source_cfg *source = r->spec.want->source;
+    struct list_cfg absent = {.v = mem_array(r->spec.want->n + 1, sizeof *absent.v)};
+    if (!absent.v) return mem_error(err, "columns", r->spec.want->n);
+    absent.n = arrow_rows_absent(r->rows, absent.v);
+    for (size_t i = 0; i < absent.n; i++) {
+        if (task_columns_may_come_later(source->settings, absent.v[i], &absent)) continue;
+        if (task_columns_is_retired(source, absent.v[i])) continue;
         read_warn((struct read_warning){.path = r->path},
-                  WARNED_PATH " has no column '%s': its values are missing in all rows without it", name);
+                  WARNED_PATH " has no column '%s': its values are missing in all rows without it", absent.v[i]);
+        break;
+    }
+    mem_free(absent.v);
+    return ST_OK;
 }
 
 /* Reads and binds the next batch with rows. Afterwards r->n is 0 only at the end of the range. */
@@ -178,7 +187,7 @@ static enum status next_batch(struct parquet_rows *r, struct error *err)
     if (!batch) return ST_OK;
     enum status st = arrow_rows_bind(r->rows, batch, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", r->path);
-    if (!r->given) warn_of_absent_column(r);
+    if (!r->given) TRY(warn_of_absent_column(r, err));
     r->root = batch->columns;
     r->n = r->root->n;
     return ST_OK;

@@ -48,6 +48,9 @@ part("log/dt=2/part-0.parquet", train.slice(2000).select(train.column_names[::-1
 open("log/dt=1/a-empty.parquet", "w").close()
 for k in range(10, 80):
     part(f"many/{k}.parquet", train.slice(k, 1).drop([] if k == 21 else ["user"]))
+for name, absent in {"one": ["like"], "both": ["click", "like"], "feature": ["like", "user"]}.items():
+    part(f"lacks-{name}/1.parquet", later)
+    part(f"lacks-{name}/2.parquet", train.slice(0, 200).drop(absent))
 pq.write_table(pa.table({"item": [f"i{k}" for k in range(83)], "class": [k % 3 for k in range(83)]}), "items.parquet")
 pq.write_table(pa.table({"y": [1, 7, 1], "lists": [[[1], [2]], [], []]}), "bad.parquet")
 
@@ -185,4 +188,18 @@ expect_exit 0 "  what trains" "$MTPS" train -c drafted.yaml --run-dir runs/draft
 expect_exit 0 "a bundle" "$MTPS" export runs/csv -o bundle
 expect_exit 0 "  scores Parquet" "$MTPS" predict --bundle bundle --data train.parquet -o bundle.csv
 check "  alike" cmp csv.csv bundle.csv
+
+cat >labels.yaml <<'YAML'
+data: {train: train.parquet}
+features: [{names: [user, item]}]
+tasks: {click: {label: click}, like: {label: like}}
+model: {type: share_bottom, bottom: {layers: [4]}, towers: {layers: [4]}}
+YAML
+expect_exit 0 "a model with two labels" "$MTPS" train labels.yaml --run-dir runs/labels
+for pair in one:none both:like feature:user; do
+    expect_exit 0 "a hot start on lacks-${pair%:*}" "$MTPS" train labels.yaml --run-dir "runs/${pair%:*}" \
+        --set 'hot_start={from: runs/labels, mode: all, relearn: true}' --set "data.train=lacks-${pair%:*}"
+    named=$(sed -n "s/.*2.parquet has no column '\([a-z]*\)'.*/\1/p" "$err")
+    same "  warns unless only some labels are absent" "${pair#*:}" "${named:-none}"
+done
 finish

@@ -68,6 +68,16 @@ expect_error 65 "3.csv: has no column 'like'" "so is a file without any label" \
 expect_error 65 "3.csv: has no column 'w'" "and one without a column that a feature reads too" \
     train lacking/2.csv,lacking/3.csv --set tasks.like.row_weight=w --set 'features=[{names: [item, w]}]'
 
+# A retrieval task needs no label column, so even an error page is read.
+mkdir paged && rows 1 >paged/1.csv && echo '<html>502 Bad Gateway</html>' >paged/2.csv
+retrieves=(--set 'features=[{name: item}, {name: w}]' --set 'tasks.next={retrieve: {item: item, user_side: {of: [w]}}}')
+expect_exit 0 "a model to start from" "$MTPS" train -c m.yaml --run-dir first --set data.train=empty "${retrieves[@]}"
+hot=("$MTPS" train -c m.yaml --set 'hot_start={from: first, mode: all, relearn: true}' "${retrieves[@]}")
+expect_exit 0 "a hot start on files that lack one label" "${hot[@]}" --run-dir hot --set data.train=lacking
+same "  does not warn of that" 0 "$(grep -c 'which task' "$err")"
+run "${hot[@]}" --run-dir hot-page --set data.train=paged
+check "a file without any label is named" grep -q "2.csv has no column 'click', which task click" "$err"
+
 expect_exit 0 "held-out files may lack a label" train lacking/2.csv --set data.eval=lacking/1.csv
 check "  with a warning" grep -q 'task like: no row has a label' "$err"
 expect_exit 0 "  also for mtps eval" "$MTPS" eval --ckpt run
