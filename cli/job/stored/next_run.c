@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <fnmatch.h>
+#include <math.h>
 #include <string.h>
 
 #include "cli/job/stored/named_run.h"
@@ -126,12 +127,71 @@ void next_run_start(const struct next_run *next, const struct settings *old, con
         replace_files(next, "data.valid", &d->valid.source.files, keys);
 }
 
-/* ---- the folder ---- */
+/* ---- epochs ---- */
 
 static bool is_in_section(const char *set, const char *section)
 {
     return strcspn(set, ".=") == strlen(section) && !strncmp(set, section, strlen(section));
 }
+
+static void add_train_keys(struct key_changes *to, const char *const *sets, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (sets[i] && is_in_section(sets[i], "train")) key_changes_add(to, &sets[i], 1);
+}
+
+/* Whether the new run ends within a later epoch. `off` has the keys without which that would be refused. The other
+ * sections of the configuration, and early stopping, may name tasks that are yet to be added. */
+static bool has_partial_epoch(const char *config, const struct key_changes *off, const struct key_changes *keys,
+                              const struct common_args *typed)
+{
+    struct key_changes all = {.arena = keys->arena};
+    struct settings *s;
+    add_train_keys(&all, keys->v, keys->n);
+    add_train_keys(&all, typed->sets, typed->n_sets);
+    key_changes_add(&all, off->v, off->n);
+    key_changes_put(&all, "train.early_stop", "null");
+    if (key_changes_load(&all, config, &s, &(struct error){0}) != ST_OK) return false;
+    const bool has = s->train.epochs > 1 && s->train.epochs != floor(s->train.epochs);
+    settings_destroy(s);
+    return has;
+}
+
+static bool restarts_a_table(const struct settings *s)
+{
+    for (size_t i = 0; i < s->n_tables; i++)
+        if (s->tables[i].evict.each_epoch) return true;
+    return false;
+}
+
+static bool began_hot(const char *source)
+{
+    struct ckpt *ckpt;
+    struct settings *then = NULL;
+    struct error why;
+    if (ckpt_peek_state(source, &ckpt, &why) != ST_OK) return false;
+    const bool did =
+        settings_parse(ckpt_meta(ckpt)->config, source, NULL, 0, &then, &why) == ST_OK && then->hot_start.from;
+    settings_destroy(then);
+    ckpt_close(ckpt);
+    return did;
+}
+
+void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes *keys)
+{
+    const struct settings *old = spec->old;
+    struct key_changes off = {.arena = keys->arena};
+    if (!restarts_a_table(old) || !began_hot(spec->next->source)) return;
+    for (const struct table_cfg *t = old->tables; t < old->tables + old->n_tables; t++)
+        if (t->evict.each_epoch && !strchr(t->name, '.'))
+            key_changes_put(&off, arena_printf(keys->arena, "tables.%s.evict.each_epoch", t->name), "false");
+    keys->failed |= off.failed;
+    /* A resume keeps this choice, even with other epochs. */
+    if (spec->begun ? !restarts_a_table(spec->begun) : has_partial_epoch(spec->config, &off, keys, spec->typed))
+        key_changes_add(keys, off.v, off.n);
+}
+
+/* ---- the folder ---- */
 
 /* Whether an assignment enters the hash in the run's name. The source's path does not, nor do the keys that only say
  * how a job runs. */
@@ -292,15 +352,16 @@ static enum status derive(struct opening *o, struct error *err)
     TRY(has_own ? take_own_config(o, err) : take_stored_config(o, err));
     assert(o->old || (has_own && !o->next.n_files && !o->next.n_tasks));
     next_run_start(&o->next, o->old, &(struct common_args){0}, &o->keys);
+    const struct new_labels_spec spec = {.next = &o->next,
+                                         .caller = o->next.n_tasks ? "--add-task" : "--data",
+                                         .config = o->config,
+                                         .old = o->old,
+                                         .begun = o->next.is_fresh ? NULL : o->begun,
+                                         .typed = o->typed,
+                                         .typed_come_first = has_own,
+                                         .tells = o->tells};
+    if (!has_own) next_run_fit_epochs(&spec, &o->keys);
     if (o->next.n_files || o->next.n_tasks) {
-        const struct new_labels_spec spec = {.next = &o->next,
-                                             .caller = o->next.n_tasks ? "--add-task" : "--data",
-                                             .config = o->config,
-                                             .old = o->old,
-                                             .begun = o->next.is_fresh ? NULL : o->begun,
-                                             .typed = o->typed,
-                                             .typed_come_first = has_own,
-                                             .tells = o->tells};
         struct new_labels found;
         TRY(new_labels_settle(&spec, &o->keys, &found, err));
         if (o->tells) new_labels_tell(&spec, &found);

@@ -45,4 +45,9 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
 void next_run_start(const struct next_run *next, const struct settings *old, const struct common_args *later,
                     struct key_changes *keys);
 
+/* Appends the keys that turn an inherited evict.each_epoch off if the new run has a partial last epoch, which that key
+ * excludes. It does so only if the old run was a hot start, since the key may then have come with an added task. */
+struct new_labels_spec;
+void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes *keys);
+
 #endif

@@ -70,6 +70,7 @@ static enum status derive(const struct args *a, const struct settings *old, stru
                                          .old = old,
                                          .typed = &a->common,
                                          .tells = true};
+    next_run_fit_epochs(&spec, &out->keys);
     return new_labels_settle(&spec, &out->keys, &out->found, err);
 }
 

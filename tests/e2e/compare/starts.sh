@@ -147,4 +147,16 @@ goes_on() { # NAME OPTION...
 goes_on partial --from base --set train.epochs=2.5
 goes_on cut --from base --set train.epochs=3 --set train.max_steps=16
 goes_on weights --from linear --set train.epochs=3
+log 4 900 >later.csv
+restarting() { grep -c 'each_epoch: true' "$1/config.yaml"; }
+train next --from often --data later.csv
+same "  inherits the epochs, and restarts its tables too" "$(restarting often)" "$(restarting next)"
+train shorter --from often --data later.csv --set train.epochs=1.5
+same "  lets its tables go on" 0 "$(restarting shorter)"
+train shorter --from often --data later.csv --set train.epochs=2
+train same_rows --from next --set train.epochs=1.5
+added=(--from often --data later.csv --add-task seconds --set train.epochs=1.5)
+train second_task "${added[@]}" --set tasks.seconds.weight=0.5
+expect_error 64 'each_epoch cannot be combined' "a typed each_epoch needs whole epochs" \
+    "$MTPS" train --run-dir typed "${added[@]}" --set tables.item.evict.each_epoch=true
 finish

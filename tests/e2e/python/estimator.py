@@ -161,6 +161,11 @@ def test_a_run_gets_a_task():
     refuses(mtps.Error, "no column 'lenght'", base.add_task, "lenght", progress=False)
     refuses(mtps.Error, '"tags" is not in the data', base.add_task, "length", rows.drop(columns="tags"), progress=False)
     os.chdir("..")
+    restarting = base.add_task({"long": "play > 20"}, set={"train.epochs": 2}, run_dir="restarting", progress=False)
+    restarting.add_task({"short": "play < 5"}, set={"train.epochs": 1.5}, run_dir="going-on", progress=False)
+    for run, restarts in ("restarting", True), ("going-on", False):
+        with open(f"{run}/config.yaml") as config:
+            assert ("each_epoch: true" in config.read()) == restarts
 
 
 def test_a_feed_keeps_the_types_of_ids():
