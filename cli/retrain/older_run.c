@@ -6,12 +6,14 @@
 #include "cli/retrain/runs.h"
 #include "common/base/os/same_place.h"
 #include "common/config/auto_weight.h"
+#include "common/config/config.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/print/diff.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/upgrade/config.h"
 #include "common/upgrade/state.h"
+#include "common/upgrade/stored_counters.h"
 #include "worker/hot/plan/hot_source.h"
 
 /* Returns the run from which --hot has started the run with these settings, or NULL. */
@@ -46,6 +48,14 @@ static enum status count_other_paths(const struct settings *then, const struct s
     return ST_OK;
 }
 
+/* Whether another value of publish.with_counters is a change. It is none without counters, or if the file leaves the
+ * key out and only its default has changed. */
+static bool may_change_counters(const struct settings *now, const struct ckpt_meta *then)
+{
+    return now->data.n_counters &&
+           (config_given(now, "publish.with_counters") || !stored_counters_were_opt_in(then->build));
+}
+
 /* Counts the differences between the run's settings and today's. What the file leaves open is taken from the run, as
  * in a resume. */
 static enum status count_differences(const char *run_dir, const struct ckpt_meta *meta, struct retrain_config *c,
@@ -60,7 +70,7 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     if (st == ST_OK) st = settings_load(args.config, args.sets, args.n_sets, &now, err);
     if (st == ST_OK) st = settings_inherit(now, config, INHERIT_RUN, err);
     if (st == ST_OK) st = shape_set(now, shape_resumed(now, shape_of(then)), err);
-    if (st == ST_OK && !now->data.n_counters) { /* publish.with_counters then has no effect */
+    if (st == ST_OK && !may_change_counters(now, meta)) {
         now->publish.with_counters = then->publish.with_counters;
         now->publish.recounts = then->publish.recounts;
     }

@@ -19,6 +19,7 @@
 #include "data/prepared/items/collect.h"
 #include "data/prepared/read/times.h"
 #include "serve/publish/version_writer.h"
+#include "worker/counters/counted_files.h"
 #include "worker/learnt/held_out.h"
 #include "worker/session/signals.h"
 #include "worker/session/table_matches.h"
@@ -364,16 +365,17 @@ static enum status compare(const struct work *w, struct error *err)
     return st;
 }
 
-/* Warns that the comparison lacks the counters' states. With other settings, the scoring itself warns that the
- * counters start at zero. */
+/* Warns if the comparison lacks counts that only the counters' states have. With other settings, the scoring itself
+ * warns that the counters start at zero. */
 static void warn_of_missing_states(const struct work *w)
 {
     const struct settings *s = w->settings;
     if (w->p->version && s->hot_start.from && s->data.n_counters && !s->publish.with_counters &&
-        s->data.eval_counters != EVAL_COUNTERS_SEPARATE)
+        s->data.eval_counters != EVAL_COUNTERS_SEPARATE &&
+        !counted_files_decision(&s->data, w->session->spec.carried).is_complete)
         log_line(LOG_WARN, "retrain",
                  "the version has no states of counters, so the comparison counts only the files "
-                 "of data.train; if these lack earlier days, remove publish.with_counters");
+                 "of data.train, which lack earlier rows; keep those files, or remove publish.with_counters");
 }
 
 /* Stores the comparison's verdict, at the leader. `compared` is the outcome of compare(). */

@@ -57,12 +57,15 @@ enum status session_small_batch(const struct session *s, const struct settings *
                                 struct run_shape shape, struct small_batch *out, struct error *err)
 {
     struct settings *then = NULL;
-    if (s->continues_model && s->hot && small_batch_is_allowed(settings))
+    const bool is_unchanged = s->continues_model || s->is_idle;
+    if (is_unchanged && s->hot && small_batch_is_allowed(settings))
         TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, err));
-    size_t least = s->continues_model ? SHAPE_BASE_BATCH / 2 : 0;
+    size_t least = is_unchanged ? SHAPE_BASE_BATCH / 2 : 0;
     if (then && then->train.base_batch_size > least) least = then->train.base_batch_size;
+    /* A run without new rows counts as the smallest log, so that it hands a small batch on to the next hot start. */
+    const uint64_t rows = s->is_idle ? 1 : facts_of_rows(s).rows;
     settings_destroy(then);
-    *out = small_batch_choose(settings, facts_of_rows(s).rows, least, workers, shape);
+    *out = small_batch_choose(settings, rows, least, workers, shape);
     return ST_OK;
 }
 

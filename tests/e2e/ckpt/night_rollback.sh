@@ -12,7 +12,7 @@ source_of_run() { "$MTPS" config get runs/current/config.yaml hot_start.from | x
 restore() { rm -rf runs versions && cp -a saved/* .; }
 
 model >job.yaml
-for d in 1 4 5; do day $d 1500 >$d.csv; done
+for d in 1 4 5 6; do day $d 1500 >$d.csv; done
 day 2 6000 -1 >2.csv && day 3 300 >3.csv
 expect_exit 0 "a good night" night 1
 expect_exit 0 "a bad night is forced through" night 2 --force
@@ -77,6 +77,35 @@ expect_exit 0 "a model with a further column" night 1 --set data.train=log --set
     --set 'data.optional_columns=[tab]' --force
 cp 3.csv log && rm log/0.csv
 expect_exit 0 "  goes on without it, although an old file has it" night 3 --set data.train=log --force
+
+# As after a rollback, the fingerprints of the source's rows cover a column that only the first file has.
+rm -r runs versions log && mkdir log && day 0 300 | sed '1s/$/,tab/; 2,$s/$/,a/' >log/0.csv
+expect_exit 0 "a model with a column that will be retired" night 0 --set data.train=log --set 'data.optional_columns=[tab]' \
+    --set 'features=[user, item, tab, {name: rate, kind: dense}]'
+cp 1.csv log && day 2 300 >log/2.csv
+expect_exit 0 "  goes on without it" night 2 --set data.train=log --force --count-test
+same "  without a word of that column" 0 "$(grep -c 'has no column' "$err")"
+sed '1s/$/,tab/; 2,$s/$/,a/' 3.csv >log/3.csv
+hot=("$MTPS" train job.yaml --set 'hot_start={from: runs/run-1, mode: all}')
+expect_exit 0 "the column may come back" "${hot[@]}" --run-dir back --set data.eval=4.csv
+expect_exit 0 "  and a followed job reads those files too" "${hot[@]}" --run-dir followed --follow --set follow.stop_when_idle=0
+same "  without a word of it" 0 "$(grep -c 'has no column' "$err")"
+expect_error 65 "1.csv: has no column 'tab'" "a counter still needs it" "${hot[@]}" --run-dir needed \
+    --set 'data.counters=[{name: rate, of: tab, mean: click}]'
+
+rm -r runs versions log && mkdir log
+for d in 4 5; do
+    cp $d.csv log
+    expect_exit 0 "night $d of versions without counters" night $d --set data.train=log --set publish.with_counters=false
+done
+same "  is not warned while the log has all days" 0 "$(grep -c 'no states of counters' "$err")"
+
+rm -r runs versions
+expect_exit 0 "a small log with the automatic batch" night 4 --set train=null
+expect_exit 0 "  is published again without a step" night 4 --set train=null --set publish.with_counters=always
+same "  which has learnt nothing" runs/served/checkpoints/step-000000000000 "$(echo runs/served/checkpoints/step-*)"
+expect_exit 0 "  and the next night" night 5 --set train=null --force
+same "  still has a small batch" 512 "$("$MTPS" config get runs/served/config.yaml train.batch_size)"
 
 restore && truncate -s 100 versions/2/model.mtps
 expect_exit 65 "a damaged served version" night 3

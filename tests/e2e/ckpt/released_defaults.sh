@@ -6,6 +6,7 @@
 # The run `begun` stopped after the first training of data.holdout, and would have ended with held.csv.
 # Releases 0.8.0 and 0.9.0 made replace-8 and replace-9, whose side table has both `replace` and `where`.
 # night.tar.zst has one night of `mtps retrain` by 0.14.0, with such a file and without counters.
+# counted_night.tar.zst has one with a counter and a side table, whose file leaves publish.with_counters out.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/ckpt/released_lib.sh
@@ -66,4 +67,10 @@ same "  and the model is the same" "$(digest new)" "$(digest tabs)"
 unpack night
 expect_exit 0 "a night without new rows" "$MTPS" retrain night.yaml --test test.csv --publish served
 check "  finds the stored run, and trains nothing" grep -q 'Nothing is new' "$out"
+unpack counted_night
+night=("$MTPS" retrain night.yaml --hot --test test.csv --publish served --json)
+expect_exit 0 "a repeated night whose version lacks the counters" "${night[@]}"
+same "  finds the stored run too" "unchanged runs/retrain/run-1" "$(json outcome <"$out") $(json run <"$out")"
+expect_exit 0 "the same night with the counters asked for" "${night[@]}" --set publish.with_counters=true
+same "  is published" "published 2" "$(json outcome <"$out") $(json version <"$out")"
 finish
