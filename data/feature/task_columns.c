@@ -119,9 +119,9 @@ bool task_columns_only_features_read(const struct settings *s, const char *colum
 static bool is_of_counters(const struct data_cfg *d, const char *column)
 {
     for (const struct counter_cfg *c = d->counters; c < d->counters + d->n_counters; c++) {
-        const struct text_cfg *texts[] = {&c->time, &c->where, &c->sum, &c->mean, &c->value, &c->once_per, NULL};
-        for (size_t i = 0; texts[i]; i++)
-            if (reads(texts[i], column)) return true;
+        const struct text_cfg texts[] = {c->time, c->where, c->sum, c->mean, c->value, c->once_per};
+        for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+            if (reads(&texts[i], column)) return true;
         for (size_t k = 0; k < c->of.n; k++)
             if (reads(&(struct text_cfg){c->of.v[k], c->of.at, c->time.values}, column)) return true;
     }

@@ -2,6 +2,7 @@
 #ifndef MTPS_TESTS_UNIT_WORKER_HOT_STARTED_H
 #define MTPS_TESTS_UNIT_WORKER_HOT_STARTED_H
 
+#include <assert.h>
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -108,6 +109,7 @@ static inline struct named_array view(const struct started *s, float *flat, cons
 
 static inline float at(const struct named_array *a, size_t r, size_t j)
 {
+    assert(a->data);
     return ((const float *)a->data)[r * (a->stride ? a->stride : a->cols) + j];
 }
 
