@@ -101,9 +101,9 @@ static enum status check_model(const struct schema *schema, const struct raw_col
     TRY(check_items(schema, t->tables, err));
     TRY(train_check_table_memory(s, t->tables, err));
     /* A hot start keeps the features that it loads, so only other runs get these checks of features. */
-    if (!s->hot_start.from && !s->pretrain.settings) {
-        TRY(own_label_check_columns(schema, t->tables->graph, err));
-        TRY(counter_check_sampling(schema, NULL, err));
+    if (!s->hot_start.from) {
+        if (!s->pretrain.settings) TRY(own_label_check_columns(schema, t->tables->graph, err));
+        TRY(counter_check_sampling(schema, s->pretrain.settings, err));
     }
     if (!t->model) return ST_OK;
     TRY(model_limits_check(t->model, schema, t->tables, err));

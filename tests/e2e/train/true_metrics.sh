@@ -120,6 +120,10 @@ train "but not a count of their positive rows" positive "${counted[@]}" data.neg
 refused 64 'data.negatives.sampled' "a hot start that adds a counter of all their rows" \
     data.negatives.sampled=0.5 hot_start.from=positive hot_start.relearn=true \
     'data.counters=[{name: shown, of: user}]' 'features=[{name: shown, kind: dense}]'
+expect_error 64 'data.negatives.sampled' "config check says so too, also with pretraining" "$MTPS" config check -c m.yaml \
+    --set data.negatives.sampled=0.5 --set 'data.counters=[{name: shown, of: user}]' \
+    --set 'features=[user, item, {name: shown, kind: dense}]' \
+    --set 'pretrain={data: {files: test.csv}, labels: {click: click}, features: [user, item]}'
 priced='features=[{name: price, kind: dense, transform: [standardize]}]'
 train "a marker that the files spell otherwise" marked "$priced" 'data.missing=["-999"]'
 train "  and the files' own spelling" spelt "$priced" 'data.missing=["-999.0"]'
