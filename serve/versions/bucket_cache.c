@@ -1,5 +1,7 @@
 #include "serve/versions/bucket_cache.h"
 
+#include <math.h>
+
 #include "common/base/os/file.h"
 #include "serve/infer/bundle.h"
 #include "serve/versions/erasures.h"
@@ -56,13 +58,21 @@ static enum status update_warm_up(struct bucket_cache *c, const struct bucket_in
     return ST_OK;
 }
 
+/* Copies the store's erased ids. The folder keeps the further ones that exports into it have brought. */
 static enum status copy_erasures(const struct bucket_cache *c, const struct bucket_index *x, struct error *err)
 {
-    char path[PATH_MAX], address[PATH_MAX];
+    const char *folder = c->files.folder.dir;
+    struct erasures own = {0}, all = {0};
+    struct added_erasures further = {.learnt_until = NAN};
     if (x->is_one_version || !bucket_index_object(x, ERASURES_FILE)) return ST_OK;
-    TRY(bucket_join(path, c->files.folder.dir, ERASURES_FILE, err));
-    TRY(bucket_join(address, c->address, ERASURES_FILE, err));
-    return remote_download(address, path, err);
+    enum status st = erasures_read(folder, &own, err);
+    if (st == ST_OK) st = erasures_read(c->address, &all, err);
+    if (st == ST_OK) st = erasures_lacking(&own.ids, &all.ids, true, &own.arena, &further.ids, err);
+    if (st == ST_OK) st = erasures_add(&all, &further, NULL, err);
+    if (st == ST_OK) st = erasures_write(folder, &all, err);
+    erasures_close(&own);
+    erasures_close(&all);
+    return st;
 }
 
 /* Lists the store again to see whether a version has vanished. A missing object is a fault only if its version is

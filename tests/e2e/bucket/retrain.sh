@@ -37,6 +37,11 @@ run "$MTPS" forget runs/retrain/served --id user=u7
 expect_error 78 "ids of user that were erased" "the address refuses a copy from before an erasure" export_elsewhere unerased
 expect_exit 0 "its versions are fetched" "$MTPS" fetch "$STORE/job" -o fetched
 expect_error 78 "ids of user that were erased" "  into a folder that refuses it too" "$MTPS" export unerased -o fetched
+cp -aL runs/retrain/served without-u7 && cp -aL runs/retrain/served without-u8
+run "$MTPS" forget without-u8 --id user=u8
+expect_exit 0 "that folder gets an erasure of its own" "$MTPS" export without-u8 -o fetched
+expect_exit 0 "  and is fetched into again" "$MTPS" fetch "$STORE/job" -o fetched
+expect_error 78 "ids of user that were erased" "  and still remembers it" "$MTPS" export without-u7 -o fetched
 expect_exit 0 "the night after that erasure" night --hot --count-test
 same "  has taken back the published versions, and keeps those of its runs" "0 job/1 job/2 job/3 job/4" \
     "$(store_ls "$STORE/job" | grep -c 'generation.*/[0-9]*/model.mtps') $(store_ls "$STORE/job" | grep -o '[0-9]*/model.mtps' | sed 's|/.*||; s|^|job/|' | sort | xargs)"
