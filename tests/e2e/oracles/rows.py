@@ -20,7 +20,7 @@ from sql_log import Log, db
 # Tolerances are relative and absolute. A value is one float32, and weights and scores are sums of about a thousand.
 VALUE_TOLERANCE, WEIGHT_TOLERANCE, SCORE_TOLERANCE = (1e-6, 1e-5), (2e-4, 2e-7), (2e-4, 5e-5)
 LEAST_CHANCE, RAREST_LABEL = 1e-5, 0.001
-LEAST_UNTESTED_ROWS = 100  # test rows are not trained on if so many other rows remain
+LEAST_UNTESTED_ROWS = 100  # test rows are not trained on if so many other rows remain, unless there is only one pass
 BINARY_TASKS, TASKS_OF_EVENTS = ["click", "like", "long"], ["like", "long", "spent"]
 
 
@@ -128,13 +128,15 @@ def compare_training(config, truth, ranks):
     tasks = list(config["tasks"])
     labels, row_weights = (np.array([truth[f"{what} {task}"] for task in tasks], float).T for what in ("label", "weight"))
     labels[np.ix_(truth["lacks_events"], np.isin(tasks, TASKS_OF_EVENTS))] = np.nan
-    if np.isnan(labels[np.array(truth["is_trained"])]).all(0).any():
+    is_wanted, is_tested = np.array(truth["is_trained"]), np.array(truth["is_tested"])
+    if np.isnan(labels[is_wanted & ~is_tested if (is_wanted & ~is_tested).any() else is_wanted]).all(0).any():
         raise Unsuitable("a task has no label in the training rows")
+    if "valid" in config["data"] and not any(truth["is_validated"]):
+        raise Unsuitable("no row is left for validation")
     model = train(config, "run", ranks=ranks)
     numbers = model.sparse["rid/keys"].astype(int)
     is_trained = np.isin(np.arange(len(labels)), numbers)
-    is_wanted, is_tested = np.array(truth["is_trained"]), np.array(truth["is_tested"])
-    if (is_trained & ~is_tested).sum() >= LEAST_UNTESTED_ROWS:
+    if not config["data"]["one_pass"] and (is_trained & ~is_tested).sum() >= LEAST_UNTESTED_ROWS:
         is_wanted &= ~is_tested
     row_weights *= sampling_weights(config, labels, is_wanted, is_trained)[:, None]
     x = scipy.sparse.hstack([columns_of(feature, truth, is_trained, model) for feature in config["features"]]).tocsr()

@@ -116,4 +116,4 @@ class Job:
             ((cut,),) = db.sql(f"""select t from joined where {kept.sql} and t is not null
                                    order by abs(cume_dist() over (order by t desc) - {NEWEST_SHARE}) limit 1""").fetchall()
             is_held_out = is_tested = f"({kept.sql} and coalesce(t >= {cut}, false))"
-        return {"is_trained": f"{kept.sql} and not {is_held_out}", "is_tested": is_tested}
+        return {"is_trained": f"{kept.sql} and not {is_held_out}", "is_validated": f"{kept.sql} and {is_held_out}", "is_tested": is_tested}
