@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/clock.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/passes.h"
 #include "worker/calibrate/renewal.h"
 #include "worker/report/pass_report.h"
@@ -108,6 +109,30 @@ struct new_pass {
     const struct pass_record *record;
 };
 
+static const struct file_entry *last_entry_of(uint64_t id, struct file_entries files)
+{
+    for (size_t i = files.n; id && i > 0; i--)
+        if (files.v[i - 1].id == id) return &files.v[i - 1];
+    return NULL;
+}
+
+/* Points the entries of files that have been renamed or compressed, as by logrotate, at where their rows are now. The
+ * new pass, whose files are `now`, is not among the `known` ones yet. The entries then borrow their paths. */
+static void follow_moved_files(struct file_entries files, struct file_entries now, struct file_entries known)
+{
+    for (struct file_entry *e = files.v; e < files.v + files.n; e++) {
+        const struct log_file file = log_file_of_entry(e);
+        if (log_file_check(&file, NULL) == ST_OK) continue;
+        const struct file_entry *last = last_entry_of(e->id, now);
+        if (!last) last = last_entry_of(e->id, known);
+        if (!last) continue;
+        struct file_entry moved = *last;
+        moved.first_row = e->first_row;
+        moved.rows = e->rows;
+        *e = moved;
+    }
+}
+
 static enum spelling spelling_in_pass(void *new_pass, const char *column)
 {
     const struct new_pass *p = new_pass;
@@ -116,7 +141,14 @@ static enum spelling spelling_in_pass(void *new_pass, const char *column)
     enum spelling spelling = SPELLING_UNKNOWN;
     enum status st = history_read(p->settings->run_dir, &h, &why);
     const struct pass_event *learnt = st == ST_OK ? history_newest_learnt(&h) : NULL;
-    if (learnt) spelling = spelling_compare(&p->settings->data, column, learnt->record->pass.files, p->record->files);
+    if (learnt) {
+        const struct file_entries earlier = learnt->record->pass.files;
+        struct history_files known;
+        if (history_files_read(p->settings->run_dir, &known, &why) == ST_OK)
+            follow_moved_files(earlier, p->record->files, known.entries);
+        spelling = spelling_compare(&p->settings->data, column, earlier, p->record->files);
+        history_files_close(&known);
+    }
     history_close(&h);
     return spelling;
 }
