@@ -190,6 +190,19 @@ static enum status fit_task(struct fitting *g, size_t k, const struct label_summ
                       "the task's loss cannot learn from such labels: check the task's `label`");
 }
 
+/* Replaces the hint of an error about labels if the rows are a followed job's first pass, and that is full. More
+ * files cannot help then, since every start makes the same pass. */
+static enum status hint_at_full_pass(const struct fitting *g, enum status st, struct error *err)
+{
+    const struct follow_cfg *follow = &g->schema->settings->follow;
+    if (!follow->enabled || dataset_rows(g->d) < follow->pass_rows) return st;
+    return error_hint(err, st,
+                      "the first pass waits for labels only up to follow.pass_rows (%llu rows): if "
+                      "they begin later, raise it, or move the earlier files out of the log; "
+                      "otherwise check the task's `label`, `present` and `row_weight`",
+                      (unsigned long long)follow->pass_rows);
+}
+
 static void warn_of_weights(const struct fitting *g, size_t k, uint64_t n, float limit)
 {
     if (!n || team_self(g->d->spec.team)) return;
@@ -308,7 +321,8 @@ static enum status take_labels(struct fitting *g, const struct summary *s, struc
     if (again) return ST_OK;
     for (size_t k = 0; k < n_tasks; k++) {
         warn_of_far_labels(g, k, &s->labels[k]);
-        TRY(fit_task(g, k, &s->labels[k], err));
+        const enum status st = fit_task(g, k, &s->labels[k], err);
+        if (st != ST_OK) return hint_at_full_pass(g, st, err);
     }
     for (size_t k = 0; k < n_tasks; k++) fit_unit(g, k, &s->labels[k]);
     return ST_OK;

@@ -211,6 +211,10 @@ log_rows 1 100 | awk -F, '$6 != 1' >logs/a.csv
 deliver b.csv 101 200
 expect_exit 0 "a first file with one class" "${catch_up[@]}" --run-dir classes --set 'data.train.where=row % 2'
 same "  waits for the next" "$(passes classes)" a.csv+b.csv
+expect_error 65 'all training labels are 0' "  but not beyond a full pass" "${catch_up[@]}" --run-dir full --set follow.pass_rows=20
+check "  and the hint names the limit" said '^hint: .*follow.pass_rows .*raise it'
+expect_exit 0 "  with a higher one, the same run goes on" "${catch_up[@]}" --run-dir full --set follow.pass_rows=1000
+same "  and has all rows" "$(passes full)" a.csv+b.csv
 echo 'These are the logs of the shop.' >logs/README
 for key in tasks.click.label data.train.where; do
     expect_error 64 'nosuch' "a column in $key that no file has is a mistake" "${follow[@]}" --run-dir wrong --set $key=nosuch
@@ -221,4 +225,9 @@ same "  if another one fits" "$(passes misfits)" a.csv+b.csv
 expect_error 64 'follow.enabled' "a comparison cannot follow a log" \
     "$MTPS" compare -c job.yaml --set follow.enabled=true --vary model.type=mmoe,omoe -o study
 expect_error 78 'follows a log' "the run directory needs --follow" "$MTPS" train -c job.yaml --run-dir classes
+rm logs/0.csv logs/README
+early=("${catch_up[@]}" --run-dir early --set follow.pass_rows=20)
+expect_exit 65 "a job whose first pass is full of one class" "${early[@]}"
+mv logs/a.csv .
+expect_exit 0 "  goes on once that file is moved away" "${early[@]}"
 finish
