@@ -47,8 +47,8 @@ static enum status refuse_table(const struct ckpt *c, const char *name, struct e
     return error_hint(err, ST_NOINPUT, "'mtps ckpt show PATH' lists the tables of a checkpoint");
 }
 
-/* Chooses the tables to dump. A table of ids that await admission, or of rows that are copies, is dumped only if
- * --table names it. */
+/* Chooses the embedding tables to dump: the one that --table names, or else all ordinary ones. Those exclude the
+ * tables that only count ids for admission, and those that hold copies of another table's rows. */
 static enum status choose_tables(struct dumping *d, struct error *err)
 {
     const char *name = d->args->table;

@@ -120,7 +120,7 @@ static enum status print_result(const struct importing *g, const char *path, str
 static enum status import_into(void *arg, struct ckpt *base, struct error *err)
 {
     struct importing *g = arg;
-    if (!g->folder.rows) TRY(read_rows(g, base, err)); /* rows are read once, even if the base is replaced */
+    if (!g->folder.rows) TRY(read_rows(g, base, err)); /* a retry with another base checkpoint reuses the vectors */
     const struct ckpt_import spec = {.tables = g->folder.rows,
                                      .n_tables = g->folder.n_rows,
                                      .base = base,

@@ -62,7 +62,8 @@ struct target {
     struct keyed_ids waiting; /* ids whose keys are yet to be looked up in `stored` */
 };
 
-/* A feature whose values may be the sought ids of an embedding table. */
+/* A feature and the embedding table that it looks up. The feature's values in the data are hashed to find the ids
+ * behind the table's keys. */
 struct lead {
     size_t feature;
     struct target *target;
@@ -207,7 +208,7 @@ static enum status search_feature(struct search *s, struct lead lead, struct err
         TRY(feature_id(s->schema, feature, s->fields, s->scratch, &key, err));
         return lacks_name(lead.target, key) ? name_cross(s, lead, key, err) : ST_OK;
     }
-    /* The texts of a cross's parts are normalized already. */
+    /* feature_texts() gives texts that are normalized already, so this rule only turns them into keys. */
     const struct id_rule rule = {.are_keys = s->schema->features[feature].cfg->key != KEY_HASH};
     TRY(feature_texts(s->schema, feature, s->fields, s->scratch, room, &texts, &weights, &n, err));
     for (size_t i = 0; i < n; i++)
@@ -269,7 +270,8 @@ static enum status plan_search(struct search *s, struct target *t, struct error 
     TRY(name_key(t, raw_text_of("missing"), feature_missing_key(), err));
     TRY(settle_waiting(t, err));
     if (!n_unnamed(t)) return ST_OK;
-    /* A history is costly to compute, and repeats the ids of the feature whose table it shares. */
+    /* Searches the values of history features only if no other feature reads the table. A history is costly to
+     * compute, and only repeats the ids of the feature whose table it shares. */
     TRY(add_leads(s, t, false, err));
     if (s->n_leads == n_before) TRY(add_leads(s, t, true, err));
     if (s->n_leads == n_before) return name_buckets(t, err);
@@ -320,8 +322,8 @@ static enum status check_files(const struct table_model *m, struct ckpt *c, stru
     return st;
 }
 
-/* Seeks ids in the imported files of vectors. A task's private table and a table of the wide part have the same ids
- * as the table that they derive from. */
+/* Searches the imported files of vectors for the ids behind the embedding tables' keys. A task's private table and a
+ * table of the wide part have no file of their own, so the file of the table that they derive from is searched. */
 static enum status search_vectors(struct search *s, const struct table_origin *origin, struct error *err)
 {
     struct table_folder folder = {0};
@@ -345,8 +347,9 @@ static void note_loss(struct search *s, enum status st, const struct error *why)
     if (st != ST_OK && !*s->loss.text) s->loss = *why;
 }
 
-/* Seeks ids in the data or vectors that the checkpoint's own run has read, and sets *origin to what that run started
- * from. */
+/* Searches the training data or imported vectors of the run that wrote `c` for the ids behind the embedding keys.
+ * With `is_searched`, that data has been searched already. *origin gets what the run started from, which can be
+ * searched next. */
 static void search_run(struct search *s, struct ckpt *c, bool is_searched, struct table_origin *origin)
 {
     struct table_model m;

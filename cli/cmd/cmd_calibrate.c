@@ -98,8 +98,9 @@ static enum status load_settings(const struct scoring_args *a, char **path, stru
     return st;
 }
 
-/* Chooses the data sets to open. data.eval gives the names of the columns, if there is one. The model of a first
- * training (data.holdout) reads only what the final model does, so files on the command line need no training files. */
+/* Chooses the data sets to open for calibrating: the files on the command line, or else data.valid. The column names
+ * come from data.eval if there is one. For the model of a first training (data.holdout), files on the command line
+ * suffice without the training files, since it reads no other columns than the final model. */
 static enum status choose_data(struct args *a, struct model_copy *m, struct error *err)
 {
     struct settings *s = m->settings;

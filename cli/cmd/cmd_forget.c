@@ -351,7 +351,7 @@ static enum status forget_followed(struct forgetting *f, struct error *err)
     TRY(open_newest(request->run_dir, &c, err));
     enum status st = ckpt_read_state(c, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);
-    f->is_counted = f->done.mark == f->record; /* false if a later erasure has come */
+    f->is_counted = f->done.mark == f->record; /* false if the checkpoint's counts are those of a later erasure */
     ckpt_close(c);
     return st;
 }
@@ -453,7 +453,8 @@ static enum status run(struct forgetting *f, struct error *err)
 
 static enum status forget_one(struct args *a, const char *run_dir, bool is_other, struct error *err)
 {
-    /* If the named run is damaged, the first intact run takes its place. */
+    /* Another run is treated like the named one until ids have been erased from some run. So if the named run is
+     * damaged, the first intact one takes its place. */
     struct forgetting f = {.args = a, .is_other = is_other && a->has_erased};
     a->request.run_dir = run_dir;
     enum status st = run(&f, err);

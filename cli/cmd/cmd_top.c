@@ -201,7 +201,8 @@ static void show_text(const char *dir, const json_t *status, const struct latest
     const char *message = json_string_value(json_object_get(status, "message"));
     printf("%-11s  %s, %s ago\n", "state", printable(state, text), duration_text(now - number(status, "time"), age));
     if (message && *message) printf("%-11s  %s\n", "", printable(message, text));
-    /* An idle job has made steps since its last line of progress. */
+    /* Takes the step from the status if that is ahead of the last logged training line, or if the job is idle, since
+     * it may have made steps after that line. */
     const json_t *newest = number(status, "step") > number(latest->train, "step") || (state && !strcmp(state, "idle"))
                                ? status
                                : latest->train;

@@ -46,8 +46,9 @@ enum status planner_decide_start(struct planner *p, const struct compare_cell *c
     return decide(p, cell, true, true, out);
 }
 
-/* Sets the cell's interval `key` in actual steps. It has counted base batches so far, which ends once the cell sets
- * its batch size explicitly. */
+/* Rewrites the cell's interval setting `key` in steps of its actual batch size. With an automatic batch, the
+ * interval counts steps of the base batch, but that conversion no longer happens once the cell sets its batch size
+ * explicitly. */
 static enum status settle_period(struct planner *p, struct compare_cell *cell, const char *key, struct every_cfg every,
                                  struct run_shape shape)
 {

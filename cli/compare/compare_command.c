@@ -32,7 +32,7 @@ static enum status write_config(struct compare *c, const struct compare_run *r, 
     TRY(settings_load_to_measure(c->cells[r->cell].file, sets.v, sets.n, &s, err));
     enum status st = compare_inherit(c, s, err);
     if (st == ST_OK) st = assemble_check(s, err);
-    /* Fixes the batch settings, so that all runs are compared with the same ones. */
+    /* Writes the batch settings into the file as explicit values, so that no run chooses others by itself. */
     if (st == ST_OK) st = shape_set(s, shape_of(s), err);
     if (st == ST_OK) st = settings_print(s, false, &text, err);
     if (st == ST_OK) st = file_mkdirs(r->dir, err);

@@ -118,7 +118,7 @@ enum status halving_begin(struct compare *c, size_t round, struct error *err)
         struct compare_run *r = &c->runs[i];
         if (r->state != RUN_WAITING && r->state != RUN_PAUSED) continue;
         const char *result = compare_run_file(c, r, RUN_RESULT);
-        if (result && file_exists(result)) continue; /* the run lacks only its evaluation */
+        if (result && file_exists(result)) continue; /* the run has finished training, and only awaits evaluation */
         r->until = round < HALVING_ROUNDS ? round_step(&c->cells[r->cell], round) : 0;
         r->state = r->until && has_reached(r, r->until) ? RUN_PAUSED : RUN_WAITING;
     }
@@ -166,8 +166,8 @@ bool halving_is_beaten(const struct compare *c, size_t round, size_t cell)
     return better >= cells_kept(n);
 }
 
-/* Whether the cell has a validation for the round. It has none if an earlier study without --halving trained it past
- * the round's last step without validating. */
+/* Whether every run of the cell was validated at or before the last step of this round of halving. That fails if an
+ * earlier comparison without --halving trained a run past that step before its first validation. */
 static bool is_measured(const struct compare *c, size_t round, size_t cell)
 {
     for (size_t k = 0; k < c->n_seeds; k++) {

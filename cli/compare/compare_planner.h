@@ -17,12 +17,12 @@ struct planner {
     struct key_changes sets; /* the assignments that every cell gets */
     struct compare_start *starts;
     size_t n_starts;
-    bool varies_start; /* the labels of `starts` are the values of the first varied key */
+    bool varies_start; /* the cells differ in their way to start, which is the first varied key */
     bool adds_holdout; /* data.holdout was added, as --from had no other test rows */
     struct settings *owner;
     struct session *session;
     char signature[SHA256_HEX];
-    size_t target; /* dense parameters of the first cell; with --equal-params, of the first with widths */
+    size_t target; /* the dense parameter count that cells are compared with, and that --equal-params matches */
     bool told_of_levels;
     struct error *err;
 };
@@ -31,8 +31,9 @@ struct planner {
 struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
-    size_t params, n_loaded; /* dense parameters; loaded tables and tensors. Only planner_decide_start() sets them. */
-    double learnt_share;     /* share of training rows that the old model has learnt; set with `params` */
+    size_t params,
+        n_loaded;        /* counts of dense parameters, and of loaded tables and tensors; from planner_decide_start() */
+    double learnt_share; /* share of training rows that the old model has learnt; set with `params` */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;
@@ -43,9 +44,9 @@ enum status planner_open_data(struct planner *p, const struct compare_cell *cell
  * would. */
 enum status planner_decide_start(struct planner *p, const struct compare_cell *cell, struct length *out) MUST_USE;
 bool planner_may_skip_rows(const struct settings *s);
-/* Decides the batch and the steps of a cell that trains on other rows than those open in the planner. With `whole`,
- * data.holdout takes no rows away. If the checkpoint of a hot start does not fit, *out stays unchanged, and the
- * cell's runs will report that. */
+/* Decides the batch settings and the number of steps of a cell whose training data differ from the data that the
+ * planner has open. With `whole`, the rows of data.holdout count as training rows too. If the checkpoint of a hot
+ * start does not fit, *out stays unchanged, and the cell's runs will report that. */
 enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole,
                                   struct length *out) MUST_USE;
 /* If `auto` raises or lowers the batch size, makes that size a setting of the cell, so that the cell's name and

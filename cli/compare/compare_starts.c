@@ -55,7 +55,8 @@ enum status starts_apply(struct planner *p, const char *label, struct compare_ce
     return derive(p, start, false, cell);
 }
 
-/* Gives the cell that trains from `start` without any value of --vary. The cell borrows the start. */
+/* Gives a cell that begins from the old model as `start` says, and has only the settings that all cells share,
+ * without any value of --vary. The cell borrows `start`. */
 static enum status plain_cell(struct planner *p, const struct compare_start *start, bool tells,
                               struct compare_cell *out)
 {
@@ -89,7 +90,8 @@ static bool keeps_test_files(struct planner *p, const struct settings *s)
     const struct data_cfg *d = &s->data;
     const bool is_inherited = !p->c->args->files[0] && !types(p, "data.eval");
     if (!is_inherited || old_rows_share_files(&d->train, &d->eval) || old_rows_can_test(s, &d->eval)) return true;
-    if (!old_rows_can_test(s, &d->train)) return true; /* the label is at fault, and training says how */
+    if (!old_rows_can_test(s, &d->train))
+        return true; /* the training rows lack the label too, which training reports */
     log_line(LOG_WARN, "compare",
              "the old test rows in %s are gone or lack the added labels, so they are not used; "
              "--set data.eval.files=FILE names others",
@@ -193,8 +195,9 @@ static enum status list_usual(struct planner *p)
 struct both_rows {
     struct old_rows old;
     struct key_changes keys;
-    struct key_changes without_holdout; /* further keys, for a data.holdout that would choose old rows too */
-    const char *obstacle;               /* why such a start is impossible, or NULL */
+    struct key_changes
+        without_holdout;  /* fallback keys that replace data.holdout, if that would also select old rows */
+    const char *obstacle; /* why such a start is impossible, or NULL */
 };
 
 static const char *without(struct arena *arena, const char *where, const char *tested)
@@ -209,8 +212,9 @@ static struct source_cfg old_source(const struct both_rows *b, const struct sour
     return old;
 }
 
-/* Pins the files and the resolved condition of data.eval or data.valid (`source`), and keeps its rows out of a
- * training on old and new rows. */
+/* Keeps the test or validation rows (`source`) unchanged when the old run's rows are added to the training data: it
+ * sets their files and filter explicitly, and excludes them from training. If no filter can exclude them, it sets
+ * b->obstacle. */
 static void keep_source(struct both_rows *b, const struct source_cfg *train, const struct source_cfg *source)
 {
     struct arena *arena = b->keys.arena;
@@ -225,8 +229,8 @@ static void keep_source(struct both_rows *b, const struct source_cfg *train, con
         b->old.where = without(arena, b->old.where, where);
 }
 
-/* Keeps the same held-out test rows for a training on old and new rows. `first` are the settings of the first
- * training, whose data.eval has those rows. */
+/* Keeps the rows of data.holdout unchanged when the old run's rows are added to the training data, so that all cells
+ * are tested alike. `first` are the settings of data.holdout's first training, whose data.eval has those rows. */
 static enum status keep_holdout(struct planner *p, const struct settings *first, struct both_rows *b)
 {
     struct key_changes *keys = &b->without_holdout;
@@ -242,8 +246,8 @@ static enum status keep_holdout(struct planner *p, const struct settings *first,
     return st;
 }
 
-/* Finds the old run's rows, and the keys that train on them and the new rows together. The planner must have the
- * data of the first start open. */
+/* Finds the old run's training rows, and fills `b` with the configuration keys for training on them and the new rows
+ * together. The planner must have the data of the first compared way to start (`first`) open. */
 static enum status find_both_rows(struct planner *p, const struct trial *first, struct both_rows *b)
 {
     const struct settings *open = p->owner;

@@ -12,8 +12,8 @@ struct compare_start {
     struct key_changes keys; /* the settings that only this start changes */
 };
 
-/* Chooses the test rows of `compare --from`, and gives the settings of the first way to start. Free them with
- * settings_destroy(). */
+/* Prepares `mtps compare --from`, which compares ways to start from an old model. It chooses the test rows that all
+ * of them share, and gives the settings of the first way. Free those with settings_destroy(). */
 enum status starts_open(struct planner *p, struct settings **out) MUST_USE;
 
 /* Fills p->starts with the ways to begin from the old model. Without --load, and unless `is_varied`, it lists all
@@ -21,8 +21,9 @@ enum status starts_open(struct planner *p, struct settings **out) MUST_USE;
  * "load". */
 enum status starts_list(struct planner *p, bool is_varied, struct vary *labels) MUST_USE;
 
-/* Adds the keys of the start with this label to a cell that has only those of the command line. A NULL label stands
- * for the first of p->starts. */
+/* Makes a cell start from the old model in the way that has this label in p->starts, or in the first way if the
+ * label is NULL. It adds that way's configuration keys to the cell, which must have only those of the command line
+ * so far. */
 enum status starts_apply(struct planner *p, const char *label, struct compare_cell *cell) MUST_USE;
 
 #endif

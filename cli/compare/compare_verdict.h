@@ -23,7 +23,7 @@ struct task_verdict {
 struct compare_verdict {
     struct task_verdict *tasks;
     size_t n_tasks;
-    size_t *model;    /* [n_cells] the first cell with exactly the same results, or itself */
+    size_t *model;    /* [n_cells] the first cell with identical metrics, and so the same model; may be itself */
     bool rows_differ; /* the cells were measured on different numbers of rows */
     /* A run of the cell whose means are nearest to the best ones, over all tasks. NULL if no run has finished. */
     const struct compare_run *winner;

@@ -22,7 +22,7 @@ struct error_search {
     struct problems problems;
     struct raw_columns columns; /* the columns of data.train; none if they are unknown */
     size_t n_absent;            /* columns that the configuration names and the data lack */
-    bool follows[PROBLEMS_MAX]; /* the error only follows from a misspelt column */
+    bool follows[PROBLEMS_MAX]; /* the error is a mere consequence of a misspelt name, and is not shown */
     bool has_bad_filter;        /* data.train.where has an error */
     bool needs_files;
     struct error why;
@@ -88,8 +88,8 @@ static enum status note_absent(struct error_search *x)
     return problems_note(&x->problems, ST_USAGE, NULL, &x->why);
 }
 
-/* Marks the errors that follow from the misspelt name of a feature or a task. Other keys may refer to it by the
- * right spelling, and loading has refused those with `cause`. */
+/* Marks errors that are mere consequences of `name`, a misspelt feature or task. If other keys refer to it by the
+ * right spelling, loading has refused them with `cause`, and correcting `name` mends them too. */
 static void excuse_references(struct error_search *x, enum error_cause cause, const char *name)
 {
     const char *meant = nearest_word(name, x->columns.names, x->columns.n);
@@ -175,7 +175,8 @@ static enum status check_filters(struct error_search *x)
     double share;
     bool percent;
     if (d->holdout.text && !number_share(d->holdout.text, &share, &percent)) TRY(check_expression(x, &d->holdout));
-    /* Test files that are not the training files may have other columns. */
+    /* Checks the test filter against the training files' columns only if it reads those files. Other files may have
+     * other columns, so only its syntax is checked then. */
     bool has_own_files = !d->eval.files.n || !d->train.files.n || strcmp(d->eval.files.v[0], d->train.files.v[0]) != 0;
     TRY((has_own_files ? check_syntax : check_expression)(x, &d->eval.where));
     TRY((d->valid.source.files.n ? check_syntax : check_expression)(x, &d->valid.where));
@@ -188,7 +189,7 @@ static enum status check_counter(struct error_search *x, const struct counter_cf
     const struct text_cfg *texts[] = {&c->where, &c->sum, &c->mean, &c->value, &c->once_per, NULL};
     for (size_t i = 0; i < x->columns.n; i++)
         if (x->columns.owner[i] != COLUMN_OF_COUNTER && !strcmp(x->columns.names[i], c->name))
-            return ST_OK; /* the data files have a column for this counter */
+            return ST_OK; /* the files supply this column, so the counter is not computed */
     for (size_t i = 0; texts[i]; i++) TRY(check_expression(x, texts[i]));
     for (size_t i = 0; i < c->of.n; i++)
         TRY(check_expression(x, &(struct text_cfg){c->of.v[i], c->of.at, c->where.values}));
@@ -232,8 +233,8 @@ static int by_place(const void *a, const void *b)
     return strverscmp(((const struct error *)a)->text, ((const struct error *)b)->text);
 }
 
-/* Whether the error may be in a condition of data.holdout. Those begin with data.train.where in parentheses
- * (holdout_split()), and so repeat its mistake. */
+/* Whether the error may only repeat a mistake in data.train.where. The filters that data.holdout generates begin
+ * with that condition in parentheses (holdout_split()), and so fail in the same way. */
 static bool may_repeat_filter(const struct error_search *x, const struct error *err)
 {
     return x->has_bad_filter && err->cause == CAUSE_BAD_EXPRESSION && err->subject[0] == '(';
@@ -244,7 +245,8 @@ static void tell(struct error_search *x, struct error *err)
     struct problems *p = &x->problems;
     if (may_repeat_filter(x, err)) *err = p->errors[0];
     bool is_known = is_listed(p, err->text);
-    /* If the search has found only one error, an `err` without a line number may be that error in other words. */
+    /* Reports only `err` if the search has found a single error that is the same. An `err` without a line number
+     * cannot be matched, and is taken to be that error in other words. */
     if (p->n == 1 && (is_known || !place_length(err->text))) return;
     for (size_t i = p->n; i-- > 0;)
         if (x->follows[i] && p->n > 1) p->errors[i] = p->errors[--p->n];

@@ -26,8 +26,9 @@ static enum status add_inputs(struct guess *g, const struct raw_columns *columns
     return st;
 }
 
-/* Collects statistics of the label's values, and stores them as those of the first column that it reads. Rows
- * without a label are skipped. `g` stays without columns if the label needs no sample. */
+/* Collects statistics of the label expression's values in g->columns[0], whose own values the expression replaces.
+ * Rows without a label are skipped. `g` stays without columns if the label can only be 0 or 1, and so needs no
+ * sample. */
 static enum status read_labels(struct guess *g, const struct raw_columns *columns, const struct task_cfg *t,
                                struct row_sample *sample, struct error *err)
 {

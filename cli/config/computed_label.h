@@ -6,9 +6,11 @@
 #include "cli/init/guess_impl.h"
 #include "data/raw/raw.h"
 
-/* Samples the values of the task's label. `g` has the run's data and no columns yet, and `sample` says how to read
- * the rows. For a regression label, *out is a column of `g` with the label's text and values. *out is NULL for a
- * binary label, for a label that reads a counter, and for an invalid expression, which training will report. */
+/* Evaluates the task's label expression on a sample of rows, to find out whether it is a regression label. If so,
+ * *out is a column of `g` with the expression and the statistics of its values. *out is NULL for a binary label, for
+ * a label that reads a counter, and for an invalid expression, which training will report.
+ *
+ * `g` must have the run's data settings and no columns yet. `sample` says how to read the rows. */
 enum status computed_label_sample(struct guess *g, const struct raw_columns *columns, const struct task_cfg *t,
                                   struct row_sample sample, const struct guess_column **out,
                                   struct error *err) MUST_USE;

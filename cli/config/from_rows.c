@@ -35,14 +35,14 @@ struct settling {
     struct raw_columns columns;
     struct schema *schema;
     struct guess *guess;                /* statistics of the columns whose settings must be inferred */
-    struct varied_columns varied;       /* the columns whose hash chooses the test rows, if any */
-    struct buffer names[N_PLAIN_KINDS]; /* the first features of each kind */
+    struct varied_columns varied;       /* the columns to hash for a random train/test split, if one is needed */
+    struct buffer names[N_PLAIN_KINDS]; /* for the log: the first few names of the features inferred as each kind */
     size_t n_names[N_PLAIN_KINDS];
     bool tells, reads_streams;
 };
 
-/* Returns what provides the column, as its value in columns->owner. A name that is no column counts as a counter,
- * since it has no values to sample either. */
+/* Returns where the named column comes from (the log, a side table or a counter), coded as in columns->owner. An
+ * unknown name gives COLUMN_OF_COUNTER, since like a counter it has no values in the files to sample. */
 static int owner_of(const struct raw_columns *columns, const char *name)
 {
     for (size_t i = 0; i < columns->n; i++)
@@ -278,7 +278,8 @@ static enum status read_sample(struct settling *x, struct error *err)
     struct row_sample sample = sample_of(s, LEAST_ROWS + MOST_CELLS / x->guess->n_columns);
     enum status st = guess_profile_sample(x->guess, &sample, err);
     if (!s->data.train.where.text || (st == ST_OK ? sample.n_rows > 0 : st != ST_USAGE)) return st;
-    /* Training reports a filter that is wrong or leaves no row. */
+    /* data.train.where is invalid or has passed no sampled row, so the sample is read again without it. Training
+     * will report such a filter. */
     if (st == ST_OK && sample.is_partial && x->tells)
         log_line(LOG_WARN, "config",
                  "no sampled row passes data.train.where, so the other rows decide the kinds of plain columns; "
@@ -334,7 +335,8 @@ static enum status look_at_rows(struct settling *x, struct error *err)
     if (st == ST_OK) return note_findings(x, err);
     /* The folder of a followed job may be empty so far, or begin with a file that the job will skip. */
     if (st != ST_NOMEM && x->s->follow.enabled) return settle_unread(x, err);
-    /* A command that has failed must not run again, and standard input cannot be read again. */
+    /* Fails at once if a command or standard input gave no columns. Other read errors are left for training to
+     * report, but a failed command must not run again, and standard input cannot be read twice. */
     if (x->reads_streams && !x->columns.n) return st;
     return st == ST_NOINPUT || (st == ST_USAGE && !x->schema) ? ST_OK : st;
 }

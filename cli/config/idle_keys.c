@@ -45,7 +45,7 @@ enum status idle_keys_log_skipped(const struct settings *s, struct error *err)
 
 /* ---- keys that lack a need ---- */
 
-/* Tells the Python package the cause of the key's warning, which is yet to be logged. */
+/* Gives the Python package a machine-readable reason why the key has no effect. The warning itself is logged later. */
 static void announce(const struct unmet_key *key)
 {
     if (launcher_rank() == 0) log_cause(key->need ? need_words[key->need].name : "MODEL_TYPE", key->path, key->text);
@@ -66,7 +66,8 @@ enum status idle_keys_warn(struct settings *s, bool retrains, struct error *err)
     return rules_find_skipped(s, warn_if_typed, &(struct warning){s, err}, err);
 }
 
-/* Any training may be a part of `mtps retrain`, so the keys of that command get no line. */
+/* The keys of `mtps retrain` are never logged as ineffective here, because any training may be a part of that
+ * command. */
 enum status idle_keys_log(const struct settings *s, struct error *err)
 {
     struct arena a = {0};

@@ -52,7 +52,8 @@ enum status model_view_onnx(const struct settings *s, struct error *err)
 {
     const struct export_spec onnx = {.onnx = true, .rows = SECTION_F32};
     struct view v = {0};
-    /* Patterns need the header lines, which may be on another machine. The graph is NULL then. */
+    /* Patterns in `features` can be expanded only with the data files' header lines, and the files may be on another
+     * machine. The export rules are then checked with a NULL graph. */
     enum status st =
         schema_can_read_header(s, &s->data.train) ? view_open(&v, s, err) : assemble_graph(s, NULL, &v.graph, err);
     if (st != ST_NOMEM) st = export_check_rules(&onnx, false, s, v.graph, err);
@@ -170,8 +171,8 @@ static enum status define(struct view *v, const struct settings *s, struct buffe
     TRY(view_open(v, s, err));
     TRY(graph_preset_features(&v->arena, &v->spec, &features, err));
     TRY(preset_define(&v->arena, &s->model, s->tasks, s->n_tasks, &features, &d, err));
-    /* Leaves out the blocks that lead to no output, which a written definition must not have. Those of the retrieval
-     * task are left out too, since it keeps its own keys. */
+    /* Prints only the blocks that lead to an output, since a written model definition must have no others. The
+     * retrieval task's blocks are left out too, because that task stays configured by its own keys. */
     size_t n = 0;
     for (size_t i = 0; i < d.n_blocks; i++)
         if (v->graph->is_entry_used[i] && (i < d.retrieval.first || i >= d.retrieval.end)) d.blocks[n++] = d.blocks[i];

@@ -93,7 +93,7 @@ static bool is_doubtful_id(const struct guess_column *c)
     const unsigned hints = guess_hints(c->name);
     const bool has_numbers = 4 * (p->numbers - p->zero_led + p->signed_numbers) > p->values;
     if (hints & HINT_KEY) return false;
-    /* An empty or constant column may be a score that is not live yet. */
+    /* An empty or constant column is doubtful as an id: it may be a numeric score that the log does not fill yet. */
     if (!p->present || (has_numbers && p->tally.n == 1)) return true;
     if (has_numbers && p->whole < p->numbers && !(hints & HINT_ID)) return true;
     uint64_t rows_of_value = 2;
@@ -116,8 +116,8 @@ static char possible_separator(const struct guess_column *c)
     return 0;
 }
 
-/* Reads a column that may hold ids or lists, with a warning. Cells that hardly repeat teach nothing as ids, so they
- * are split. */
+/* Decides, with a warning, how to read a column whose cells may be single ids or lists separated by `mark`. If whole
+ * cells hardly repeat, a model could learn nothing from them as ids, so they are split into lists. */
 static struct plain_reading read_possible_list(struct guess *g, const struct guess_column *c, char mark)
 {
     const char *separator = guess_print(g, "%c", mark);
@@ -222,7 +222,8 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
                                    "label '%s' seems to be numeric, but many of its values cannot be read; "
                                    "set data.decimal for numbers with a comma, or data.missing for words",
                                    c->name)};
-    /* Beside two classes, -1 may stand for a missing label. Training refuses it and explains. */
+    /* Three values of which one is negative also keep the binary loss, since -1 may stand for a missing label beside
+     * two classes. Training then refuses the -1, and explains what to do. */
     if (loss == LOSS_BCE || (p->tally.n == 3 && p->low < 0))
         return (struct plain_reading){.keys = "{}",
                                       .reason = "the sampled labels are classes or probabilities",

@@ -79,7 +79,8 @@ static enum status check_hot_patterns(const struct settings *s, const struct mod
         .tables = t->tables->name, .dims = t->tables->dim, .n_tables = t->tables->n, .graph = model_graph(t->model)};
     m.tensors = model_tensors(t->model, &m.n_tensors);
     struct settings view = *s;
-    /* hot_start.exclude may name parts that only the checkpoint has, so it is not checked. */
+    /* Skips the patterns of hot_start.exclude, because they may name tables or tensors that only the checkpoint has,
+     * and that is not opened here. */
     if (s->hot_start.from || s->pretrain.settings) view.hot_start.exclude.n = 0;
     struct hot_plan *plan;
     TRY(hot_plan_make(&view, &m, NULL, NULL, &plan, err));

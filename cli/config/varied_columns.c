@@ -8,7 +8,8 @@
 #include "common/base/mem.h"
 #include "data/feature/values/values.h"
 
-/* A change of any rule in this file gives existing configurations other test rows. */
+/* Limits of the sample from which the columns to hash are chosen. Changing them, or any other rule in this file,
+ * would give existing configurations other test rows. */
 enum { MOST_ROWS = 20000, MOST_CELLS = 4000000 };
 enum { FEWEST_KEYS = 100, ENOUGH_KEYS = 1000000000 };
 

@@ -1,9 +1,8 @@
-/* The columns whose hash chooses a share of test rows.
+/* Chooses the columns whose values are hashed to split off a random share of the rows for testing.
  *
- * Other columns, or the same ones in another order, would give other test rows, and an earlier model
- * has learnt most of those. So only the first rows of data.train decide. The choice then stays as the
- * log grows, and it ignores the filter, the features and the tasks, so that all variants of a
- * comparison get the same rows. */
+ * The choice must be stable: other columns, or another order, would select other test rows, most of which an earlier
+ * model has learnt. So it depends only on the first rows of data.train, which stay as the log grows. It ignores the
+ * filter, the features and the tasks, so that all variants of a comparison get the same test rows. */
 #ifndef MTPS_CLI_CONFIG_VARIED_COLUMNS_H
 #define MTPS_CLI_CONFIG_VARIED_COLUMNS_H
 
@@ -13,7 +12,7 @@ enum { VARIED_MOST_COLUMNS = 6 };
 
 struct varied_columns {
     const char *names[VARIED_MOST_COLUMNS]; /* [n] borrowed; the one with the most distinct values first */
-    size_t n;                               /* 0 if the rows are too alike for a hash to split off the wanted share */
+    size_t n; /* the number of columns; 0 if the rows are too alike to be split by a hash */
 };
 
 /* Chooses the columns to hash among `columns`, which are those of data.train. */

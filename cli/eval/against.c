@@ -55,8 +55,8 @@ static size_t find_served_task(const struct comparison *c, size_t task)
     return served->outputs.tasks[k].kind == own->outputs.tasks[task].kind ? k : SIZE_MAX;
 }
 
-/* Pairs the two models' recalls by user, on all target items and on those that the served model knows (`old`). It
- * finds no new item, so all its hits are among the latter. */
+/* Pairs the two models' recalls by user: in `all` over all target items, and in `old` over those that the served
+ * model knows. The served model cannot retrieve an item that it does not know, so it has the same hits in both. */
 static void pair_users(const struct user_outcomes *own, const struct user_outcomes *other, struct loss_pair *all,
                        struct loss_pair *old)
 {
@@ -135,7 +135,8 @@ static enum status check_times(const struct side *s, const char *whose, struct e
     const struct test_counts *rows = &s->outcomes.rows;
     if (!rows->all) return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
     const bool may_know_outcomes = s->spec.as_requests && is_covered(s);
-    /* Test rows that are older than training rows get only a warning, since a random split has them too. */
+    /* If many test rows are no later than the model's newest training row, it may have learnt them. That is only a
+     * warning, since a random split has such rows too. */
     if (!may_know_outcomes && (double)rows->early > MOST_COVERED * (double)rows->all)
         log_line(LOG_WARN, "eval",
                  "%s: %zu of %zu rows are no later than the %s model's newest training row, "
@@ -209,8 +210,8 @@ static void count_todays_files(struct comparison *c)
     c->served_settings->data.eval_counters = today->eval_counters;
 }
 
-/* Makes a bundle that was exported with the defaults compute its counters from the data files, in place of using
- * their stored states. Returns whether that is a change. */
+/* Switches one of the compared bundles from its stored counter states to counters that are recomputed from the data
+ * files, if its export allows that, as it does by default. Returns whether it has switched. */
 static bool count_from_files(struct comparison *c, struct side *s)
 {
     if (!s->spec.as_requests || !like_its_run_recounts(s->spec.model)) return false;
@@ -361,8 +362,9 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
-    /* Forgets how well the models order the labels: later tests use the bundle's stored counter states, and would
-     * fall short of this one. */
+    /* If the new model's counters were recomputed only to match the served one's, its ranking quality is not
+     * recorded as a reference. Later tests will use its stored counter states, and so would look worse in
+     * comparison. */
     for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
@@ -370,8 +372,8 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     return team_self(c->team) ? ST_OK : check_judged(c, err);
 }
 
-/* Measures a model when none is served. It is better than none, so its tasks get no verdicts. It is still checked
- * whether the test labels fit its predictions, and how well it orders them. */
+/* Measures the new model alone, when no version is served yet. Any model is better than none, so its tasks get no
+ * verdicts. It is still checked whether the test labels fit its predictions, and how well it ranks them. */
 static enum status measure_first(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
@@ -410,8 +412,8 @@ static bool has_input(const struct mtps_model *m, const char *name)
     return false;
 }
 
-/* Makes the columns optional that only the served model reads, since the log may no longer have them. Its requests
- * then lack the values too. */
+/* Makes the columns that only the served model reads optional, since the log may no longer have them. Live requests
+ * then lack those values too, so scoring without them is fair. */
 static enum status allow_retired_columns(struct comparison *c, struct error *err)
 {
     const struct mtps_model *served = c->served.spec.model;
@@ -425,7 +427,7 @@ static enum status allow_retired_columns(struct comparison *c, struct error *err
     if (!optional.n) return ST_OK;
     for (size_t i = 0; i < written->n; i++) optional.v[optional.n++] = written->v[i];
     c->served_settings->data.optional_columns = optional;
-    c->served_settings->follow.enabled = false; /* a followed log must have all columns */
+    c->served_settings->follow.enabled = false; /* optional columns are not allowed with --follow */
     c->served_source = *c->served.spec.source;
     c->served_source.settings = c->served_settings;
     c->served.spec.source = &c->served_source;
@@ -459,8 +461,8 @@ static enum status find_served(const struct against_spec *spec, struct buffer *p
     return ST_OK;
 }
 
-/* Warns if a bundle's counter is stale, because a retraining also reports the metrics of its run, whose counters
- * take in the test rows one by one. */
+/* Warns if a counter's stored state in the bundle is too old. A retraining also reports test metrics that it has
+ * measured with counters updated after every row, and the bundle would not reach those. */
 static void warn_of_stale_counter(const struct side *s)
 {
     const char *warning = counter_ages_merged_warning(&s->outcomes.stale);

@@ -1,14 +1,15 @@
-/* For `mtps eval --against` and `mtps retrain`: scores the same test rows with a bundle and with the served one, and
- * asks the judge (worker/judge/judge.h) whether the bundle is worse.
+/* For `mtps eval --against` and `mtps retrain`: scores the same test rows with a new bundle and with the served one,
+ * and asks worker/judge/judge.h whether the new one is worse.
  *
  * Tasks are paired by name, or as the bundle's hot_start.rename says.
  *
- * Each model is first scored as it would be served, which finds a broken side table. But a newer table also flatters
- * a model, since the served one does not know the newest items. So if the tables differ, the models are compared
- * once more with the same ones, and the stricter result counts.
+ * Each model is first scored with its own side tables, as it would be served, so that a broken table shows. But a
+ * newer table also favours the new model, since the served one lacks the newest items. So if the tables differ, the
+ * models are compared once more with the same ones, and the stricter verdict counts.
  *
- * A bundle that was exported with the defaults recomputes its counters from the data files, in place of using their
- * stored states, if the other model does so or if those states already include the test rows. */
+ * Counters normally come from the states stored in the bundle. A bundle that was exported with the default options
+ * recomputes them from the data files instead, if the other model does so or if its states already include the test
+ * rows. */
 #ifndef MTPS_CLI_EVAL_AGAINST_H
 #define MTPS_CLI_EVAL_AGAINST_H
 
@@ -18,12 +19,13 @@
 
 enum { FACTS_TASKS = 64 };
 
-/* What a caller that has the log knows about the test rows. It is plain data. A time that is unknown is NaN. */
+/* Facts about the test rows, from a caller that also has the training log. The struct has no pointers. An unknown
+ * time is NaN. */
 struct test_facts {
     uint64_t rows; /* the test's rows; a large one is sampled (worker/judge/sample.h); 0: all are compared */
     /* The time of the last row that the models' counters cover, apart from rows whose clocks are ahead. */
     double log_end;
-    bool has_learnt_rows; /* the test has a few learnt rows; all up to `old_until` are left out */
+    bool has_learnt_rows; /* the model has learnt a few test rows, so all up to `old_until` are left out */
     double old_until;
     double arrived[FACTS_TASKS]; /* the share of each task's labels that has arrived */
 };

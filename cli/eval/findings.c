@@ -7,7 +7,8 @@
 #include "common/base/log.h"
 #include "data/feature/expr/expr.h"
 
-/* Returns the task's verdict: the stricter one of those with the models as served, and with the same side tables. */
+/* Returns the task's verdict. The models are compared with their own side tables, and perhaps again with the same
+ * ones for both; the stricter of the two verdicts counts. */
 static enum judge_verdict verdict_of(const struct task_finding *f, double tolerance)
 {
     const enum judge_verdict own = judge_verdict(finding_evidence(f), f->has_served, tolerance);

@@ -16,8 +16,9 @@ struct task_finding {
     /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
     double arrived;
     struct task_evidence scaled;
-    /* Whether there was a second comparison, in which both models had the same side tables and items. `same_tables`
-     * is scaled by `arrived` too. */
+    /* Whether the models were compared a second time, both with the same side tables and items. `same_tables` has
+     * those results. If labels are still to arrive, its predictions are multiplied by `arrived`, as those of
+     * `scaled` are. */
     bool has_same_tables;
     struct task_evidence same_tables;
 };
@@ -40,8 +41,8 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
                         const struct compared_rows *rows);
 
 bool findings_are_worse(const json_t *result);
-/* Returns a task whose label feeds a counter, and whose test labels are far from the new model's predictions; or
- * NULL. */
+/* Returns the name of a task whose test labels may be broken and would also corrupt a counter: they are far from the
+ * new model's predictions, and a counter reads them. NULL if there is none. */
 const char *findings_doubted_task(const json_t *result);
 /* Append and print the result as text: a line for each task, and one more if only a sample of the rows was compared. */
 void findings_describe(const json_t *result, const char *served, struct buffer *out);

@@ -59,12 +59,13 @@ struct slice_work {
     size_t n_paired; /* rows of the other bundle's sample that have been met */
 };
 
-/* Parses the time's expression if the test rows have its columns. Without counters, they need not. */
+/* Parses the model's time expression into s->time, or leaves that NULL if the test files lack its columns. They may,
+ * since a model without counters needs no time to score a row. */
 static enum status parse_optional_time(struct testing *s, const struct text_cfg *clock, struct error *err)
 {
     struct raw_columns columns;
     struct data_cfg data = s->spec->settings->data;
-    data.n_joins = data.n_counters = 0; /* the files of side tables may be gone */
+    data.n_joins = data.n_counters = 0; /* reads only the test files' columns; side tables' files may be gone */
     TRY(raw_columns_read(&data, s->spec->source, &columns, err));
     enum status st = expr_parse(clock, columns.names, columns.n, &s->time, err);
     raw_columns_close(&columns);
@@ -90,8 +91,8 @@ static enum status open_time(struct testing *s, struct error *err)
     return ST_OK;
 }
 
-/* Returns the row's time. It is NaN if the time column is only a position within each user's rows, which does not
- * tell whether a model knows the row. */
+/* Returns the row's time, or NaN if it has none. A value too small to be a date also gives NaN: it is only a
+ * position within a user's rows, and cannot tell whether the row is older than the model. */
 static double time_of(const struct slice_work *w, const struct text *cells)
 {
     const struct testing *s = w->testing;
@@ -188,7 +189,8 @@ static enum status score_slices(struct testing *s, struct error *err)
     out->slices = mem_zeroed(s->slices->n, sizeof *out->slices);
     if (!out->slices) return mem_error(err, WHAT, s->slices->n * sizeof *out->slices);
     out->n_slices = s->slices->n;
-    /* This work is accounted as capped if all rows are scored, since a retraining does that only with a small test. */
+    /* Tells the CPU profile how this work scales. Scoring all rows does not grow with the job, since a retraining
+     * does that only with a small test, and samples a large one. */
     const enum cpu_growth before = cpu_account_mark(s->limits.rows == ROWS_ALL ? CPU_CAPPED : CPU_DIVIDED);
     const enum status st = parallel_for(s->slices->n_threads, out->n_slices, score_slice, s, err);
     cpu_account_mark(before);

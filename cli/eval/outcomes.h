@@ -28,8 +28,8 @@ struct slice_outcomes {
     size_t capacity;
     struct test_counts rows;
     struct slice_end end;
-    /* [n_drawn] The position of each sampled row, and how many rows it stands for, if a sample was drawn by this
-     * bundle's labels. */
+    /* [n_drawn] The sampled test rows, if this bundle's labels have decided the sample: each row's position, and the
+     * number of rows that it stands for. */
     struct drawn_row {
         uint64_t place, stands_for;
     } * drawn;
@@ -41,7 +41,7 @@ struct row_outcomes {
     struct slice_outcomes *slices; /* [n_slices] one for each of this worker's slices of the files */
     size_t n_slices, n_tasks;
     struct test_counts rows;    /* the row counts of all workers */
-    struct label_census census; /* label counts of all workers, after ROWS_NONE */
+    struct label_census census; /* label counts of all workers; set by a pass that only counts (ROWS_NONE) */
     struct stale_counter stale; /* a stale counter that some worker has met */
     /* The files cannot be read in ranges, so there is no result. */
     bool needs_whole_files;
@@ -50,16 +50,16 @@ struct row_outcomes {
 enum scored_rows {
     ROWS_ALL,
     ROWS_NONE,  /* no row is scored; the labels are only counted */
-    ROWS_DRAWN, /* a sample; it needs test_slices.has_fixed_ranges */
+    ROWS_DRAWN, /* a sample of the rows is scored; it needs test_slices.has_fixed_ranges */
     ROWS_PAIRED /* the sample that was drawn for another bundle, whose labels may differ */
 };
 struct scored_limits {
-    /* Both times may be NaN. */
-    double log_end;   /* no later row counts in test_counts.covered or .early */
-    double old_until; /* the rows up to this time lose their labels */
+    /* The next two members are times of rows, and NaN sets no limit. */
+    double log_end;   /* later rows are never counted as known to the model (test_counts) */
+    double old_until; /* test rows up to this time are ignored: their labels become NaN */
     enum scored_rows rows;
     const struct label_census *census; /* the label counts, for ROWS_DRAWN */
-    const struct row_outcomes *other;  /* for ROWS_PAIRED: the other bundle's outcomes, sliced alike */
+    const struct row_outcomes *other;  /* for ROWS_PAIRED: the other bundle's outcomes, on the same file slices */
 };
 /* Scores the test rows with the bundle. Collective. *out must be zeroed, or come from an earlier call. Close it also
  * after a failure. */
@@ -71,7 +71,7 @@ struct user_outcomes {
     struct user_outcome {
         uint64_t user; /* the hash of the user's id */
         size_t hits, targets;
-        size_t old_hits, old_targets; /* the counts without items that the served model lacks */
+        size_t old_hits, old_targets; /* hits and targets among the items that the served model knows */
     } * v;                            /* [n] the outcomes, sorted by user */
     size_t n;
     const struct item_index *items; /* the model's index of items */

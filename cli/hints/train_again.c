@@ -26,7 +26,8 @@ struct train_again train_again_fresh(const char *typed)
     return advise("add --fresh", typed, " --fresh");
 }
 
-/* Advises a new seed, and not another --runs: that would train again too, but lose the runs that rollbacks need. */
+/* A new folder for --runs would also force a new training, but it would lack the earlier runs that rollbacks need.
+ * So the advice is a new seed. */
 struct train_again train_again_with_seed(const char *typed, uint64_t seed, bool is_hot)
 {
     char option[32];

@@ -14,7 +14,8 @@ struct train_again {
  * If it is NULL, as when a launcher has started the job, or too long for a line of the log, the advice names only
  * the change. */
 struct train_again train_again_fresh(const char *typed);
-/* Advises to run `mtps retrain` with another seed than the present `seed`. */
+/* Advises to run `mtps retrain` once with another seed than the present `seed`, and without --hot if `is_hot`. The
+ * changed setting makes it train again instead of reusing its last run. */
 struct train_again train_again_with_seed(const char *typed, uint64_t seed, bool is_hot);
 /* Advises to run `mtps compare` in another folder than the present `out`. */
 struct train_again train_again_elsewhere(const char *typed, const char *out);

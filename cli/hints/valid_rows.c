@@ -24,12 +24,13 @@ static void put_random_tenth(struct buffer *b, const struct settings *s)
     if (group && user && !strstr(user, group)) shell_put_set(b, "data.valid.by", group);
 }
 
-/* A random tenth of so many rows exceeds OVERLAP_LEAST_ROWS by over three standard deviations. */
+/* The fewest unlearnt training rows from which a random tenth is set aside for validation. That tenth then exceeds
+ * OVERLAP_LEAST_ROWS, the minimum for metrics, by over three standard deviations. */
 enum { LEAST_NEW_ROWS = 14 * OVERLAP_LEAST_ROWS };
 
-/* Whether metrics on a tenth of data.train would cover only rows that `source` has not learnt.
- * This prepares the rows unless they are cached. It gives false if they cannot be read, and in
- * a job of several ranks, each of which would read them alone. */
+/* Whether a random tenth of data.train can validate a hot start from `source`: either that model has learnt none of
+ * the rows, or enough others remain for the metrics. This prepares the rows unless they are cached. It gives false
+ * if they cannot be read, and in a job of several ranks, where each rank would read all of them. */
 static bool has_new_rows(const struct settings *s, struct ckpt *source)
 {
     if (launcher_size() > 1) return false;
@@ -80,7 +81,8 @@ enum status valid_rows_hint_comparison(const char *typed, const struct settings 
         return error_hint(err, ST_USAGE, "set data.valid.files to rows that hot_start.from has not learnt");
     error_hint(err, ST_USAGE, "add --set data.valid.fraction=0.1");
     buffer_puts(&b, log_remedy("COMMAND", typed));
-    /* On random rows, counters would gain from the labels of other validation rows. */
+    /* If the test rows are split off by time, the validation rows are too. With random ones, the counters of a
+     * validation row would include the labels of other validation rows, and inflate its metrics. */
     if (!strncmp(test, by_time, strlen(by_time)))
         shell_put_set(&b, "data.valid.where", test);
     else
@@ -143,7 +145,8 @@ static void put_training(struct buffer *b, const char *config, const char *run_d
     buffer_puts(b, "mtps train");
     shell_put_word(b, config);
     if (!s->data.valid.given) put_random_tenth(b, s);
-    /* A hot start with one continued epoch and no test rows would learn its validation rows too. */
+    /* Unsets train.continued_epochs: with a value of 1 and no test rows, a hot start would train on its validation
+     * rows too. */
     if (s->hot_start.from && s->train.continued_epochs == 1 && !s->data.eval.files.n)
         buffer_puts(b, " --set train.continued_epochs=null");
     /* The new run must not write to the old run's mirror or folder of versions. */

@@ -7,8 +7,8 @@
 #include "cli/options.h"
 #include "common/config/settings.h"
 
-/* Whether a training can set aside some of its rows for validation, which the old model of a hot start must not have
- * learnt. */
+/* Whether some training rows can be set aside for validation. In a hot start, that needs enough rows that the old
+ * model has not learnt. */
 bool valid_rows_can_be_held_out(const struct settings *s);
 
 /* Hints at an `mtps compare` command that has validation rows. `typed` is from shell_put_typed(). `is_held_out` says

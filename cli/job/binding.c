@@ -118,7 +118,8 @@ struct binding binding_remove_default(void)
     const char *program = getenv("OMPI_COMMAND");
     if (program && !names(program, program_invocation_short_name) && !CPU_EQUAL(&b.given, &cores))
         b.kind = looks_default(&b.given, &cores) ? BINDING_DOUBTFUL : BINDING_OF_WRAPPER;
-    /* The user may have bound mpirun itself. */
+    /* Takes the cores of mpirun or its daemon, and not all of the host's, since the user may have bound mpirun
+     * itself to some cores. */
     const pid_t daemon = (pid_t)launcher_ancestors().daemon;
     if (b.kind == BINDING_OF_WRAPPER)
         binding_move_threads(&b.given);

@@ -7,8 +7,8 @@
 #include <stdbool.h>
 
 enum binding_kind {
-    BINDING_SETTLED,  /* the binding is kept or removed, whatever the other ranks find */
-    BINDING_DOUBTFUL, /* removed as mpirun's, but a wrapper may have made the binding */
+    BINDING_SETTLED,  /* no doubt remains: the CPU binding is kept or removed for good */
+    BINDING_DOUBTFUL, /* removed as mpirun's default, but it may be a wrapper script's, and be restored */
     BINDING_OF_WRAPPER
 };
 
@@ -30,7 +30,8 @@ bool binding_is_in_command(char *line);
 struct binding_place {
     long n_ranks, rank_on_host;
     cpu_set_t given;
-    /* The processors around the first one of `given`. `node` is the part of its NUMA node in that socket. */
+    /* The CPUs that share a physical core, a socket, and a NUMA node within that socket, with the first CPU of
+     * `given`. */
     cpu_set_t core, socket, node;
 };
 /* Whether Open MPI's default may have bound a rank in this way. */

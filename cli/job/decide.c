@@ -61,7 +61,8 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     return s->holdout ? holdout_check_resume(s, resume, err) : ST_OK;
 }
 
-/* Loads the counters' states and erased ids from the checkpoint, since counters need them before any row is read. */
+/* Opens the checkpoint to resume or hot-start from, and loads its counter states and erased ids into *carried. They
+ * are needed before the data is opened, since counters are computed while rows are read. */
 static enum status open_origin(struct job *j, struct run_start *start, struct carried **carried, struct error *err)
 {
     struct settings *s = j->settings;
@@ -113,8 +114,8 @@ static bool reads_remote(const struct data_cfg *data)
     return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
 }
 
-/* Whether the run has written its result. One that was killed after its last step has none yet. Once it has one, new
- * files are refused, since the result would seem to cover them. */
+/* Whether the run has finished and written its result, which one that was killed after its last step has not. From
+ * then on, new data files are refused instead of skipped, since the stored result would seem to cover them. */
 static bool has_result(const struct settings *s, const struct run_start *start)
 {
     if (!start->then.is_finished || s->split_by || s->made_of) return false;
@@ -137,11 +138,12 @@ static enum status open_checkpoint(const struct settings *s, struct run_start *s
     return st;
 }
 
-/* Opens the files that the checkpoint was trained on. An older checkpoint may name the same files at a remote by
- * other checksums, which are costly. They are computed only if the usual ones do not match. */
+/* Opens the data files that the checkpoint was trained on. Checkpoints of older releases may identify remote files
+ * by other checksums, which are costly to compute. So those are tried only after the usual ones have given a
+ * mismatch. */
 static enum status open_own_files(struct job *j, struct run_start *start, struct ckpt *ckpt, struct error *err)
 {
-    /* A hot start that finds no new row ends at step 0. */
+    /* A checkpoint of step 0 also means that the run is over: it comes from a hot start that found no new row. */
     const bool is_over = start->then.is_finished || (ckpt && !ckpt_meta(ckpt)->step);
     const struct stale_check stale = is_over ? start->stale : (struct stale_check){0};
     const struct own_files_spec spec = {.ckpt = ckpt,
@@ -176,8 +178,9 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
     ckpt_close(of_first);
-    /* A run that has not begun opens all listed files. So does one whose first training (data.holdout) does not
-     * match them: that training reports the mismatch itself, since its settings may be the cause. */
+    /* Opens all files that the configuration lists if the run has not begun. It also does so if only data.holdout's
+     * first training has a checkpoint, and the files do not match that. That training then reports the mismatch
+     * itself, since its settings may be the cause. */
     const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
     return opens_all ? open_listed(j, start, err) : st;
 }
@@ -199,8 +202,9 @@ static enum status choose_counterpart(struct job *j, const struct hot_start *hot
     return job_tell(j, path, err);
 }
 
-/* Switches a first training's hot start to a checkpoint that has not learnt its test rows. The data is opened again,
- * because its counters go on from those of the checkpoint. */
+/* In the first training of data.holdout: if the hot start's model has learnt the held-out rows, starts from that
+ * model's own first training instead, which has not. The data is then opened again, because its counters continue
+ * from the states in the checkpoint. */
 static enum status avoid_learnt_holdout(struct job *j, struct run_start *start, struct error *err)
 {
     char *path;
@@ -248,8 +252,8 @@ static enum status shape_resumed_run(struct job *j, const struct run_start *star
     if (start->asks_for_auto)
         TRY(start->run ? shape_set(s, shape_of(start->run), err) : job_shape_choose_again(j, err));
     if (start->then.is_finished && !shape_equal(shape_of(s), start->then.shape)) {
-        /* Only the run itself is refused as finished. It may still have steps to take when its pretraining or first
-         * training has none. */
+        /* A finished run cannot change its batch settings. A finished pretraining or first training just keeps its
+         * old ones, since the main training may still have steps to take. */
         if (!s->split_by && !s->made_of) return refuse_finished(s, start->then.shape, err);
         TRY(shape_set(s, start->then.shape, err));
     }
@@ -257,8 +261,8 @@ static enum status shape_resumed_run(struct job *j, const struct run_start *star
     return ST_OK;
 }
 
-/* Chooses the batch settings of a new run, for both trainings of data.holdout. Until the run has a checkpoint, that
- * of the first training remembers the choice, whatever ranks the job resumes on. */
+/* Chooses the batch settings of a new run, which both trainings of data.holdout share. If the first training already
+ * has a checkpoint, they are taken from that, so that a resume on other ranks does not choose others. */
 static enum status shape_new_run(struct job *j, const struct run_start *start, struct error *err)
 {
     struct settings *s = j->settings;
@@ -283,8 +287,9 @@ static enum status choose_shape(struct job *j, const struct run_start *start, st
     return ST_OK;
 }
 
-/* Rescales an interval in steps to an automatically raised batch size, so that it keeps its length in rows. Such an
- * interval must not change the model, so it cannot keep the batch small. */
+/* Converts an interval in steps, such as checkpoint.every, for an automatically raised batch size, so that it spans
+ * the same number of rows. Keeping the batch small instead is no option, since such a setting must not change the
+ * model. */
 static void rescale_period(const struct settings *s, const char *key, struct every_cfg *every)
 {
     const uint64_t written = every->steps;
@@ -302,7 +307,8 @@ enum status decide_steps(struct job *j, struct run_start *start, struct error *e
     TRY(open_data(j, start, err));
     if (start->run && !start->resume) TRY(avoid_learnt_holdout(j, start, err));
     TRY(share_hot(j, &start->hot, err));
-    /* A hot start may skip most rows, and the batch follows those that remain. */
+    /* Selects the training rows before choosing the batch size, which depends on their number: a hot start may skip
+     * most rows as already learnt. */
     enum status st = j->is_server ? ST_OK : session_select_rows(j->session, start->ckpt, err);
     TRY(st == ST_PEER ? st : job_agree(j, st, "building the model", err));
     TRY(job_agree(j, j->leader ? choose_shape(j, start, err) : ST_OK, "choosing the batch", err));
@@ -325,8 +331,9 @@ static const char *rescaled_task(const struct session *session)
     return NULL;
 }
 
-/* Refuses a hot start in which one task learns rescaled labels from rows that another skips. The rows are chosen
- * before their labels are measured, so it is too late to give them to all tasks. */
+/* Refuses a hot start in which one task's labels have changed their scale, and it relearns old rows that another
+ * task skips as learnt. That would shift the shared layers under the other task. Letting all tasks learn those rows
+ * would help, but the rows were selected before the labels' scale was known. */
 static enum status check_masked_tasks(const struct session *session, struct error *err)
 {
     static const char MASKED[] = "rows.masked.";
@@ -350,7 +357,8 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
     TRY(train_check_table_memory(s, j->session->tables, err));
     if (start->ckpt) return session_after_model(j->session, start->ckpt, NULL, err);
     TRY(train_check_interactions(j->session->schema, err));
-    /* A dry run may come before the hot start's checkpoint exists, as before a pretraining. */
+    /* Skips planning the hot start if its checkpoint does not exist yet, as in a dry run before the pretraining has
+     * run. */
     const bool lacks_source = (s->pretrain.settings || s->hot_start.from) && !start->hot.ckpt;
     return s->hot_start.given && !lacks_source ? resume_plan_hot(&origin, err) : ST_OK;
 }
@@ -358,7 +366,8 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
 enum status decide_model(struct job *j, struct run_start *start, struct error *err)
 {
     enum status st = job_make_model(j, start->ckpt, err);
-    /* The whole run has built this model from all rows, so the failure of its first training is due to the holdout. */
+    /* Records that data.holdout is skipped if its first training cannot build the model. The same model was already
+     * built from all rows, so the cause must be the rows that are held out. */
     if (st == ST_DATA && start->run)
         decisions_put(j->settings, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "%s", err->text);
     TRY(st);

@@ -18,22 +18,22 @@
 
 /* What a training starts from. A zeroed struct stands for a new run. */
 struct run_start {
-    /* The caller sets this group of members. */
+    /* The caller sets the members from here to the next empty line. */
     char *resume;               /* the checkpoint to go on from (mem_free), on all ranks after decide_origin() */
     const struct settings *run; /* in a first training of data.holdout: the whole run's decided settings */
     bool run_resumes;
-    bool in_place;         /* the caller has locked the run directory, so a first training in it is heeded */
-    bool needs_all_files;  /* a new data file is a mismatch, also for a stopped run */
+    bool in_place;         /* the caller has locked the run directory, so data.holdout's checkpoint in it may be used */
+    bool needs_all_files;  /* refuses a resume if new data files have arrived, instead of skipping them */
     bool checks_hashes;    /* verify the hot start's checkpoint in advance */
-    bool skips_test_files; /* test files decide nothing, and a preview may not have them yet */
+    bool skips_test_files; /* does not open test files, which decide nothing, and may not exist yet for a preview */
     /* At the leader: a run whose erased ids a new run inherits, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
     const char *published_in; /* a folder of versions whose erased ids the run inherits too; NULL: follow.publish */
-    bool awaits_old_rows;     /* later runs will have more rows of erased ids from before the erasure */
-    bool is_pretraining;      /* a pretraining, whose rows are in no list of erased ids' rows */
-    /* Options of `mtps retrain` for the list of files that the counters have read (worker/counters/counted_files.h).
-     * `keeps_settings` is set at the leader. */
+    bool awaits_old_rows;     /* later runs may still meet rows of erased ids that predate the erasure */
+    bool is_pretraining;      /* a pretraining; the erased ids' row numbers do not apply to its data */
+    /* For `mtps retrain`: whether to record which files the counters have read (worker/counters/counted_files.h),
+     * and whether the user's settings are those of the hot start's run. `keeps_settings` is set at the leader. */
     bool lists_counted_files, keeps_settings;
     struct stale_check stale; /* the check for changed inputs, if the run has finished */
 
@@ -60,8 +60,8 @@ static inline struct job decide_alone(struct settings *s, size_t workers)
     return (struct job){.settings = s, .leader = true, .planned_workers = workers, .crew = {.n_workers = 1}};
 }
 
-/* Gives the share of the training rows that the old model of a hot start has learnt. The job comes from
- * decide_alone(), and has made its decisions. */
+/* Gives the share of the new run's training rows that the old model of its hot start has already learnt. `j` must
+ * come from decide_alone(), and have passed the decide_ steps. */
 enum status decide_learnt_share(const struct job *j, double *out, struct error *err) MUST_USE;
 
 #endif

@@ -159,8 +159,8 @@ static void record_early_stop(const struct session *session)
     buffer_close(&names);
 }
 
-/* Returns the setting that overrides what a note of the hot start's plan reports, or NULL. Names and actions are
- * those of hot_start.json. */
+/* Returns the configuration key with which the user can change what this note of a hot start's plan reports, or
+ * NULL. The notes' names and actions are those of hot_start.json. */
 static const char *key_of_note(const struct hot_note *n)
 {
     if (!strncmp(n->name, "hot_start.", strlen("hot_start."))) return n->name;

@@ -45,8 +45,9 @@ static enum status find_read_columns(struct column_sources *read, struct error *
     return ST_OK;
 }
 
-/* Whether the model may depend on columns that `read` does not list. A bundle lists only those that its features
- * read. So it cannot tell which side tables feed its counters, or give the keys of other side tables. */
+/* Whether the model may depend on more columns than `read` lists. A bundle lists only those that its features read
+ * directly. If one of them is a counter or comes from a side table, the columns behind it are unknown, and may come
+ * from any other side table. */
 static bool has_unrecorded_columns(const struct column_sources *read)
 {
     const struct schema *s = read->schema;
@@ -99,8 +100,9 @@ static bool has_value(const struct flat_line *line, const char *value)
     return !strcmp(line->value, value);
 }
 
-/* Notes the first difference between the trained and the present configuration at or below a key, whose path may
- * have another index in each. `counter` is the name of the counter that the key belongs to, or NULL. */
+/* Notes the first setting at or below a key that differs between the trained and the present configuration. The key
+ * has a path in each, since a list entry such as a counter may have moved to another index. `counter` is the name of
+ * the counter that the key belongs to, or NULL. */
 static void compare_key(struct comparison *c, const char *old_path, const char *new_path, const char *counter)
 {
     const size_t n = strlen(old_path);
@@ -128,8 +130,8 @@ static void compare_entry(struct comparison *c, const char *list, size_t then, s
     compare_key(c, old_path, new_path, counter);
 }
 
-/* Compares the trained and the present settings of the counters that the model reads. A column whose counter has
- * been removed must come from the files, where it keeps its meaning. */
+/* Compares the trained and the present settings of the counters that the model reads. A removed counter is no
+ * difference: its column must then come from the data files, which are taken to hold the same values. */
 static void compare_counters(struct comparison *c)
 {
     for (size_t i = 0; i < c->then->n_counters; i++) {
@@ -167,8 +169,8 @@ static size_t find_join(const struct comparison *c, size_t trained)
     return best;
 }
 
-/* Compares the trained and the present settings of the side tables that the model reads. lists_attach() warns of one
- * with `items`. */
+/* Compares the trained and the present settings of the side tables that the model reads. A table with the key
+ * `items` is skipped, since lists_attach() has its own warning for it. */
 static void compare_joins(struct comparison *c)
 {
     bool reads_time = false;
@@ -204,8 +206,8 @@ static bool may_be_input(const char *key)
     return begins_with(key, "data") && !begins_with(key, "data.eval") && !begins_with(key, "data.cache");
 }
 
-/* Whether the command may change the model's inputs. Without -c, the stored configuration has no variables, so only
- * an assignment under `data` can. */
+/* Whether the command's options may change the model's inputs: it has -c, or a --set under `data`. Otherwise it uses
+ * the stored configuration, which has no environment variables and so cannot have changed. */
 static bool may_edit_data(const struct common_args *args)
 {
     for (size_t i = 0; i < args->n_sets; i++)
@@ -269,8 +271,8 @@ void edited_inputs_warn_of_bundle(const struct common_args *args, const struct s
     end(&c);
 }
 
-/* Builds a schema for evaluation, because counters may read event logs, whose columns a schema for scoring would
- * lack. */
+/* Finds the model's inputs with the schema for evaluation, and not that for scoring, which would lack the columns of
+ * the event logs that counters may read. */
 void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckpt, const struct settings *then,
                                 const struct settings *now)
 {
@@ -286,8 +288,8 @@ void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckp
     schema_destroy(trained);
 }
 
-/* Whether the command names other files for a side table. A file may have new rows under its old name, so --set
- * counts even then. */
+/* Whether the command names other files for a side table than the trained ones. Any --set of the files counts, even
+ * with the same names, since a file may have new rows under its old name. */
 static bool names_other_files(const struct list_cfg *then, const struct list_cfg *now)
 {
     bool differs = then->n != now->n || (now->at.file && !strcmp(now->at.file, "--set"));

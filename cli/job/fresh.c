@@ -45,8 +45,9 @@ enum status fresh_displaces(const struct settings *s, bool *out, struct error *e
     return *out ? ST_OK : earlier_run_has_state(s->run_dir, out, err);
 }
 
-/* Plans a followed job's hot start on the first file of its log. It fails only on a stop, or if the checkpoint does not
- * fit the model, because the folder may be empty so far, or begin with a file that the job will skip. */
+/* Checks a followed job's hot start by planning it on the first file of the log. It fails only on a stop request, or
+ * if the checkpoint does not fit the model. Other errors are ignored, since the folder may still be empty, or begin
+ * with a file that the job will skip. */
 static enum status plan_on_first_file(struct settings *s, struct run_start *start, struct error *err)
 {
     const char **files;
@@ -106,7 +107,8 @@ enum status fresh_start(struct job *j, const char *id, struct error *err)
     struct settings *s = j->settings;
     char path[PATH_MAX];
     TRY(check_source_stays(s, err));
-    /* Retires the mirror's old run first, or the emptied run directory would fetch it from there again. */
+    /* Moves the old run aside in the mirror first. Otherwise the job would find its run directory empty, and fetch
+     * the old run from the mirror again. */
     TRY(job_mirror_retire(s, j, err));
     if (s->pretrain.settings) TRY(job_mirror_retire(s->pretrain.settings, j, err));
     TRY(earlier_run_move(s->run_dir, err));

@@ -5,9 +5,11 @@
 
 #include "cli/job/job.h"
 
-/* Whether --fresh has yet to move the old run aside. All functions here are for the leader, which has locked the run
- * directory. `id` identifies a command of `mtps launch`, and is written to RUN/.fresh by its first attempt that gets
- * so far. It is NULL in any other command. */
+/* Whether --fresh has yet to move the old run aside. `id` identifies one command of `mtps launch`, and is NULL for
+ * other commands. It is written to RUN/.fresh when the run is moved, so that launch's restarts do not move the new
+ * run too.
+ *
+ * All functions here are for the leader, which has locked the run directory. */
 bool fresh_is_due(const struct settings *s, const char *id);
 /* Finds out whether --fresh may move an old run aside, so that the command should be checked first (dry_run.h). */
 enum status fresh_displaces(const struct settings *s, bool *out, struct error *err) MUST_USE;

@@ -90,8 +90,9 @@ static enum status copy_options(struct settings *s, size_t i, const struct node 
     return st == ST_OK ? config_set_block_options(s, i, copy, err) : st;
 }
 
-/* Gives each unchanged model block its options as the first training has stored them. Those may lack their defaults,
- * whereas a resume writes them out, so the two would otherwise compare as different models. */
+/* Copies the stored first training's spelling of each unchanged model block into s->holdout. The stored options may
+ * omit their defaults, whereas a resumed run has them written out, so equal blocks would otherwise compare as
+ * different. */
 static enum status spell_blocks_as_stored(const struct settings *s, struct error *err)
 {
     const struct model_cfg *now = &s->holdout->model;
@@ -131,7 +132,7 @@ void holdout_warn_of_shape(const struct settings *s)
     struct settings *then = stored_settings(s);
     if (!then) return;
     struct run_shape measured = shape_of(then);
-    measured.lanes = s->train.lanes; /* lanes change the bits, but not the quality */
+    measured.lanes = s->train.lanes; /* other lanes get no warning: they change the bits, but not the quality */
     if (!shape_equal(measured, shape_of(s)))
         log_line(LOG_WARN, "train",
                  "data.holdout: the metrics are from a training with %s, and the run now has %s; "
@@ -143,7 +144,7 @@ void holdout_warn_of_shape(const struct settings *s)
 /* How far a training has come. All is 0 if it has no checkpoint. */
 struct reached {
     uint64_t step;
-    uint64_t planned, last; /* the last step by the checkpoint's settings, and by the present ones */
+    uint64_t planned, last; /* the training's final step under the checkpoint's settings, and under the present ones */
     bool can_resume, has_other_hot_start;
     bool has_stopped_early;
 };
@@ -190,8 +191,9 @@ static enum status find_first_reached(const struct settings *s, struct reached *
     return st;
 }
 
-/* Whether the first training should start anew to resemble the run. That is so if the run's cosine decay has changed
- * its length midway: a new decay is closer to that than a finished one that goes on. */
+/* Whether data.holdout's first training should restart from step 0, instead of continuing, to mirror the run's
+ * schedule. That is so if the run's cosine decay has changed its length midway. A whole new decay resembles that
+ * better than a finished decay that is extended. */
 static bool follows_better_anew(const struct settings *s, const struct reached *run)
 {
     bool is_under_way = run->step < run->planned && !run->has_stopped_early;
@@ -216,8 +218,8 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     TRY(find_first_reached(s, &first, err));
     if (first.step > first.last) return ST_OK;
     if (!run->can_resume && first.has_other_hot_start) return ST_OK;
-    /* An unfinished first training is always resumed, which loses nothing. A finished one goes on if it should
-     * follow a run that does. */
+    /* An unfinished first training is always resumed, which loses nothing. A finished one is trained further only if
+     * the run also continues from its checkpoint, so that both get the same schedule. */
     bool follows_run = run->can_resume && first.can_resume && !follows_better_anew(s, run);
     if (!is_finished || follows_run) *out = FIRST_RESUMES;
     return ST_OK;

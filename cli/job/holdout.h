@@ -1,10 +1,11 @@
-/* The folder of the first training of data.holdout, at the leader of a job that has locked the run
- * directory. The settings are the run's own, which have `holdout`.
+/* Manages the folder of data.holdout's *first training*, which leaves out the test rows to measure the model, before
+ * the run itself learns all rows. The functions are for the leader, which has locked the run directory, and take the
+ * whole run's settings.
  *
- * The first training is a run like any other. Its result.json is the stored figures, and its
- * config.yaml says which settings they belong to. It keeps its last and its best checkpoint,
- * so that it can do whatever the run does later: resume with other settings, or give a hot start a
- * model that has not learnt the test rows. Figures that are lost are measured again. */
+ * The first training is stored like any run. Its result.json has the test metrics, and its config.yaml says which
+ * settings they belong to. It keeps its last and its best checkpoint, so that it can resume with other settings when
+ * the run does, and give a later hot start a model that has not learnt the test rows. Lost metrics are measured
+ * again. */
 #ifndef MTPS_CLI_JOB_HOLDOUT_H
 #define MTPS_CLI_JOB_HOLDOUT_H
 
@@ -31,9 +32,9 @@ enum status holdout_find_checkpoint(const struct settings *s, const struct hot_s
  * training (data.holdout) with them would describe its model. */
 enum status holdout_check_resume(const struct settings *s, const char *resume, struct error *err) MUST_USE;
 
-/* Gives the stored result of the first training of data.holdout (a new reference), if the run resumes and that
- * result still applies. Otherwise *result is NULL, and the folder is ready for the first training to start or
- * resume. `resume` is the run's checkpoint, or NULL. */
+/* Gives the stored test metrics of data.holdout's first training (a new reference), if the run resumes from the
+ * checkpoint `resume` and they still fit its settings. Otherwise *result is NULL, and the first training's folder is
+ * prepared for that training to start or resume. `resume` is NULL for a new run. */
 enum status holdout_find(const struct settings *s, const char *resume, json_t **result, struct error *err) MUST_USE;
 
 /* Discards a first training that began from another model than `hot`, for a run without a checkpoint. Both trainings
@@ -54,8 +55,9 @@ enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUS
 /* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
  * (mem_free), and otherwise NULL. It does not check that one for damage. */
 char *holdout_counterpart(const char *checkpoint);
-/* The key in a first training's result that `mtps calibrate` adds when it copies that training with its run. It
- * holds the SHA-256 of the run's checkpoint that the copy belongs to. */
+/* A member of a first training's result.json, which `mtps calibrate` adds when it writes calibrated copies of a run
+ * and of its first training. It holds the SHA-256 of the copied run's checkpoint, and so shows that the two copies
+ * belong together. */
 #define HOLDOUT_STANDS_FOR "stands_for"
 
 #endif

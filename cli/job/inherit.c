@@ -23,8 +23,8 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
     TRY(vector_start_take_dims(s, ckpt, err));
     if (s->hot_start.mode == HOT_COLD) return hot_is_imported(ckpt) ? ST_OK : own_dim_for_hot_start(s, config, err);
-    /* Imported embedding rows are no model. They have no defaults to inherit and serve no old task, so all tasks may
-     * train them. */
+    /* A checkpoint of imported vectors holds no trained model. So it has no defaults to inherit, and no old task to
+     * protect: all tasks may train its embedding rows. */
     if (hot_is_imported(ckpt)) {
         TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));
         return hot_mode_choose(s, NULL, err);
@@ -34,8 +34,8 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     return hot_mode_choose(s, config, err);
 }
 
-/* Takes the settings that a run inherits from a stored configuration. A followed job hot-starts from its own model
- * when it gains a task. */
+/* Takes the settings that a run inherits from a stored configuration. `may_change` is for a followed job that
+ * continues its own run: it hot-starts from its own model when it gains a task, which may then need own_dim. */
 static enum status inherit_from_config(struct settings *s, const char *config, bool may_change, struct error *err)
 {
     TRY(settings_inherit(s, config, INHERIT_RUN, err));
@@ -56,7 +56,8 @@ static enum status inherit_from_path(struct settings *s, const char *path, bool 
  * may have stopped. All trainings of the run then read the rows alike, even if a default has changed since. */
 static enum status inherit_from_earlier_training(struct settings *s, struct error *err)
 {
-    /* Prefer the checkpoint of the holdout's training, because a pretraining may lack some of the list features. */
+    /* Prefers the checkpoint of data.holdout's first training, which has the run's own model. A pretraining may lack
+     * some of the list features, and so their defaults. */
     struct ckpt *ckpt = s->holdout ? ckpt_newest_of_run(s->holdout->run_dir) : NULL;
     if (!ckpt && s->pretrain.settings) ckpt = ckpt_newest_of_run(s->pretrain.settings->run_dir);
     if (!ckpt) return ST_OK;

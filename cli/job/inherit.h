@@ -1,6 +1,6 @@
-/* A run that continues from a checkpoint takes from it the keys for which retrieval has defaults
- * (common/config/load/retrieval_defaults.h), and own_dim (own_dim.h there).
- * The leader does so first, and then tells the others. */
+/* A run that continues from a checkpoint inherits from it the settings that the configuration leaves open and that
+ * must not change: the defaults of retrieval (common/config/load/retrieval_defaults.h), and the tasks' private
+ * embedding sizes (own_dim.h there). The leader reads them, and then tells the other ranks. */
 #ifndef MTPS_CLI_JOB_INHERIT_H
 #define MTPS_CLI_JOB_INHERIT_H
 

@@ -27,9 +27,9 @@ static bool is_same_folder(const char *a, const char *b)
     return same_place(a, b) || same_place_name(a, b);
 }
 
-/* Lists the differences between the mirrored configuration and this job's. Other paths or learning rates count too,
- * because they may be those of a second job, which must not end the first. They do not count for a run that is not
- * followed, and has the same name and folder. */
+/* Lists the differences between the mirrored configuration and this job's. Even other data paths or learning rates
+ * count, since they may mean a second job, which must not take the mirror from the first. They are allowed only if
+ * the run has the same name and folder, and is not a followed job. */
 static enum status list_differences(const struct settings *then, const struct settings *now, char **out, size_t *n,
                                     struct error *err)
 {
@@ -42,9 +42,9 @@ static enum status list_differences(const struct settings *then, const struct se
     return settings_diff_part(then, now, DIFF_RATES, out, n, err);
 }
 
-/* Checks that this job may take over the mirrored one. The rules are those of a resume, which would apply them only
- * after the takeover. A followed job may change anything with a hot start, so its name must then show that it is the
- * same job. */
+/* Checks that this job may take over the mirror, by the rules of a resume. The resume itself would check them too
+ * late, after the takeover. A followed job with a hot start may change any setting, so it only needs the mirrored
+ * job's name. */
 static enum status compare_jobs(struct settings *then, const struct settings *now, struct error *err)
 {
     char *differences = NULL;
@@ -81,7 +81,8 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     TRY(parse_mirrored(config, &then, err));
     enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
     if (st == ST_OK) st = compare_jobs(then, c->settings, err);
-    /* Undoes the inheritance of settings, which is decided once the job has fetched the mirror's checkpoints. */
+    /* The mirror's settings were inherited only for this comparison, so that is undone. The job inherits for good
+     * once it has fetched the mirror's checkpoints. */
     if (st == ST_OK) st = settings_inherit(c->settings, NULL, INHERIT_RUN, err);
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);

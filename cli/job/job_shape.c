@@ -48,8 +48,8 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
     TRY(settings_parse(config, "the journal's configuration", NULL, 0, &then, err));
     enum status st = continue_from(s, shape_of(then), err);
     if (st == ST_OK) st = settings_diff_resume(then, s, &differences, &n, err);
-    /* Whoever changes other keys together with the batch size, or tries one in a replay, has tuned for that size, so
-     * the old base batch no longer applies. */
+    /* A new batch size alone keeps the journal's base batch, for which the learning rates are meant. If other keys
+     * change too, or in a replay, the user has presumably tuned for the new size, so the old base batch is dropped. */
     if (st == ST_OK && s->train.batch_size != then->train.batch_size && (n || !is_own))
         st = shape_set_base(s, own_base, err);
     mem_free(differences);
@@ -100,7 +100,7 @@ static enum status set_lowered(struct job *j, struct run_shape shape, const char
 static void warn_of_missed_batch(const struct job *j)
 {
     const struct settings *s = j->settings;
-    if (s->made_of) return; /* a pretraining has other settings for its batch */
+    if (s->made_of) return; /* the advice below does not apply to a pretraining, whose batch is set separately */
     struct large_batch b = large_batch_missed(s, session_shape_facts(j->session, s));
     if (b.batch) {
         log_line(LOG_WARN, "train",
@@ -136,7 +136,8 @@ enum status job_shape_choose_again(struct job *j, struct error *err)
     struct run_shape shape;
     TRY(shape_reopen(s, err));
     TRY(session_shape(j->session, s, kept.lanes, &shape, err));
-    /* Only a batch that the user has raised is ever lowered, and not below the base. */
+    /* `auto` never lowers a batch that it has raised itself. It may lower one that the user has raised, but not
+     * below the base batch. */
     const size_t least = shape_may_be_automatic(kept) && kept.batch > kept.base ? kept.batch : kept.base;
     const bool changes = shape.batch != kept.batch && shape.batch >= least && shape.batch % shape.lanes == 0;
     if (!changes) log_line(LOG_INFO, "train", "train.batch_size: auto keeps the run's %zu rows", kept.batch);
@@ -150,7 +151,9 @@ void job_shape_warn(const struct job *j)
     const struct run_shape shape = shape_of(j->settings);
     const struct step_shapes shapes = shape_history(j->session);
     const uint64_t rows = step_shapes_rows(&shapes, 0, session_total_steps(j->session));
-    /* A followed log has no end, and train.max_steps gives any batch as many steps. */
+    /* The warning depends on the run's length, since a larger batch leaves fewer steps. That does not apply to a
+     * followed log, which has no end, or with train.max_steps, which fixes the steps. Their length counts as
+     * infinite. */
     const bool is_whole = !j->settings->follow.enabled && !j->settings->train.has_max_steps;
     const char *cost = shape_quality_cost(shape, is_whole ? (double)rows : HUGE_VAL);
     if (cost) log_line(LOG_WARN, "train", "%s", cost);

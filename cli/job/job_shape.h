@@ -10,8 +10,9 @@
  * resumes. */
 enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *asks_for_auto,
                              struct error *err) MUST_USE;
-/* At the leader: takes the batch settings that `s` leaves open from the newest configuration of a followed job, or
- * of the job that it replays. Unset lanes stay unset, since each stage (worker/follow/stage.h) chooses its own. */
+/* At the leader: takes the batch settings that `s` leaves open from `config`, the newest configuration in a followed
+ * job's journal. `is_own` is false if that is another job, which this one replays. Unset lanes stay unset, since the
+ * job chooses them whenever it rebuilds its model (worker/follow/stage.h). */
 enum status job_shape_follow(struct settings *s, const char *config, bool is_own, struct error *err) MUST_USE;
 /* Gives all ranks the leader's batch settings. Collective. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;

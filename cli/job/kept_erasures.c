@@ -12,8 +12,9 @@
 
 /* ---- the source of a hot start ---- */
 
-/* Exports the checkpoint as a bundle with all that a hot start would load. Counters whose states the checkpoint
- * lacks cannot be exported once its data files are gone, but nor can they be loaded. */
+/* Exports the checkpoint as a temporary bundle with all that a hot start would load from it, and opens that. If the
+ * export with counters fails, it is repeated without: their states are then neither in the checkpoint nor computable
+ * from its data files, so a hot start could not load them either. */
 static enum status export_as_loaded(struct ckpt *source, const char *folder, struct mtps_model **out, struct error *err)
 {
     struct export_result result;

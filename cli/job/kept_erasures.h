@@ -11,8 +11,8 @@ enum status kept_erasures_take(const struct settings *s, const char *folder, str
                                struct error *err) MUST_USE;
 
 /* Copies the erased ids of a folder of versions into the run directory of a followed job, before its first pass. The
- * job reads that copy, because it must begin alike at each restart and in a replay, while the folder gains ids. Ids
- * without a time of erasure are left out, because such a job cannot tell which of their rows came before. */
+ * job reads only that copy, so that each restart and replay begins alike, even if the folder has gained ids since.
+ * Ids without a time of erasure are left out, since the job could not tell which of their rows predate it. */
 enum status kept_erasures_copy(const char *folder, const char *run_dir, struct error *err) MUST_USE;
 
 #endif

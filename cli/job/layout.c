@@ -244,7 +244,7 @@ void layout_log(const struct job *j, const struct session_spec *spec)
     char ranks[160];
     if (!j->leader || !j->threads) return; /* a job without threads only makes decisions, and does not train */
     if (!trains) log_ranks(j);
-    if (trains && is_run && !j->settings->split_by) /* the first training of data.holdout has logged its own line */
+    if (trains && is_run && !j->settings->split_by) /* data.holdout's first training is announced elsewhere */
         log_line(LOG_BRIEF, "job", "training %s: %s", j->settings->run_dir, describe_ranks(j, ranks, sizeof ranks));
     if (j->net) log_hosts(j);
     if (trains && spec->columns) layout_log_lanes(j);

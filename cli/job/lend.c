@@ -14,8 +14,8 @@
 #include "worker/deal/script.h"
 #include "worker/session/signals.h"
 
-/* The fewest workers on a host for which ranks sleep; with their server, they are nine. Smaller jobs keep their
- * roles. */
+/* Ranks sleep only if a host would have at least so many workers, beside its server. In smaller jobs, all ranks keep
+ * working. */
 enum { MANY_WORKERS = 8 };
 
 /* ---- obstacles ---- */
@@ -164,7 +164,8 @@ bool lend_sleeps(const struct job *j)
 
 enum status lend_sleep(struct job *j, int *code, struct error *err)
 {
-    /* A worker acts on a signal even while the job prepares its data. */
+    /* Signals are forwarded to the host's worker, because a worker handles them even while the job is still
+     * preparing its data. */
     const pid_t worker = (pid_t)transport_pid(j->net, layout_first_on_host(j->net, transport_rank(j->net)));
     assert(worker > 0); /* the worker is known, since its cores were read */
     for (uint32_t before = 0; lend_sleeps(j);) {

@@ -1,9 +1,9 @@
-/* Training under a launcher that starts a rank for each core.
+/* Lets surplus ranks sleep and lend their cores, when a launcher has started a rank for each core.
  *
- * Each of so many workers would send a whole dense gradient to its host's server in every
- * step. So the surplus ranks sleep (common/net/sleepers.h), and the remaining worker and
- * server run threads on the cores of all ranks of their host. A job keeps its roles if its
- * layout is written, or if some rank cannot use the cores of its neighbours. */
+ * If all were workers, each would send a whole dense gradient to its host's server in every step. So the surplus
+ * ranks sleep (common/net/sleepers.h), and the host's remaining worker and server run threads on all their cores. No
+ * rank sleeps if the user has configured the layout, or if some rank may not use the cores of the others on its
+ * host. */
 #ifndef MTPS_CLI_JOB_LEND_H
 #define MTPS_CLI_JOB_LEND_H
 
@@ -18,7 +18,7 @@ bool lend_applies(const struct cluster_cfg *c, size_t workers);
 
 /* Whether this rank sleeps. */
 bool lend_sleeps(const struct job *j);
-/* Sleeps until the job ends with *code, and passes requests by signal on to the host's server. */
+/* Sleeps until the job ends with *code, and passes requests by signal on to the host's worker. */
 enum status lend_sleep(struct job *j, int *code, struct error *err) MUST_USE;
 
 #endif

@@ -49,8 +49,9 @@ static bool sample_former(const char *former, const struct run_file *file, uint6
     return is_sampled;
 }
 
-/* Whether a file of one source, from `first` on, differs from the object at its former address. It stops at a former
- * object that is gone, because a store that no longer answers would take its time for each. */
+/* Whether a moved file of first's data source, from `first` on, has other sampled contents than the object at its
+ * former address. It gives up at the first former object that cannot be read, since a store that no longer answers
+ * would cost a timeout for each. */
 static bool differ_from_former(const struct run_files *f, const struct run_file *first, struct buffer *why)
 {
     for (const struct run_file *file = first; file < f->v + f->n && file->source == first->source; file++) {
@@ -80,8 +81,8 @@ static const struct source_cfg *find_other(const struct run_files *f, struct buf
         if (source != &data->train) {
             if (differ_from_former(f, file, why)) return source;
         } else if (!data->one_pass && run_files_lack_recorded(f)) {
-            /* With data.one_pass, fits_as_moved() in own_files.c has already compared the files with the record of
-             * learnt rows. */
+            /* A moved training file differs from its recorded samples, so this names it. With data.one_pass,
+             * fits_as_moved() in own_files.c has already made that check. */
             return run_files_explain(f, why);
         }
     }

@@ -59,7 +59,8 @@ void named_files_describe(const struct settings *s, struct source_cfg *source)
     const size_t n_trained = count_common(source, &d->train), n_tested = count_common(source, &d->eval);
     const size_t n_own = n_trained > n_tested ? n_trained : n_tested;
     source->named = (struct named_files){.decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
-    /* The model's own files are read as in training. */
+    /* Files that are all among the model's training or test files are read as in training, unless the command says
+     * otherwise. */
     source->named.given = d->eval.named.given || !n_own || n_own < count_common(source, source);
     source->named.doubts_decimal =
         !n_own && !is_set_by_command(s, "data.decimal") && suggests_other_decimal(d, source->delimiter);

@@ -5,16 +5,16 @@
 
 #include "common/config/settings.h"
 
-/* Makes a command's data.decimal and data.dates describe the files that it scores. The model, its side tables and its
- * training files keep those of `trained`. */
+/* Makes the command's data.decimal and data.dates apply only to the files that it scores, by moving them to
+ * now->data.eval.named. The model, its side tables and its training files keep the values of `trained`. */
 void named_files_take_keys(const struct settings *trained, struct settings *now);
 
 /* Sets source->named, which says how the files from the command line write numbers and dates. The source must have
  * its files and its delimiter. */
 void named_files_describe(const struct settings *s, struct source_cfg *source);
 
-/* Chooses the markers of missing values for the named files. The `missing` of data.eval holds for its own files.
- * Others get that of the training files, as requests do, unless the command itself sets the key. */
+/* Chooses which texts count as missing values in files that are named on the command line. Files of data.eval use
+ * its key `missing`. Other files use that of data.train, as requests do, unless the command sets the key. */
 void named_files_choose_markers(const struct settings *s, struct source_cfg *source);
 
 #endif

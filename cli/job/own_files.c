@@ -17,19 +17,19 @@ enum { MOST_GUESSES = 16 };
 
 /* The sets of files that are left out in turn, until the data has the checkpoint's digest. */
 enum attempt {
-    WITHOUT_LIKELY, /* leaves out training files that the checkpoint does not record, and unreadable files */
-    WITHOUT_NONE,   /* leaves out nothing: a file without rows may be the run's own, though not recorded */
-    WITHOUT_FOUND,  /* the new files that the digest has confirmed */
+    WITHOUT_LIKELY, /* skips the probably new files: those unknown to the checkpoint, and unreadable ones */
+    WITHOUT_NONE,   /* skips no file, since the checkpoint does not record the run's own files without rows */
+    WITHOUT_FOUND,  /* skips the files without which the data was found to give the checkpoint's digest */
     NO_ATTEMPT
 };
 
 struct search {
     const struct own_files_spec *spec;
     struct run_files files;
-    const char *earlier; /* the left-out files of an earlier training of this job */
+    const char *earlier; /* files that were already being left out before this search (left_out.h) */
     enum attempt attempt;
     size_t n_unreadable;
-    bool is_found; /* the files with is_left_out are the new ones */
+    bool is_found; /* the data gives the checkpoint's digest without the files marked is_left_out */
 };
 
 /* ---- guessing ---- */
@@ -55,8 +55,9 @@ static void mark_unrecorded(struct search *s)
         f->is_left_out = is_suspect(f) && f->origin == FILE_UNRECORDED;
 }
 
-/* Marks the file that the error names, perhaps beside an older one, to be left out. A new file may be incomplete, or
- * repeat the keys of a side table. */
+/* Marks a possibly new file that the error message names, so that the next attempt leaves it out. A new file may
+ * fail because it is incomplete, or repeats a side table's keys. If the message names two files, the newer one is
+ * marked. Returns false if there is none, or too many were marked. */
 static bool mark_unreadable(struct search *s, const struct error *why)
 {
     struct run_file *newest = NULL;
@@ -69,7 +70,7 @@ static bool mark_unreadable(struct search *s, const struct error *why)
     return true;
 }
 
-/* Clears is_left_out of all files, and returns false if none had it. */
+/* Unmarks all files that were to be left out as new, and returns whether any was marked. */
 static bool unmark_all(struct search *s)
 {
     bool had_any = false;
@@ -101,8 +102,8 @@ static bool fits(const struct search *s, const struct session *session)
     return session->valid && has_digest(s, session->valid, valid + 1);
 }
 
-/* The times by which new files are guessed. Copying a folder loses those of arrival, and often those of modification
- * too. */
+/* The orders in which files are sorted to guess the new ones: by their time of arrival (ctime), of modification, or
+ * by name. Several are tried, since copying a folder loses the times of arrival, and often those of modification. */
 enum clock { BY_ARRIVAL, BY_MODIFICATION, BY_NAME, N_CLOCKS };
 
 static int64_t time_of(const struct run_file *f, enum clock clock)
@@ -114,7 +115,7 @@ static int64_t time_of(const struct run_file *f, enum clock clock)
 struct suspect {
     struct run_file *file;
     int64_t time;
-    double gap; /* the time since the next older file, as a share of that file's age */
+    double gap; /* the time between this file and the next older one, relative to that one's age */
 };
 
 static int newest_first(const void *a, const void *b)
@@ -142,8 +143,8 @@ static bool fits_without(const struct search *s, const struct session *session, 
     return false;
 }
 
-/* Searches for the newest files without which the digest fits. Files arrive in bursts, so the new ones probably
- * begin after a long gap. */
+/* Searches for a number of newest files without which the data gives the checkpoint's digest. Files arrive in
+ * bursts, so it first tries to cut at the longest gaps in time. */
 static bool find_newest(const struct search *s, const struct session *session, struct suspect *v, size_t n)
 {
     for (size_t guess = 0; guess < MOST_GUESSES; guess++) {
@@ -169,7 +170,8 @@ static bool find_among(const struct search *s, const struct session *session, st
     return false;
 }
 
-/* Looks for more new files among those that the session has opened. */
+/* Guesses further new files among those that the session has opened, and sets s->is_found if the data gives the
+ * checkpoint's digest without them. */
 static enum status find_more(struct search *s, const struct session *session, struct error *err)
 {
     struct suspect *v = mem_array(s->files.n + 1, sizeof *v);
@@ -215,8 +217,9 @@ static enum status refuse(const struct search *s, struct error *err)
     return ST_MISMATCH;
 }
 
-/* Turns a failure into ST_MISMATCH if the configuration names other data files than the checkpoint's. Other patterns
- * alone are no error, as long as they give the run's files. */
+/* If the configuration's file patterns differ from the checkpoint's, replaces the failure `st` by an ST_MISMATCH
+ * that names them as the likely cause. It is called only after a failure, since other patterns are fine as long as
+ * they give the run's files. */
 static enum status blame_lists(const struct search *s, enum status st, struct error *err)
 {
     const struct settings *now = s->files.now;
@@ -245,8 +248,9 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
 
 /* ---- moved files ---- */
 
-/* Whether the present files give the checkpoint's digest under the paths that it stores, which then replace the
- * guessed former paths. The patterns cannot tell the former names of renamed files. */
+/* Whether the files have only been renamed: paired in order with the paths that the checkpoint stores, they give its
+ * digest. Those paths then replace the former paths that were guessed from the file patterns, which can reveal a
+ * moved folder but no new file name. */
 static bool fits_as_renamed(struct search *s, const struct session *session)
 {
     struct former_paths guessed = s->files.former, *former = &s->files.former;
@@ -278,8 +282,8 @@ static enum status accept_moved(const struct search *s, struct error *err)
     return ST_OK;
 }
 
-/* Whether the pretraining's files are still those that its checkpoint records. The pretraining is over once the run
- * has a checkpoint, so they are not prepared again, and no digest would notice a change. */
+/* Whether the pretraining's data files still match those that its checkpoint records. Once the run has a checkpoint,
+ * they are never read again, so no other check would notice that the configuration names different ones. */
 static bool has_pretraining_files(const struct run_files *run)
 {
     const struct settings *then = run->then->pretrain.settings, *now = run->now->pretrain.settings;
@@ -324,8 +328,9 @@ static enum attempt next_attempt(struct search *s, enum attempt last, enum statu
     return unmark_all(s) ? WITHOUT_NONE : NO_ATTEMPT;
 }
 
-/* Gives the outcome of an attempt to open the run's own data, which has ended with `st`. After a failure, s->attempt
- * says whether another one follows. */
+/* Checks one attempt to open the run's original data, which has ended with `st`, against the checkpoint's digest.
+ * After a failure, it sets s->attempt to the files to leave out next, or to NO_ATTEMPT if the returned error is
+ * final. */
 static enum status judge(struct search *s, const struct session *session, enum status st, struct error *err)
 {
     const enum attempt attempt = s->attempt;

@@ -1,12 +1,12 @@
-/* Lets a stopped run finish on its own files, after they have moved or others have arrived in their folders.
+/* Lets a stopped run resume on exactly the data files that it began with, after they have moved or new files have
+ * arrived in their folders. Other files would change the rows of each step.
  *
- * The rows of a step follow from the data, so the run needs exactly the files that it began with.
- * Its checkpoint has their digest but may lack their names. So the leader guesses which files are new,
- * from their sizes and times, and all ranks leave those out (data/raw/listing/left_out.h). A guess
- * counts only if it gives the checkpoint's digest.
+ * The checkpoint has a hash of the data (its digest), but may lack the files' names. So the leader guesses which
+ * files are new, from their sizes and times, and all ranks leave those out (data/raw/listing/left_out.h). A guess is
+ * accepted only if the remaining files give that digest.
  *
- * Paths enter that digest, but not the model. Moved files must give it under their former paths
- * (data/raw/listing/former_paths.h). Later checkpoints have the new patterns and their digest. */
+ * The digest includes the files' paths, although the model does not depend on them. So moved files are hashed under
+ * their former paths (data/raw/listing/former_paths.h). Later checkpoints store the new paths and their digest. */
 #ifndef MTPS_CLI_JOB_OWN_FILES_H
 #define MTPS_CLI_JOB_OWN_FILES_H
 
@@ -16,7 +16,7 @@
 struct own_files_spec {
     /* The checkpoint whose files are sought, at the leader. */
     struct ckpt *ckpt;
-    bool refuses_new;         /* a new data file is a mismatch too, and is not left out */
+    bool refuses_new;         /* fails with ST_MISMATCH if a new data file has arrived, instead of skipping it */
     struct stale_check stale; /* how to check a finished run's inputs; otherwise zeros */
     /* Collective. Gives the job a session with the files that are listed now. */
     enum status (*open_data)(struct job *j, void *arg, struct error *err);

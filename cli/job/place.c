@@ -102,7 +102,8 @@ enum status place_find_resume(const struct settings *s, enum resume_mode mode, c
     return resume_find(s->run_dir, has_begun ? RESUME_AUTO : mode, path, err);
 }
 
-/* Checks that all hosts share data.cache, if the job needs it. With data.one_pass, the training rows are not cached. */
+/* Checks that all hosts share data.cache, unless the job caches nothing. That is so with data.one_pass, if there are
+ * no test or validation files and no earlier trainings. */
 static enum status check_cache(struct job *j, struct error *err)
 {
     const struct data_cfg *data = &j->settings->data;
@@ -143,7 +144,7 @@ static void write_page(const struct training_options *a, const char *run_dir)
         return;
     else if (!a->json && terminal_is_watched(STDOUT_FILENO))
         printf("report        %s\n", page);
-    else /* stdout gets no new line, since programs parse it */
+    else /* programs parse stdout, so the path goes to the log */
         log_line(LOG_INFO, "report", "the report is %s", page);
 }
 
@@ -161,7 +162,7 @@ static void record_end(const struct job *j, struct place *p, enum status st, str
 void place_leave(const struct training_options *a, const struct job *j, struct place *p, enum status st,
                  const struct error *err)
 {
-    if (!j->settings) return; /* the settings could not be loaded, so nothing has begun */
+    if (!j->settings) return; /* loading the settings has failed, so there is nothing to record or release */
     publisher_close(p->publisher);
     mirror_close(p->mirror);
     if (st != ST_OK) record_end(j, p, st, *err);

@@ -18,7 +18,7 @@ struct place {
     /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
     enum status loading;
     struct error loading_error;
-    /* Not ST_OK, at the leader: the result is worse than the served model, and is not published. */
+    /* At the leader: ST_OK, or the error with which publishing has refused the model as worse than the served one. */
     enum status refusal;
     struct error refusal_error;
     const struct job *job;           /* set from place_open() on */

@@ -41,7 +41,8 @@ static bool has_like_patterns(const struct run_files *f, size_t i)
 {
     if (source_at(&f->now->data, i) == &f->now->data.eval && f->now->holdout) i = 0;
     const struct source_cfg *then = source_at(&f->then->data, i), *now = source_at(&f->now->data, i);
-    /* If no training file has moved, test files in another directory are other files, and not moved ones. */
+    /* Test files under another directory count as moved only if training files have moved too. Otherwise the user
+     * has named different test files. */
     if (then && now == &f->now->data.eval && !f->former.moved.n)
         return former_patterns_name_same(&then->files, &now->files);
     return then && former_patterns_are_alike(&then->files, &now->files);
@@ -213,8 +214,8 @@ static bool has_word(const char *text, const char *word)
     return false;
 }
 
-/* Whether a filter of the training or validation rows names this column. newest() may have become a hash of columns
- * that no key names. */
+/* Whether a filter of the training or validation rows names this column. The filters are searched in their resolved
+ * form, since newest() may have been replaced by a hash of columns that no configuration key mentions. */
 static bool splits_by(const struct data_cfg *data, const char *column)
 {
     return has_word(data->train.where.text, column) || has_word(data->valid.where.text, column) ||

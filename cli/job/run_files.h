@@ -1,6 +1,6 @@
-/* Compares the files that a run's sources have now with what one of its checkpoints says about
- * them. That is the sizes and samples of the training files (data/prepared/learnt/record.h), and the
- * paths if it has them. Only the checkpoint's digest can confirm a guess. */
+/* Compares the data files that a run's sources list now with what one of its checkpoints records: the sizes and
+ * sampled contents of the training files (data/prepared/learnt/record.h), and their paths if it has them. That only
+ * suggests which files are new or moved; the checkpoint's digest of the data must confirm it. */
 #ifndef MTPS_CLI_JOB_RUN_FILES_H
 #define MTPS_CLI_JOB_RUN_FILES_H
 
@@ -17,8 +17,9 @@ struct run_file {
     struct source_guard state;
     size_t n_behind; /* the files that follow this one in its source */
     enum file_origin origin;
-    /* Whether the file comes from a folder or a pattern that the checkpoint's configuration has too, perhaps under
-     * another directory. */
+    /* Whether the file may have arrived after the run began. That is so if it was found through a folder or a
+     * wildcard that the checkpoint's configuration has too, perhaps under another directory, and is not named by
+     * itself. */
     bool may_be_new;
     bool is_left_out; /* the caller's mark for a file to leave out */
 };
@@ -27,7 +28,7 @@ struct run_files {
     struct run_file *v; /* [n] the n_train training files, then those of data.valid and data.joins */
     size_t n, n_train, capacity;
     bool has_same_training_patterns;
-    bool lacks_file;    /* one of the run's training files is gone or has changed */
+    bool lacks_file;    /* a training file that the checkpoint records is gone or has changed */
     int64_t written_ns; /* when the checkpoint was written */
     const struct settings *now;
     struct settings *then;
@@ -58,13 +59,13 @@ enum status run_files_match_record(struct run_files *f, bool *out, struct error 
  * folder's column. */
 enum status run_files_check_partitions(const struct run_files *f, struct error *err) MUST_USE;
 
-/* Appends the files with is_left_out to a list of left_out.h. They also leave data.eval, if it is
- * the run's own and reads the same folder. */
+/* Appends the files marked is_left_out to a list in the format of left_out.h, so that all sources skip them. That
+ * includes data.eval, if it still has the checkpoint's patterns, since it may read the same folder. */
 void run_files_list_left_out(const struct run_files *f, struct buffer *list);
 
-/* Both append a clause that names files, and give the source of the first, or NULL if there is none.
- * run_files_name_left_out() names those with is_left_out, and run_files_explain() what differs from the run's files,
- * as far as that can be told. */
+/* Each of the next two functions appends a clause for a message, and returns the data source of the first file that
+ * it names, or NULL if there is none. run_files_name_left_out() names the files marked is_left_out.
+ * run_files_explain() says how the present files differ from the run's, as far as that can be told. */
 const struct source_cfg *run_files_name_left_out(const struct run_files *f, struct buffer *out);
 const struct source_cfg *run_files_explain(const struct run_files *f, struct buffer *out);
 

@@ -122,8 +122,8 @@ static bool name_unknown(const struct run_file *file, struct buffer *why)
     return true;
 }
 
-/* Appends a clause that names a file that the checkpoint records, and that is gone. `next` is the file that has
- * taken its place, or NULL. */
+/* Appends to the message `why` that the recorded training file `entry` is gone, and returns true. `next` is the
+ * present file at its position in the list, or NULL. */
 static bool name_lost(const struct learnt_file *entry, const struct run_file *next, struct buffer *why)
 {
     buffer_printf(why, "a file of %" PRIu64 " bytes is gone", entry->bytes);
@@ -149,8 +149,9 @@ static bool differ_from_own(struct comparison *c, struct buffer *why)
     return entry < end && name_lost(entry, NULL, why);
 }
 
-/* Whether a training file has rows that no file recorded in the checkpoint has. This is for a hot start that found
- * no new row, and so records only the files of earlier runs. */
+/* Whether some present training file matches none of the files that the checkpoint records, and so may have new
+ * rows. This is for a hot start that found no new row: its checkpoint records no files of its own, only those of
+ * earlier runs. */
 static bool differ_from_earlier(struct comparison *c, struct buffer *why)
 {
     const struct run_files *f = c->files;

@@ -61,7 +61,8 @@ bool stale_inputs_warn(const struct run_files *run, struct stale_check check)
 {
     const struct settings *s = run->now;
     if (!check.advice) return false;
-    /* Moved files need no check, since they were accepted only because all their sampled contents match. */
+    /* Only data.one_pass needs its training files compared here, since the digest covers them otherwise. If they
+     * have moved, their samples were already compared when the move was accepted. */
     bool is_stale = s->data.one_pass && !run->former.moved.n && warn_of_files(run, s->run_dir, check.advice);
     const struct remote_patience usual = remote_set_patience((struct remote_patience){.seconds = STORE_PATIENCE_S});
     is_stale |= warn_of_pretraining(s, check.advice);

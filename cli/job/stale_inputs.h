@@ -1,12 +1,13 @@
-/* The check of a finished run's inputs, before its stored result is returned (docs/spec/resume-rules.md).
+/* Checks whether a finished run's inputs have changed, before its stored result is returned
+ * (docs/spec/resume-rules.md). Each kind of input is checked in its own way:
  *
  *   prepared training files, validation files,   The checkpoint's digest has their contents, so the caller has
  *   side tables, event logs and vectors          already refused a change (own_files.h).
  *   test files                                   They are scored again.
- *   the files of one pass, and of pretraining    Those with a new time are compared with their recorded samples.
+ *   files of data.one_pass or of a pretraining   Those with a new time are compared with their recorded samples.
  *   the source of a hot start                    Its manifest is compared (worker/hot/plan/hot_source.h).
  *
- * A change in the last two rows gives a warning. An input that cannot be read gives none, because the run no longer
+ * A change in the last two kinds gives a warning. An input that cannot be read gives none, because the run no longer
  * needs it. Only the leader calls these functions. */
 #ifndef MTPS_CLI_JOB_STALE_INPUTS_H
 #define MTPS_CLI_JOB_STALE_INPUTS_H

@@ -74,9 +74,11 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
      * with 0. */
     if (count_bits(p->tails) >= 50 && count_bits(p->heads) >= 30) return COMMAS_LIST;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM)) return COMMAS_NUMBER;
-    /* No program writes both 12,60 and 12,6 as numbers. */
+    /* Cells such as 12,60 beside cells such as 12,6 mean a list: a program that writes decimals either keeps
+     * trailing zeros or drops them. */
     if (!guess_few(p->zero_ended, p->cells) && !guess_few(p->widths[0], p->cells)) return COMMAS_LIST;
-    /* A data frame writes the id 7 as 7,0. */
+    /* A column that is named like an id holds lists, unless all its cells are such as 7,0, as a data frame writes
+     * the id 7, or all end in three digits, as with a separator of thousands. */
     if (hints & HINT_KEY && p->point_zero < p->cells && p->widths[2] < p->cells) return COMMAS_LIST;
     return count_bits(p->heads) > 2 ? COMMAS_UNCLEAR : COMMAS_NUMBER;
 }

@@ -9,12 +9,12 @@
 
 /* Counts of the distinct cells that have only digits and commas. */
 struct comma_profile {
-    uint64_t cells, no_numbers;     /* all cells; those that are no number, as 12,65,60 or 03,17 */
+    uint64_t cells, no_numbers;     /* all cells, and those that cannot be a number, such as 12,65,60 or 03,17 */
     uint64_t zero_led, zero_ended;  /* cells such as 12,05, and such as 12,60 */
     uint64_t point_zero;            /* cells such as 12,0 */
     uint64_t triples;               /* cells whose parts all have three digits: 101,205,330 */
     uint64_t widths[4];             /* cells whose last part has 1, 2, 3 and more digits */
-    unsigned __int128 heads, tails; /* bit sets of the two leading digits before the first and after the last comma */
+    unsigned __int128 heads, tails; /* bit sets of the two-digit beginnings seen in a cell's first and last part */
 };
 
 enum comma_meaning { COMMAS_NONE, COMMAS_LIST, COMMAS_NUMBER, COMMAS_UNCLEAR };

@@ -205,7 +205,7 @@ static bool find_positives(const struct label_values *all, bool *yes)
         yes[1] = which == 1;
         return which < 2;
     }
-    /* One unknown word among words for no is the positive one: click, 0 and 0.0. */
+    /* If all values but one are words for no, the remaining one is positive, as `click` is beside 0 and 0.0. */
     if (n_unknown == 1 && no && !n_yes) return yes[unknown[0]] = true;
     return false;
 }
@@ -257,7 +257,8 @@ static enum status label_of_strings(struct guess *g, const struct guess_column *
     return ST_OK;
 }
 
-/* Whether the column has numbers, and the evaluation files do not write yes or no. */
+/* Whether the label column is numeric in all files. It is not if only the evaluation files write words such as yes
+ * or no, or if its two values are one number and one word. */
 static bool all_numbers(const struct guess_profile *p, const struct label_values *all)
 {
     struct value v;

@@ -16,7 +16,8 @@
 
 /* The least width of a vector. A shorter one is more likely a few measurements, each with a scale of its own. */
 enum { LEAST_WIDTH = 8, INSPECTED_ROWS = 1000 };
-/* Scaling a vector as a whole would drown the elements that vary this many times less than others. */
+/* The largest ratio between the standard deviations of a vector's elements. Beyond it, the column is taken for
+ * separate measurements, because scaling the vector as a whole would drown the elements that vary least. */
 static const double MOST_SCALE_RATIO = 30;
 static const double MOST_UNLISTED = 0.02;
 
@@ -129,7 +130,8 @@ static enum odd_form form_of_words(struct text cell)
             others++;
     }
     if (is_abridged && fractions > others) return ODD_ABRIDGED;
-    /* Spark prints a sparse vector as (size,[indices],[values]). */
+    /* Spark prints a sparse vector as (size,[indices],[values]), which has one whole number more than it has
+     * fractions. */
     const bool is_sparse = cell.n && cell.s[0] == '(' && others == fractions + 1;
     if (fractions >= PRINTED_NUMBERS && (fractions > 2 * others || is_sparse)) return ODD_WRAPPED;
     return count_comma_fractions(cell) >= PRINTED_NUMBERS ? ODD_COMMAS : ODD_NONE;
@@ -299,7 +301,8 @@ enum status guess_vectors_find(struct guess *g, const struct guess_request *q, s
 {
     struct raw_columns known;
     enum status st = ST_OK;
-    /* An imported model has no tables of vectors. */
+    /* Nothing is searched without side tables, or when init imports another framework's configuration, whose model
+     * has no tables of vectors. */
     if (!g->data.n_joins || !q->may_retrieve) return ST_OK;
     TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
     dropped_columns_hide(g, &known);
@@ -342,11 +345,12 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
     return size;
 }
 
-/* Returns the name of the feature that reads the vector. Without a history `list`, that is also the name of its
- * table. Vectors after the first are numbered. */
+/* Returns the name of the feature that reads the vector, such as item_content, or item_content2 for the second
+ * vector. With `list`, the feature averages the vectors over that history. Without, the name is also that of the
+ * embedding table. */
 static const char *name_of(struct guess *g, const struct guess_vector *v, const char *list)
 {
-    /* A ranking draft has vector features (data/feature/vector_tables.h). */
+    /* In a ranking draft, a feature can name the vector's column directly (data/feature/vector_tables.h). */
     if (!list && !g->retrieval && guess_is_simple_name(v->column)) return v->column;
     size_t number = 1;
     for (const struct guess_vector *before = g->vectors; before != v; before = before->next) number++;

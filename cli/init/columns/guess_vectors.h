@@ -44,7 +44,8 @@ void guess_vectors_write_tables(struct guess *g, struct buffer *b);
  * the training's time. Returns the block that stands for all features, or NULL if none is needed. */
 const char *guess_vectors_write_blocks(struct guess *g, struct buffer *b);
 void guess_vectors_tell(const struct guess *g);
-/* Whether a feed's side table of vectors has over twice as many items as the inspected rows of the log. */
+/* Whether most items in a feed's side table of vectors never occur in the log: the table has over twice as many
+ * items as the inspected rows have. */
 bool guess_vectors_are_mostly_unviewed(const struct guess *g);
 
 #endif

@@ -51,9 +51,9 @@ bool name_tells_context(const char *name);
 enum verdict {
     VERDICT_NONE,
     VERDICT_RATING,   /* a low value or a no is a failure: stars, thumbs, success */
-    VERDICT_QUANTITY, /* a negative number is a failure */
+    VERDICT_QUANTITY, /* a quantity; a negative one marks a failure, such as a return */
     VERDICT_STATUS,   /* some words of status mean a failure */
-    VERDICT_FAILED    /* a yes or a time is a failure: is_returned, cancelled_at */
+    VERDICT_FAILED    /* a yes or any time marks a failure: is_returned, cancelled_at */
 };
 
 enum verdict name_tells_verdict(const char *name);

@@ -7,8 +7,8 @@
 
 enum { FEWEST_LISTS = 4 };
 
-/* The list separators that are tried. One is weak if single ids, dates, addresses or prose have it too, and then
- * separates only items such as 17 and v17. A doubled separator comes before the single one. */
+/* The list separators that are tried, a doubled one before the single one. A *weak* separator also occurs inside
+ * ids, dates, addresses or prose, so it counts only if the parts between look like 17 or v17. */
 static const struct mark {
     const char *text;
     bool is_weak;

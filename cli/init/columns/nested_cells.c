@@ -40,8 +40,8 @@ static bool mostly_has_form(const struct guess_profile *p, enum nesting form)
     return n > 1 && 2 * n_fitting >= n;
 }
 
-/* Whether the column is the `values` of a sparse Spark vector. Spark stores a struct, whose members become columns.
- * `indices` is empty in its dense form. */
+/* Whether the column is NAME.values of a sparse Spark vector. Spark stores a vector as a struct, which is read as
+ * the columns NAME.size, NAME.indices and NAME.values. A dense vector has no indices. */
 static bool has_values_of_sparse_vector(struct guess *g, const struct guess_column *c)
 {
     if (!raw_text_ends_with(c->name, ".values")) return false;

@@ -98,8 +98,8 @@ static bool has_role(const struct unwrapping *u, const char *name)
 
 /* ---- the trial ---- */
 
-/* Adds a dense feature over the chosen columns, which makes the readers unwrap them. Only typed sources have
- * features so far. */
+/* Makes the readers unwrap the chosen columns' lists of one value, by adding a dense feature over these columns to
+ * the source. A source without features has no typed columns, and is left alone. */
 static enum status add_feature(struct unwrapping *u, struct source_cfg *source, struct error *err)
 {
     const size_t n = source->n_features;
@@ -113,8 +113,8 @@ static enum status add_feature(struct unwrapping *u, struct source_cfg *source, 
     return ST_OK;
 }
 
-/* Adds the columns whose values may be lists of one, and returns whether it has found any. If a side table matches
- * no row, its keys may be such lists. */
+/* Chooses for unwrapping the columns whose values seem to be lists of one value, and returns whether it has found
+ * any. If a side table matches no row, its join key is chosen too, since wrapped keys may be the cause. */
 static bool add_candidates(struct unwrapping *u)
 {
     struct guess *g = u->g;
@@ -133,8 +133,9 @@ static bool add_candidates(struct unwrapping *u)
     return has_added;
 }
 
-/* Stops unwrapping lists of one id if most other columns have bare values. They are then real lists, which may grow
- * in later files. */
+/* Stops unwrapping the id columns that hold lists of one id, if most columns have bare values. The files then do not
+ * wrap every value, so these are real lists, which may be longer in later files. Returns whether it has changed a
+ * column. */
 static bool keep_lists_of_ids(struct unwrapping *u)
 {
     struct guess *g = u->g;

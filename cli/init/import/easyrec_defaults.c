@@ -30,7 +30,8 @@ static const struct schema_default {
     {OF_TORCH, "model_config.dssm*", "temperature", "1", "user_tower"},
     {OF_TORCH, "model_config.deepfm", "wide_embedding_dim", "4", NULL},
     {OF_TORCH, "model_config.wide_and_deep", "wide_embedding_dim", "4", NULL},
-    /* The next three defaults matter only in a network that has the field in their `beside`. */
+    /* The next three defaults are added only to a network that has the field in the entry's last column, such as
+     * `activation`. */
     {OF_EASYREC, "*mlp", "final_activation", "relu", "activation"},
     {OF_EASYREC, "*mlp", "use_final_bn", "true", "use_bn"},
     {OF_EASYREC, "*mlp", "use_bias", "false", "use_bn"},

@@ -54,7 +54,7 @@ struct normalized {
     const char *expr;
     double missing;  /* the normalized default value */
     bool is_changed; /* The expression is more than the column. */
-    bool is_unknown; /* The expression lacks a normalizer. */
+    bool is_unknown; /* A normalizer is not supported, so `expr` lacks it. */
 };
 
 static void rescale(struct easyrec *e, struct normalized *x, double offset, double scale)
@@ -76,7 +76,8 @@ static bool apply_normalizer(struct easyrec *e, const char *text, struct normali
         rescale(e, x, a, b);
     } else if (strstr(text, "method=log10") && setting(text, "threshold", &a) && setting(text, "default", &b) &&
                a >= 0) {
-        /* The divisor is just below ln 10, so that 1000 reaches the boundary 3. */
+        /* Computes log10. The divisor is just below ln 10, so that rounding cannot put 1000 below a bucket boundary
+         * of 3. */
         x->expr = guess_print(e->g, "if(%s > %.9g, log(%s) / 2.30258509299, %.9g)", x->expr, a, x->expr, b);
         x->missing = x->missing > a ? log10(x->missing) : b;
     } else if (!strcmp(text, "tf.math.log1p") && x->missing > -1) {
@@ -217,8 +218,8 @@ static const char *dim_of(struct easyrec *e, const struct easyrec_feature *f)
 
 static void put_table(struct easyrec *e, const struct easyrec_feature *f)
 {
-    /* Quantile buckets are fitted for each feature, so those of a list would mean other numbers than those of
-     * another feature. */
+    /* A list of numbers with quantile buckets gets no shared embedding table. The buckets are fitted for each
+     * feature, so the same bucket id would stand for other numbers in another feature. */
     bool is_fitted = f->form == IMPORT_BUCKETS && f->stage != INPUT_ENCODED && has_several_values(e, f);
     const char *table = is_fitted ? NULL : proto_text(f->own, "embedding_name");
     const char *dim = dim_of(e, f);

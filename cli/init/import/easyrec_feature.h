@@ -22,9 +22,10 @@ struct easyrec_feature {
     enum input_stage stage;
     enum imported_form form;
 
-    /* easyrec_sequences() sets this and the following members. */
+    /* Whether the feature is a sequence with an encoder, is an attention target, and is read by a block of
+     * model.blocks. easyrec_sequences() sets these and the following members. */
     bool has_encoder, is_target, is_in_block;
-    const char *pool;                      /* the YAML of the key `pool`, or NULL for the feature's own */
+    const char *pool;                      /* the YAML of the draft's key `pool`; NULL: as the feature's message says */
     const struct easyrec_feature *partner; /* the attention target whose table a sequence shares */
     size_t max_len;                        /* the greatest length of a sequence; 0: no limit */
 };

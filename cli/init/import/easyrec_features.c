@@ -136,7 +136,7 @@ static enum status add_feature(struct easyrec *e, struct proto *m, struct proto 
 
 static bool is_readable_vector(struct easyrec *e, const struct easyrec_feature *f)
 {
-    if (f->form == IMPORT_BUCKETS) return e->torch; /* TorchEasyRec pools the buckets */
+    if (f->form == IMPORT_BUCKETS) return e->torch; /* only TorchEasyRec pools a vector's bucket embeddings */
     bool is_text = !e->torch || easyrec_is(e->data, "dataset_type", "CsvDataset");
     const char *separator = is_text ? easyrec_separator(e, f) : proto_text(f->own, "separator");
     return !separator || (strlen(separator) == 1 && strchr(VECTOR_SEPARATORS, *separator));
@@ -205,7 +205,7 @@ enum status easyrec_features(struct easyrec *e, struct error *err)
     for (size_t i = 0; i < e->n_features; i++) {
         const struct easyrec_feature f = e->features[i];
         const char *why = why_omitted(e, &f);
-        if (why) { /* One line of the draft covers all fields of an omitted feature. */
+        if (why) { /* Reports the omitted feature once, and not each of its fields. */
             proto_mark(f.own);
             import_lose(e->g, "feature", f.name, why);
             continue;

@@ -73,8 +73,8 @@ static void choose_column(struct easyrec *e, const struct raw_columns *header, s
     } else {
         f->column = f->name;
     }
-    /* Only some features may lack their column. If that of a plain id or number is missing, the data are the wrong
-     * ones, and the draft's check says so. */
+    /* Omits a derived feature, a numeric sequence or a vector if the data lack its column. A plain id or number
+     * keeps its column: if that is missing, the data are the wrong ones, and the check of the draft says so. */
     bool is_optional =
         (f->stage != INPUT_RAW && !has_raw_form(f)) || (f->sequence && f->form != IMPORT_IDS) || easyrec_width(f);
     if (is_optional && lacks(header, f->column)) f->column = NULL;

@@ -5,7 +5,8 @@
 #include "cli/init/import/easyrec.h"
 #include "common/base/text/number.h"
 
-/* Skips final_dnn and similar networks. They follow the sum of the model's parts, and mtps has no layers there. */
+/* The search skips din_towers, and networks named like final_dnn. The latter come after the outputs of the model's
+ * parts are summed, where mtps has no layers. */
 struct proto *easyrec_network(struct proto *m)
 {
     struct proto *net = proto_peek(m, "hidden_units") ? m : NULL;

@@ -1,6 +1,7 @@
-/* Translates the encoders of sequences. A *group* names sequences and, for attention, their
- * targets. If each sequence has an id of its own kind as a target, it gets `pool: attention`.
- * Otherwise, as with an age for each item, the sequences stand side by side in one block. */
+/* Translates EasyRec's encoders of sequence features. A *group* names some sequences and, for attention, their
+ * target features. If each sequence has a matching target, as clicked items have the candidate item, it gets `pool:
+ * attention`. Otherwise, as with a sequence of the items' ages, the group's sequences are concatenated element by
+ * element in one block. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -166,8 +167,9 @@ static void attend_together(struct easyrec *e, struct sequence_group *s, struct 
 
 /* ---- groups ---- */
 
-/* Whether the group's sequences need a block of their own, instead of `pool: attention`. If members of a
- * sequence_feature have attention targets, a further list of ids without one is simply pooled. */
+/* Whether the group's sequences need an attention block in model.blocks, because `pool: attention` on each feature
+ * cannot express them. That is so if some sequence has no matching target. The exception is a list of ids in a
+ * sequence_feature whose other members have targets: it is simply pooled. */
 static bool needs_block(const struct sequence_group *s)
 {
     if (s->kind != ENCODER_DIN) return s->kind == ENCODER_DOT;

@@ -1,5 +1,6 @@
-/* Corrects the inputs that were guessed from a log with those that the PaddleRec configuration declares. Its authors
- * may have their own reader, so a column is left out only if the log has every declared input. */
+/* Corrects the features that init has guessed from a log, using the inputs that the PaddleRec configuration
+ * declares. A custom reader may map the columns to other inputs, so an undeclared column is dropped only if the log
+ * has every declared input. */
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
@@ -27,7 +28,7 @@ static void take_numbers(struct guess *g, struct guess_column *c, size_t width)
     if (!is_vector || c->kind == GUESS_NUMBER) return;
     c->kind = GUESS_NUMBER;
     c->width = p->most;
-    c->log = p->low >= 0; /* The values looked like ids, so they are unscaled counts. */
+    c->log = p->low >= 0; /* Values that looked like ids are raw counts, and need a logarithm. */
 }
 
 /* Gives the columns their declared kinds, and returns whether the log has all declared inputs. */

@@ -18,7 +18,7 @@ struct proto {
     struct proto *first; /* a message's first field */
     struct proto *next;  /* the next field of the enclosing message */
     bool used;
-    bool is_default; /* The importer has added the field, which the file leaves out. */
+    bool is_default; /* The file lacks the field, and the importer has added its default. */
 };
 
 /* Parses the file into a message in the arena. Gives ST_NOINPUT if it cannot be read, and

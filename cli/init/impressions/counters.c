@@ -35,13 +35,14 @@ static double rounded(double seconds)
     return usual[i];
 }
 
-/* Chooses the counters' time scales. An item's demand changes several times within its life. Items that do not
- * expire are taken to live at least as long as the log. */
+/* Chooses the counters' half-lives and idle limit from the typical lifetime of an item. The brief half-life is a
+ * sixth of that, since an item's popularity changes several times within its life. For items that do not expire, the
+ * span of the log serves as the lifetime. */
 static struct periods periods_of(const struct guess *g)
 {
     double life = fmin(g->survey->lifetime, fmax(g->survey->span, 2 * DAY));
-    /* If the log has only dates, the latest rows that a counter knows are a day old. Otherwise they are some minutes
-     * old in serving. */
+    /* A half-life must not be shorter than the delay with which a counter sees rows. That is a day if the log has
+     * only dates, and otherwise some minutes in serving. */
     double least = g->impressions->time->time == TIME_DATE ? DAY : 20 * MINUTE;
     return (struct periods){.brief = rounded(fmax(life / 6, least)),
                             .longer = rounded(fmax(life, 6 * least)),
@@ -66,7 +67,7 @@ struct drafted_counter {
 struct counter_draft {
     struct guess *g;
     struct periods periods;
-    const char *comment, *of, *delay; /* the comment, group and delay of the next counter to add */
+    const char *comment, *of, *delay; /* the next counter's YAML comment, and its keys `of` and `delay` */
     struct drafted_counter v[MOST_COUNTERS];
     size_t n;
 };
@@ -143,7 +144,8 @@ static void add_rate(struct counter_draft *d, const char *name, const struct gue
     add(d, name, keys, "log(", guess_print(g, " / %.2g)", rate));
 }
 
-/* Adds a counter of elapsed seconds. A group without earlier rows counts as one that was forgotten just now. */
+/* Adds a counter of elapsed seconds, such as an item's age. For a user or item without earlier rows, its feature
+ * uses the idle time after which one is forgotten, so that new and forgotten ones look alike. */
 static void add_seconds(struct counter_draft *d, const char *name, const char *gives)
 {
     struct guess *g = d->g;
@@ -182,7 +184,8 @@ static void add_rates(struct counter_draft *d, const char *name, const char *per
 static void add_item_counters(struct counter_draft *d, const struct guess_task *task)
 {
     const struct periods *p = &d->periods;
-    /* An item has had about a quarter of its rows within its latest half-life. */
+    /* The typical value of the decayed count, which scales its feature. About a quarter of an item's rows lie within
+     * its latest half-life. */
     double typical = d->g->survey->item_rows / 4;
     d->comment = "How often the item is chosen, how much it is shown, and how old it is.";
     group_by(d, d->g->impressions->item, NULL);
@@ -191,7 +194,8 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     add_count(d, "item_shown", fading(d, p->longer), typical);
     add_count(d, "item_shown_lately", fading(d, p->brief), typical * p->brief / p->longer);
     add_seconds(d, "item_pause", "seconds");
-    /* For items that do not expire, the next two counters would only tell the age of the log. */
+    /* The next two counters never decay. For items that do not expire, they would only tell how long the log has
+     * run, so they are left out. */
     if (!isfinite(d->g->survey->lifetime)) return;
     add_count(d, "item_shown_ever", lasting(d), typical);
     add_seconds(d, "item_age", "age");
@@ -279,15 +283,17 @@ unsigned drafted_counters_allowed(const struct guess *g)
     if (!g->survey) return 0;
     const struct guess_column *user = g->impressions->user;
     unsigned sets = !has_lists(g) && user && main_task(g) ? DRAFTED_RATES | DRAFTED_HISTORY : 0;
-    /* Embeddings learn long-lived items and, unlike counters, need no refreshing. Only a log with lists of shown
-     * items can show that counters rank such items better, and do not merely tell good moments from bad ones. */
+    /* Allows item counters only if items are short-lived, or if the log has lists of shown items. Embeddings learn
+     * long-lived items well, and need no refreshing. Only within such lists can a trial show that counters rank
+     * items better, and do not merely predict the times with high label rates. */
     if (!has_lists(g) && !g->survey->is_short_lived) return sets;
     sets |= DRAFTED_ITEM;
     if (g->survey->repeats >= 0.02) sets |= DRAFTED_PAIR;
-    /* If the rows of one shown list differ in time, the user's counters would include its earlier rows. They would
-     * so reveal a row's position, or that it has the time of its click. */
+    /* Allows no user counters if the rows of one shown list may differ in time. A row's counters would include the
+     * list's earlier rows, and so leak its position, or that it carries the time of its click. */
     if (g->impressions->spans_times || g->impressions->may_be_torn) return sets;
-    /* If all rows of a user form one list, the user's label rate reveals the earlier labels of that list. */
+    /* Allows no user counters either if the user's id is also the list's id, since the user's label rate would leak
+     * the earlier labels of the same list. */
     if (has_lists(g) && user && user != g->impressions->list && main_task(g)) sets |= DRAFTED_USER | DRAFTED_HISTORY;
     return sets;
 }
@@ -380,15 +386,16 @@ void drafted_counters_write_features(struct guess *g, struct buffer *b)
     }
 }
 
-/* Returns what a request must say about an item beside its id, or NULL. The survey of the log reads only id columns,
- * so it cannot tell whether a number or a list describes the item. */
+/* Returns a text that lists the item's columns that a request must send beside the item's id, or NULL if there are
+ * none. Numeric and list columns are named only as possible ones: the survey of the log reads only id columns, so it
+ * cannot tell whether those describe the item. */
 static const char *candidate_needs(struct guess *g)
 {
     const char *known = NULL, *possible = NULL;
     for (size_t i = 0; i < g->n_own; i++) {
         const struct guess_column *c = &g->columns[i];
-        /* If the log has one row for each list of shown items, the other cells are the same for all items of the
-         * list. */
+        /* Skips the position. If the log has one row for each list of shown items, it also skips numbers and lists,
+         * which are the same for all items of a list and so describe none of them. */
         if (c == g->impressions->position || (g->data.train.items.given && c->kind != GUESS_ID)) continue;
         if (c->kind == GUESS_ID && g->survey->columns[i].is_of_item && (c->unsure || guess_is_embedded(g, c)))
             known = guess_append(g, known, ", ", c->name);

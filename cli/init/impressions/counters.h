@@ -10,7 +10,7 @@
 
 /* Sets of counters that trials keep or drop together. They are the bits of guess_plan.counters. */
 enum drafted_counters {
-    DRAFTED_ITEM = 1,    /* the item's rates, demand and age */
+    DRAFTED_ITEM = 1,    /* the item's label rates, how often it is shown, and its age */
     DRAFTED_PAIR = 2,    /* how often this user was shown this item, and chose it */
     DRAFTED_USER = 4,    /* the user's activity, and rates overall and by category */
     DRAFTED_RATES = 8,   /* each label's rate by user and by item, in a log without lists */

@@ -10,7 +10,8 @@
 
 static const double MOST_HELD_OUT = 0.1;
 
-/* The share of the rows that would calibrate the task well. Half of it will do. */
+/* Returns the share of the log's rows to hold out for a good calibration of the task: 4,000 labelled rows, and 400
+ * of the rarer class. Half of that share is still acceptable. */
 static double wanted_share(const struct guess *g, const struct guess_task *t)
 {
     enum { ROWS = 4000, ROWS_OF_A_CLASS = 400 };
@@ -49,13 +50,14 @@ static bool is_rating(const struct guess_task *t)
 
 double list_weights_factor_of_amount(const struct guess *g, const struct guess_task *t)
 {
-    /* The divisor of the loss weight of a rating, whose label training does not scale down. A larger weight would
-     * harm a rare click task. */
+    /* A rating's loss weight is divided by this. Training does not scale its label down, so its gradients are large
+     * already, and a higher weight would harm a rare click task. */
     enum { RATING_DIVISOR = 17 };
     const double gain = 1 + g->plan.list_weight;
     if (t->loss == LOSS_BCE) return 1;
     if (!is_rating(t)) return gain;
-    /* A loss is a mean over the labelled rows, so a rating that few rows have gets larger gradients still. */
+    /* The weight is lowered further if few rows have a rating: the loss is a mean over the labelled rows, so each of
+     * them gets a larger gradient. */
     const double labelled = (double)t->labelled / (double)g->rows_seen;
     return fmax(1, round(gain / RATING_DIVISOR * sqrt(labelled)));
 }

@@ -39,7 +39,8 @@ static void take_lists(struct log_reading *l, struct guess_impressions *m)
     if (!m->list && visitor) parts = guess_append(g, text_of(g, visitor->column), ", \"/\", ", parts);
     m->list_text = guess_print(g, "concat(%s)", parts);
     g->group = m->list ? m->list->name : m->list_text;
-    /* The id of a shown list is no feature, unless it is the user: with --group, all rows of a user may be one list. */
+    /* Drops the id of a shown list from the features, since it never recurs. It stays if it is also the user's id,
+     * as when --group makes one list of all rows of a user. */
     if (m->list && list != l->user.c) guess_leave_out(list->column, "the id of a list, which does not come again");
     for (size_t k = 0; k < list->keys.n && !m->list && !g->data.train.items.given; k++)
         m->may_be_torn |= list->values[k].rows == 1;
@@ -51,7 +52,8 @@ static void take_lists(struct log_reading *l, struct guess_impressions *m)
             guess_leave_out(c->column, guess_outcome);
 }
 
-/* Chooses the metrics' group for a log without lists: the session, or else the user. */
+/* Chooses g->group, the column within which ranking metrics are computed, for a log without lists of shown items:
+ * the session, or else the user. */
 static void take_visitors(struct log_reading *l)
 {
     enum { FEWEST_SESSIONS = 50, MOST_ROWS = 500 };
@@ -99,7 +101,8 @@ static enum status read_rows(struct log_reading *l, struct error *err)
     m->item = id_of(&l->item);
     m->time = log_has_clock(l) ? l->time.c->column : NULL;
     m->is_user_unsure = m->user && !l->user.why;
-    /* If the chosen items were written first, the position is a leak, and would explain every label. */
+    /* guess_leaks() may have dropped the position: if the log puts the chosen items first, it gives the label away.
+     * Otherwise it becomes a training-only bias feature. */
     if (l->position.c && l->position.c->column->kind != GUESS_OUT) {
         m->position = l->position.c->column;
         m->is_position_unsure = !l->position.why;

@@ -16,7 +16,7 @@ struct guess_impressions {
     bool has_lists;
     bool contiguous;       /* the rows of each shown list are neighbours in the files */
     bool spans_times;      /* the rows of some shown list differ in their time */
-    bool may_be_torn;      /* shown lists have no id, and a lone row may belong to one */
+    bool may_be_torn;      /* lists are grouped by time, and some has one row, which may be a stray of another */
     double mean_length;    /* the mean rows of a shown list; 0 without lists */
     double user_rows;      /* the rows of a typical row's user; 0 without users or items */
     const char *list_text; /* with lists: an expression for each list's id as a text, never missing */

@@ -20,8 +20,9 @@ struct list_column {
     const char *name;
     size_t separators[LIST_SEPARATORS]; /* the cells that contain each separator */
     size_t bracketed;                   /* the number of cells in brackets */
-    /* Counts of the column's items, from its last comparison with a column that may hold the shown items. */
-    size_t items, shown, flags, marked; /* all; in the compared column; 0 or 1; like N1-0 */
+    /* Counts of the list elements in this column: all of them, those that also occur in the column last tried as the
+     * shown items, those that are 0 or 1, and those that end in a label, as N1-0 does. */
+    size_t items, shown, flags, marked; /* counts of list elements */
 };
 
 struct list_sample {
@@ -185,8 +186,8 @@ static enum status check_form(const struct list_sample *s, const struct list_col
     return ST_OK;
 }
 
-/* Finds the column of the shown items. Bought items are also among the clicked ones, so a name decides, and then the
- * longer list. */
+/* Finds the column that lists the shown items: one whose items include those of a label column. Several may qualify,
+ * since the clicked items also include the bought ones. A telling name then decides, and else the longer list. */
 static enum status find_shown(struct list_sample *s, const struct list_column **best, struct error *err)
 {
     size_t most = 0;
@@ -241,7 +242,8 @@ static enum status take_lists(struct list_sample *s, const struct list_column *l
     TRY(compare(s, list, err));
     SAMPLE_COLUMNS (c, s) {
         if (c == list || !strcmp(c->name, items.name)) continue;
-        /* The chosen items of a rare label may be empty in all of the first rows. */
+        /* A label column such as the bought items may be empty in all sampled rows, so --label or a telling name
+         * suffices for an empty one. */
         bool is_rare = !c->items && (is_asked(s->q, c) || name_tells_chosen(c->name));
         if (is_rare || is_part_of(c, list)) chosen[items.in.n++] = c->name;
         if (is_label_of(s, c, list)) labels.v[labels.n++] = c->name;

@@ -24,8 +24,8 @@ static bool is_passing(struct event_table *t, const struct event_column *c)
     return 2 * n_unknown > n_newer;
 }
 
-/* Whether the column's values are items too. Small numbers are ids of many things, so the name must suggest an item
- * as well. */
+/* Whether the column holds item ids too, such as the item of the open page. Most of its values must occur as items.
+ * Its name must suggest an item as well, since small numbers of any kind match item ids by chance. */
 static bool is_another_item(const struct event_table *t, const struct event_column *c)
 {
     size_t n_items = 0;
@@ -48,8 +48,8 @@ static struct surveyed_column survey_column(const struct log_reading *l, struct 
     return s;
 }
 
-/* Surveys id column i, on any thread. The table of events is already grouped by item, so a shallow copy with its own
- * scratch array writes to nothing shared. */
+/* Collects the statistics of column i, if it holds ids. Several threads may call it at once: the table of events is
+ * already grouped by item, and each call works on a shallow copy with its own scratch array. */
 static enum status add_column(void *reading, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct log_reading *l = reading;
@@ -80,7 +80,7 @@ enum status survey_log(struct log_reading *l, struct error *err)
     struct guess *g = l->g;
     const struct event_table *t = &l->table;
     struct guess_retrieval measured = {.is_real_time = true};
-    /* Without users, each time stands for one visitor. */
+    /* Without a user column, the time serves as the user, so rows with one time count as one visitor's. */
     if (!g->impressions->user) l->user = l->time;
     LOG_COLUMNS (c, l) c->is_idle = c->column->kind != GUESS_ID && c != l->time.c;
     TRY(log_read_usable(l, &measured, err));

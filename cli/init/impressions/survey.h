@@ -5,7 +5,7 @@
 #include "cli/init/log/log_reading.h"
 
 struct surveyed_column {
-    bool is_passing;      /* most of the newest rows have a value that no earlier row has */
+    bool is_passing;      /* values are short-lived: most of the newest rows have a new one */
     bool is_of_item;      /* all rows of an item have the same value in this column */
     bool is_category;     /* the column is a property that several items share */
     bool is_another_item; /* the values are items too, such as that of the open page */

@@ -91,8 +91,8 @@ static bool is_clock(const struct guess_column *c)
     return 2 * (p->times[TIME_SECONDS] + p->times[TIME_MILLIS] + p->times[TIME_TEXT]) > p->present;
 }
 
-/* Returns the time column of the feed's events, or NULL if it has none, or only a number that orders them. The
- * user's histories may have a finer time than data.time, which is then that of the session. */
+/* Returns the time column of the feed's events, or NULL if it has none, or only a sequence number. The time of a
+ * history counter takes precedence, because data.time is then only the start of the session. */
 static const char *time_of_feed(const struct data_cfg *data)
 {
     const char *time = data->time.text;
@@ -150,8 +150,9 @@ static bool is_choice(const char *kind)
     return interest_of(kind) > INTEREST_NONE && interest_of(kind) != INTEREST_UNKNOWN;
 }
 
-/* Returns the column that most likely holds the kind of event, or NULL. One sign is not enough: a column of
- * advertising channels also has the value "display". */
+/* Returns the column that most likely holds the kind of event, or NULL. It needs two of three signs: a telling name,
+ * a value such as "display", and one such as "click". One is not enough, since a column of advertising channels also
+ * has the value "display". */
 static const struct guess_column *likeliest_event(const struct guess *g)
 {
     const struct guess_column *best = NULL;

@@ -57,8 +57,8 @@ static const char *kind_is_not(struct step *s, const char *kinds)
     return guess_print(s->g, strchr(kinds, ',') ? "%s not in [%s]" : "%s != %s", s->event, kinds);
 }
 
-/* Returns the condition in a form for use inside larger expressions, or NULL if it reads a column that is not among
- * `columns`. */
+/* Checks that the condition reads only `columns`, and returns NULL if it does not. Otherwise it returns the
+ * condition's text for use inside a larger expression, with a bare column name quoted if necessary. */
 static const char *read_with(struct step *s, const struct text_cfg *condition, const char *const *columns, size_t n)
 {
     struct expr *e;
@@ -67,8 +67,8 @@ static const char *read_with(struct step *s, const struct text_cfg *condition, c
     return guess_contains(columns, n, condition->text) ? guess_quoted(s->g, condition->text) : condition->text;
 }
 
-/* A condition of the old feed, which applies either to the joined events or to the rows of recommended items. At
- * most one member is set. */
+/* A filter of the old feed, sorted by where the new feed can evaluate it: on the joined event log, or on the rows of
+ * recommended items. At most one member is set. */
 struct condition {
     const char *on_events, *on_rows;
 };
@@ -140,7 +140,8 @@ static enum status keep_filter(struct step *s, struct error *err)
 {
     const struct data_cfg *data = &s->feed->data;
     struct condition c;
-    /* A filter that only sets the evaluation rows aside would drop the recommended lists, which are newer. */
+    /* Drops data.train.where if training and evaluation share their files. That filter only splits off the newest
+     * rows for testing, and so would exclude the recommended lists, which are newer still. */
     if (data->eval.files.n && guess_contains(data->train.files.v, data->train.files.n, data->eval.files.v[0]))
         return ST_OK;
     TRY(place_condition(s, &data->train.where, &c, err));

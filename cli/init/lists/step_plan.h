@@ -22,17 +22,19 @@ struct step {
     const char *row_time, *event_time;
     struct source_cfg actions; /* the event log; its `columns` may rename the request's id */
     const char *event;         /* the column with the kind of event, as an expression; NULL: none */
-    /* Kinds of events, as constants with commas between them, or NULL. `unchosen` includes `displays`. */
+    /* The kinds of events that only report an item's display, and all kinds that show no interest, displays
+     * included. Each is a comma-separated list of constants for an expression, or NULL. */
     const char *displays, *unchosen;
 
-    /* The joins with the event log. The first has every event that shows interest. It comes first because a
-     * recommended item takes the events' other columns from the first join that has them. */
+    /* The joins of the recommended items with the event log. The first matches every event that shows interest. It
+     * must be first, because a row takes the event log's other columns from the first join that has them. */
     struct step_join *joins;
     size_t n_joins;
-    const char *displayed;                 /* the flag of displayed items; NULL: all recommended items count as shown */
-    const char *row_filter, *event_filter; /* what data.train.where becomes, or NULL */
-    const char **labels;                   /* [feed->n_tasks] */
-    const char **counted;                  /* [feed->data.n_counters] each counter's `where` */
+    const char *displayed; /* the flag of displayed items; NULL: all recommended items count as shown */
+    const char *row_filter,
+        *event_filter;    /* data.train.where, as a filter of recommended items or of events; or NULL */
+    const char **labels;  /* [feed->n_tasks] */
+    const char **counted; /* [feed->data.n_counters] each old counter's `where`, rewritten for the new rows */
 };
 
 /* ---- step_actions.c ---- */
@@ -44,7 +46,8 @@ enum status step_count_events(struct step *s, const char *where, uint64_t *n, st
 
 /* ---- step_joins.c ---- */
 
-/* Plans the joins with the event log: sets s->joins and the members after it. */
+/* Plans the joins of the recommended items with the event log, and rewrites the feed's filters and labels in terms
+ * of them. It sets s->joins and the members after it. */
 enum status step_plan_joins(struct step *s, struct error *err) MUST_USE;
 /* Makes the name longer until neither the feed, the data nor the draft has it, and reserves it. */
 const char *step_new_name(struct step *s, const char *name);

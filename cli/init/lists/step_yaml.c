@@ -105,7 +105,7 @@ static void write_old_counters(const struct step *s, struct buffer *b)
     if (data->n_counters) text_comment(b, 4, "The feed's counters go on counting events.");
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
-        if (counter_is_seen_items(c)) continue; /* No configuration file has this counter. */
+        if (counter_is_seen_items(c)) continue; /* mtps adds this counter itself, so it is not written. */
         text_entry(b, "    - {name: ", c->name, "");
         if (c->time.text && strcmp(c->time.text, s->row_time) != 0) text_entry(b, ", time: ", s->row_time, "");
         text_entry(b, ", where: ", s->counted[i], "}\n");
@@ -150,8 +150,8 @@ static const char *class_column(const struct step *s, const char *feature)
     return NULL;
 }
 
-/* Returns the features of the item's tower. In a draft with vectors, the tower begins with a block, whose inputs
- * lead to the sum of the embeddings. */
+/* Returns the features of the item's tower. If the tower's first input is a block, as in a draft with content
+ * vectors, first inputs are followed down to the block that sums the features' embeddings. */
 static const struct list_cfg *item_features(const struct settings *feed)
 {
     const struct list_cfg *of = &feed->retrieve->side[SIDE_ITEM].of;

@@ -18,8 +18,9 @@ static const double MOST_ROWS = 2e6, MOST_CELLS = 2e7;
 /* Looking up a batch of keys at once hides the misses of the cache. */
 enum { BATCH = 256, FIRST_TEXTS = 16 * EVENT_TEXTS };
 
-/* The streams of a block of parsed rows (data/raw/row_block.h). Each has a consumer, and column i has FIRST_COLUMN +
- * i. */
+/* The output buffers (streams) of a block of parsed rows (data/raw/row_block.h): whether each row is sampled, the
+ * item keys, the users outside the sample, and from FIRST_COLUMN on the cells of each column. Each stream has its
+ * own consumer. */
 enum { CHOICES, ITEMS, UNSAMPLED, FIRST_COLUMN };
 /* Whether a row is in the sample. One without a user is sampled by its row number, which is not yet known on the
  * parsing threads. */
@@ -309,8 +310,8 @@ static void mark_rows(struct event_table *t, const struct event_column *c, const
         if (c->codes[row] != NO_VALUE) t->marks[row] |= is_among[c->codes[row]];
 }
 
-/* Whether the column has kept all texts of values that reading the files again, without the rows in t->marks, would
- * keep. */
+/* Whether the rows in t->marks can be removed from the column without reading the files again. Other values then
+ * become the column's first ones, whose texts must be kept, so these texts must already be in c->first_texts. */
 static bool knows_texts(const struct event_table *t, const struct event_column *c)
 {
     bool is_met[FIRST_TEXTS] = {false};

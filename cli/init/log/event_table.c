@@ -19,8 +19,8 @@ static bool is_clock(const struct guess_profile *p)
     uint64_t values = p->values - p->tokens, times = 0;
     for (size_t i = 0; i < TIME_OTHER; i++) times += p->times[i];
     if (times && guess_few(values - times, values)) return true;
-    /* The column's statistics count no times with fractions of seconds or in units below a millisecond, so the range
-     * of its numbers decides. */
+    /* The column's statistics do not recognise Unix times with fractions of seconds, or in units below a
+     * millisecond. So a numeric column also counts as times if its usual range consists of plausible ones. */
     return guess_is_number(p) && is_plausible_time(p->usual_low) && is_plausible_time(p->usual_high) &&
            p->usual_high < 10 * p->usual_low;
 }

@@ -9,7 +9,8 @@
 
 enum { EVENT_COLUMNS = 48, NO_VALUE = SET_NONE };
 
-/* A table keeps the texts of a column's first EVENT_TEXTS values, and of those with EVENT_TEXT_ROWS rows. */
+/* Most values are kept only as codes. A table also keeps the texts of a column's first EVENT_TEXTS distinct values,
+ * and of each value that has at least EVENT_TEXT_ROWS rows. */
 enum { EVENT_TEXTS = 64, EVENT_TEXT_ROWS = 10 };
 
 struct event_value {
@@ -21,15 +22,16 @@ struct event_value {
 
 struct event_column {
     struct guess_column *column;
-    bool is_clock;                 /* the values can be read as real times, though they may be ids */
-    bool is_idle;                  /* later passes over the files do not load this column */
-    bool is_position, is_numbered; /* it is a position within another column's groups; it has such a position column */
-    uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
-    struct event_value *values;    /* [keys.n] */
-    struct key_set keys;           /* hashes of the values */
-    size_t present;                /* rows with a value */
-    /* For event_table_skip(): the texts of the column's first values, and whether some id is written in another form
-     * than its normalized one. */
+    bool is_clock; /* the values can be read as real times, though they may be ids */
+    bool is_idle;  /* later passes over the files do not load this column */
+    bool is_position,
+        is_numbered;            /* it counts rows per user or the like; another column counts the rows of its values */
+    uint32_t *codes;            /* [n_rows] index in `values`, or NO_VALUE */
+    struct event_value *values; /* [keys.n] */
+    struct key_set keys;        /* hashes of the values */
+    size_t present;             /* rows with a value */
+    /* The texts of the column's first distinct values, and whether some id has a second spelling, as 4 has in 4.0.
+     * event_table_skip() needs both to remove rows without reading the files again. */
     const char **first_texts;
     bool has_spellings;
     size_t codes_capacity, values_capacity;
@@ -45,10 +47,11 @@ struct event_groups {
 
 enum { UNSAMPLED_USERS = 1024, LONGEST_USER = 128 };
 
-/* A busy user outside the sample: the one who leads a majority vote among the rows whose users hash to one slot. */
+/* A user with many rows who is not in the sample, such as a bot. Users are hashed to slots, and each slot keeps its
+ * most frequent one by Boyer and Moore's majority vote. */
 struct unsampled_user {
     uint64_t key, lead;
-    uint64_t rows; /* the user's rows since taking the lead in the vote */
+    uint64_t rows; /* the user's rows since becoming the slot's most frequent one */
     char text[LONGEST_USER];
 };
 
@@ -82,9 +85,9 @@ enum status event_table_read_head(struct event_table *t, uint64_t rows, struct e
  * sample of the users. */
 enum status event_table_read_users(struct event_table *t, const struct event_column *user,
                                    const struct event_column *item, struct error *err) MUST_USE;
-/* Drops the rows of users and items that were added to t->skipped_users and t->skipped_items, as repeating
- * event_table_read_users() would. It reads the files only if the table lacks something. Call it at most once after
- * each reading. */
+/* Drops the rows of the users and items that have been added to t->skipped_users and t->skipped_items. The result is
+ * the same as from calling event_table_read_users() again, but the files are read only if the rows in memory do not
+ * suffice. Call it at most once after each reading. */
 enum status event_table_skip(struct event_table *t, const struct event_column *user, const struct event_column *item,
                              struct error *err) MUST_USE;
 /* Frees the rows and keeps the columns. */

@@ -1,4 +1,5 @@
-/* Finds the kinds of events in a log: which matters most, and which make an item seen. */
+/* Finds the kinds of events in a log, such as views and purchases, and which of them is the goal. It also decides
+ * after which kinds an item counts as seen, so that the feed no longer recommends it. */
 #include <ctype.h>
 #include <string.h>
 
@@ -13,8 +14,9 @@ enum { ENOUGH_ROWS = 20, ENOUGH_SHARE = 2000 };
 /* If at least this share of a behaviour's events repeats an item, a feed that left out seen items would miss too
  * many. */
 static const double OFTEN = 0.1;
-/* If at least this share of a behaviour follows another on the same item, as a purchase follows the cart, a feed
- * must keep offering the item. It exceeds OFTEN, because all the items that never get that far would crowd the feed. */
+/* If at least this share of a behaviour's events follow another behaviour on the same item, as purchases follow the
+ * cart, the feed keeps recommending an item after that earlier behaviour. The limit is higher than OFTEN, because
+ * all the items that are never bought would then crowd the feed too. */
 static const double OFTEN_NEXT = 0.25;
 
 /* ---- what follows what, for one user and one item ---- */
@@ -32,7 +34,7 @@ struct sequels {
 struct item_past {
     size_t user;              /* the user's code plus 1 */
     double time;              /* the time of the item's latest event */
-    unsigned earlier, latest; /* sets of kinds of events: before `time`, and at it */
+    unsigned earlier, latest; /* bit sets of the kinds of events that came before `time`, and at it */
     uint32_t last_kind;
 };
 
@@ -196,7 +198,8 @@ static bool comes_before(const struct ranked_kinds *kinds, size_t a, size_t b)
     enum interest x = kinds->interest[a], y = kinds->interest[b];
     if (is_positive(x) != is_positive(y)) return is_positive(x);
     if (x != y) return x < y;
-    /* Of two kinds of events that show the same interest, the commoner one has more to learn from. */
+    /* Of two kinds of events that show the same interest, the commoner one counts as more important, since a task
+     * has more rows of it to learn from. */
     if (x != INTEREST_UNKNOWN) return s->rows[a] < s->rows[b];
     if (count_followed(s, a) != count_followed(s, b)) return count_followed(s, a) < count_followed(s, b);
     return s->rows[a] > s->rows[b];
@@ -282,8 +285,9 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     return false;
 }
 
-/* Whether the behaviour with index `place` makes its item a seen item, which feeds leave out. Where users come back
- * after every positive event, an impression or a failed payment must not hide an item either. A dislike still does. */
+/* Whether an event of the behaviour with index `place` makes its item a seen item, which feeds leave out. It does
+ * not if users often return to the item afterwards. If they return after every positive behaviour, a neutral event
+ * such as an impression or a failed payment does not hide the item either, but a dislike still does. */
 static bool makes_seen(const struct ranked_kinds *kinds, size_t place)
 {
     if (is_come_back_to(kinds, place)) return false;

@@ -6,7 +6,8 @@
 #include "cli/init/log/log_reading.h"
 #include "common/config/seen.h"
 
-/* The share of rows that counts as always: a device may change within a visit, and an item's category now and then. */
+/* A column counts as constant within a visit, or for an item, if this share of the rows agree. It is below 1,
+ * because a device may change within a visit, and an item's category now and then. */
 static const double NEARLY_ALWAYS = 0.9;
 
 static const struct event_column *visit_of(const struct log_reading *l)

@@ -44,7 +44,7 @@ static const char *mark_low_ratings(struct guess *g, struct event_column *c)
     /* Some logs write 0 or -1 for an item that was used but not rated. */
     bool has_unrated = has_stars && rows_between(c, bottom, 0) > 2 * rows_between(c, 0, worst);
     if (has_unrated) bottom = 0;
-    /* Numbers that are mostly low count plays or visits. */
+    /* If over 40 % of the numbers are that low, the column is no rating, but a count of plays or visits. */
     if (c->keys.n > 2 && 5 * rows_between(c, bottom, worst) > 2 * rows_between(c, bottom, top)) return NULL;
     for (struct event_value *v = c->values; v < c->values + c->keys.n; v++)
         v->is_against = v->number > bottom && v->number <= worst;
@@ -62,8 +62,9 @@ static bool is_word_against(enum verdict verdict, const char *text)
     return text_tells_failure(text);
 }
 
-/* Whether most rows have this status, so that it is no failure: most loans end as returned, and most subscriptions
- * as expired. Most songs may well be skipped. */
+/* Whether most rows have this failure-like status, which is then taken for a normal end and logged: most loans end
+ * as returned, and most subscriptions as expired. The rule is only for statuses and returns, since a flag such as
+ * `skipped` may well mark most songs as failures. */
 static bool is_usual_end(const struct log_reading *l, const struct event_column *c, const struct event_value *v,
                          enum verdict verdict)
 {
@@ -123,8 +124,9 @@ static const char *mark_values(struct log_reading *l, struct event_column *c, en
     return mark_words(l, c, verdict);
 }
 
-/* Whether the column describes single events. An item's mean rating does not, nor does the status of a user's
- * account. The latter shows only if users have several orders. */
+/* Whether the column describes single events, and is no constant of the item or the user, such as an item's mean
+ * rating or the status of an account. An account's status can be told from an order's only if users have several
+ * orders. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c, enum verdict verdict)
 {
     if (pattern_dependence(&l->table, l->item.c, c) >= 0.9) return false;
@@ -138,8 +140,8 @@ static void take_column(struct log_reading *l, struct event_column *c, const cha
     size_t rows = 0;
     for (size_t k = 0; k < c->keys.n; k++)
         if (c->values[k].is_against) rows += c->values[k].rows;
-    /* Ignores a column that marks no row or nearly all: such a log is about failures, or has its signs the other way
-     * round. */
+    /* Ignores a column that marks no row as failed, or over 90 %. In the latter case the log is about failures, or
+     * the column means the opposite of what was assumed. */
     if (!rows || 10 * rows > 9 * l->table.n_rows) return;
     l->verdicts[l->n_verdicts++] = c;
     r->label = guess_both(l->g, r->label, test);

@@ -12,7 +12,7 @@
 enum {
     FEWEST_IDS = 30, /* fewer ids do not show how many rows are usual */
     MOST_FALSE = 50, /* the most ids of guests, bots and the like that a draft lists for a column */
-    OUTSIZED = 4,    /* a suspect id has so many times the rows of others */
+    OUTSIZED = 4,    /* an id such as 0 is a placeholder if it has so many times the rows of the busiest normal id */
     MANY_ROWS = 100
 };
 static const double HUGE_SHARE = 0.1;
@@ -29,9 +29,9 @@ struct census {
     struct log_reading *l;
     const struct event_column *c;
     bool of_users;
-    double rows;       /* all rows that were counted */
+    double rows;       /* the rows of all ids together */
     double ordinary;   /* the rows of a busy but ordinary id */
-    double most_plain; /* the rows of the busiest id that looks normal, apart from huge users */
+    double most_plain; /* the most rows of any normal-looking id, except users with a huge share of all rows */
 };
 
 static struct census take_census(struct log_reading *l, const struct event_column *c, bool of_users)
@@ -87,7 +87,8 @@ static bool is_placeholder(const struct census *s, const struct busy_id *id)
     if (look == ID_PLAIN || s->c->keys.n < FEWEST_IDS) return false;
     if (look == ID_SUSPECT_WORD) return stands_out(s, id, 2);
     if (!is_in_numbering(s->c, id->text)) return id->rows >= 0.005 * s->rows;
-    /* An item must stand out twice as much as a user, since items are often numbered by their popularity. */
+    /* An id such as 0 must stand out twice as much for an item as for a user, since items are often numbered by
+     * popularity, and item 0 is then the real bestseller. */
     return id->rows >= (s->of_users ? OUTSIZED : 2 * OUTSIZED) * s->most_plain;
 }
 
@@ -108,7 +109,7 @@ enum status log_hide_guests(struct log_reading *l, struct event_column *c, struc
 
 struct activity {
     double items;
-    double pace; /* the distinct times on a day with events; a basket has one */
+    double pace; /* distinct event times per active day, so a whole basket counts once */
 };
 
 static struct activity activity_of(struct log_reading *l, uint32_t user)
@@ -161,9 +162,9 @@ static void warn_of(const struct census *s, const struct busy_id *id, const char
              s->of_users ? "user" : "item", id->text, s->c->column->name, fmin(99, 100 * id->rows / s->rows), advice);
 }
 
-/* Finds the ids that stand for no one user or item. Adds a filter against them to r->usable, and their keys to
- * `skipped`, so that they are not measured. A ranking model must serve guests too, and its users see many rows a
- * day, so it keeps all rows. */
+/* Finds the ids that stand for no single user or item, such as a guest id or a bot. It adds their keys to `skipped`,
+ * so that they do not distort the log's statistics, and a filter against them to r->usable. A log with labels gets
+ * no filter: a ranking model must serve guests too, and its real users have many rows a day, like bots. */
 static enum status judge_ids(struct census s, struct guess_retrieval *r, struct key_set *skipped, struct error *err)
 {
     struct guess *g = s.l->g;

@@ -16,8 +16,9 @@ static void hold_out(struct guess *g, const char *train, const char *eval, const
 
 /* ---- by time ---- */
 
-/* Returns how many rows to hold out: a tenth, but no more than the metrics need. Each row costs a search of the
- * catalogue, and a model that is tested for long goes stale. A rare goal needs more rows. */
+/* Returns how many rows to hold out for testing: a tenth, but no more than the metrics need, which is more if the
+ * goal behaviour is rare. Further rows would cost a search of the catalogue each, and would stretch the test period,
+ * during which the model goes stale. */
 static size_t rows_for_figures(const struct log_reading *l, const struct guess_retrieval *r)
 {
     enum { PLENTY_OF_ROWS = 10000, PLENTY_OF_GOALS = 2500 };
@@ -26,8 +27,9 @@ static size_t rows_for_figures(const struct log_reading *l, const struct guess_r
     return (size_t)((double)l->n_times * fmin(0.1, plenty / r->log.rows));
 }
 
-/* Returns `most` test rows, or fewer if the items that the model knows would expire during them. It judges by the
- * time of the middle test row, because a few events may come very late. */
+/* Returns how many of the newest rows to hold out: `most`, or fewer if they would span so long a time that the items
+ * known to the model expire. The time up to the middle test row must be within half an item's `lifetime`. The last
+ * row is not used, because a few events may come very late. */
 static size_t rows_in_lifetime(const struct log_reading *l, size_t most, double lifetime)
 {
     enum { ENOUGH_ROWS = 500 };
@@ -62,7 +64,8 @@ static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieva
     guess_hold_out_newest(g, r->time.column, (double)(l->n_times - kept) / (double)l->n_times);
     const char *note = g->split_note;
     if (wanted < most) note = guess_append(g, note, ", ", "which cover about the lifetime of an item");
-    /* The few rows without a time are training rows, also those outside the sample. */
+    /* Rows without a time are training rows, so the filter needs coalesce() if there are any. If only a sample of
+     * the log was read, the rest may have some. */
     bool has_gaps = l->n_times < l->table.n_rows || l->table.n_rows < l->table.all_rows;
     hold_out(g, guess_print(g, has_gaps ? "coalesce(%s, 0) < %s" : "%s < %s", r->seconds, cut),
              guess_print(g, "%s >= %s", r->seconds, cut), note);

@@ -10,7 +10,8 @@ static bool may_hold_ids(const struct log_reading *l, const struct event_column 
     if (c->column->kind == GUESS_NUMBER || c->column->read) return false;
     if (c->column->said == SAID_TOKEN) return true;
     bool has_fractions = guess_is_number(p) && !guess_few(p->numbers - p->whole, p->numbers);
-    /* Web analytics make a visitor's id of two numbers with a point between them. */
+    /* Numbers with a fraction are ids only in a column named like a user's id: web analytics write a visitor's id as
+     * two numbers with a point between them. */
     bool is_named_id = guess_hints(c->column->name) & HINT_KEY && name_says(c->column->name, ROLE_USER);
     return !log_is_time(c) && (!has_fractions || is_named_id);
 }
@@ -19,7 +20,8 @@ const char *log_why_unfit(const struct log_reading *l, const struct event_column
 {
     enum { TELLING_ROWS = 200 };
     const char *name = c->column->name;
-    /* Many events of a site concern no item, and a catalogue may be small. */
+    /* A column that is named like an item may be mostly empty, or have few values: many events of a site concern no
+     * item, and a catalogue may be small. */
     bool is_named_item = role == ROLE_ITEM && name_says(name, role);
     if ((is_named_item ? 20 : 2) * c->present < l->table.n_rows) return "most rows have no id in it";
     if (c->keys.n < 2) return "it has only one value";
@@ -122,7 +124,8 @@ static struct free_ids find_free_ids(struct log_reading *l)
 {
     struct free_ids ids = {0};
     LOG_COLUMNS (c, l) {
-        /* In a log with labels, numbers with a long tail are more likely durations than ids. */
+        /* Skips numbers with a long tail (column->log, set in a log with labels), which are more likely durations
+         * than ids. */
         if (!is_candidate(l, c) || c->column->log || is_described(l, c)) continue;
         if (l->user.c && decides(l, c, l->user.c)) continue; /* The column is a session of the user. */
         size_t i = ids.n++;
@@ -132,7 +135,8 @@ static struct free_ids find_free_ids(struct log_reading *l)
     return ids;
 }
 
-/* Whether the first n candidate id columns have far more varied values than the remaining ones. */
+/* Whether exactly the first n candidate id columns stand out as the main ids, such as the user and the item: each
+ * has over four times the variety of values (pattern_variety()) of any later one. */
 static bool stand_out(const struct free_ids *ids, size_t n)
 {
     return ids->n == n || (ids->n > n && pattern_variety(ids->v[n - 1]) > 4 * pattern_variety(ids->v[n]));
@@ -149,7 +153,8 @@ bool log_has_visits(struct log_reading *l, const struct event_column *a, const s
 {
     enum { LONG_VISIT = 30 };
     if (!a || !b || !log_has_clock(l)) return false;
-    /* An item with many rows in a short life looks like a long visit. */
+    /* A short-lived item with many rows is as bursty as a long visit. So if a's values have many rows each, they
+     * count as visitors only if their rows are more evenly spread than those of b. */
     if (a->present > LONG_VISIT * a->keys.n && evenness(a) < 1.15 * evenness(b)) return false;
     double lead = pattern_burstiness(&l->table, a, l->time.c) - pattern_burstiness(&l->table, b, l->time.c);
     /* By chance alone, the two columns' burstiness differs by about 1 / sqrt(rows). */
@@ -162,11 +167,12 @@ enum user_sign { USER_NONE, USER_FIRST, USER_EVEN, USER_SORTED, USER_VISITS, USE
 static enum user_sign sign_of_user(struct log_reading *l, const struct event_column *a, const struct event_column *b)
 {
     if (a->is_numbered && !b->is_numbered) return USER_STEPS;
-    /* If the rows are much less evenly spread over a than over b, a is rather the item: a few items have most of the
-     * rows. */
+    /* Column a is rather the item if a few of its values have most of the rows, while b is evenly spread and the
+     * files are sorted by it. */
     if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b)) return USER_NONE;
     if (log_has_visits(l, a, b)) return USER_VISITS;
-    /* The remaining evidence for the user is weak, and a wide table without times is rarely a log of events. */
+    /* The tests below are weak evidence that a is the user. They are skipped if a is much less evenly spread than b,
+     * and in a wide table without times, which is rarely a log of events. */
     if ((!l->time.c && l->g->n_own > 5) || evenness(b) > 1.4 * evenness(a)) return USER_NONE;
     if (pattern_is_contiguous(&l->table, a) && !pattern_is_contiguous(&l->table, b)) return USER_SORTED;
     if (evenness(a) > 1.4 * evenness(b)) return USER_EVEN;
@@ -207,8 +213,9 @@ static bool runs_with_clock(const struct log_reading *l, const struct event_colu
     return 2 * near > l->table.n_rows;
 }
 
-/* Whether the column describes a request and not its user. Search terms also recur, but they are quantities, or
- * narrow down the items. Small numbers do not show whether they are days or people. */
+/* Whether the column, which looks like a user's id, may rather describe a request, as a search's parameters do.
+ * Those also recur in several requests, but they are quantities, or depend on the item, or occur only briefly. Small
+ * numbers count too, since they may be days as well as people. */
 static bool is_of_request(struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -249,7 +256,8 @@ static void fill_open_roles(struct log_reading *l)
         (has_user ? &l->item : &l->user)->c = ids.v[0];
     }
     if (has_user || !l->user.c) return;
-    /* The column that was taken for the user may be a session, with the user in another column. */
+    /* The column that was just guessed to be the user may really be a session. So it is tried as one, and a user
+     * column is sought among the others. Without one, the guess stands. */
     l->session = (struct log_role){l->user.c, DIVIDES_USERS};
     l->user.c = NULL;
     log_choose(l, &l->user, as_user_of_visits, NULL);

@@ -37,7 +37,8 @@ bool log_has_words_of_kinds(const struct event_column *c)
         n++;
         rows += c->values[k].rows;
     }
-    /* Analytics tools add many events of their own, such as `scroll`. */
+    /* Four known event words suffice in a column that is named like an event, even if most of its values are
+     * unknown, since analytics tools add many events of their own, such as `scroll`. */
     if (n >= 4 && name_says(c->column->name, ROLE_EVENT)) return true;
     return n >= 2 && 2 * n >= c->keys.n && 2 * rows > c->present;
 }
@@ -61,7 +62,8 @@ static void join(struct merging *m, uint32_t a, uint32_t b)
     m->n_kinds--;
 }
 
-/* Merges the two rarest kinds of events that show the same level of interest. The goal is never merged. */
+/* Merges two kinds of events, to reduce their number: the pair with the fewest rows among those that show the same
+ * degree of user interest (enum interest). The goal is never merged. */
 static void join_rarest(struct merging *m, const char *goal)
 {
     _Static_assert(INTEREST_PURCHASE + 2 <= GUESS_BEHAVIOURS, "two kinds must be alike");

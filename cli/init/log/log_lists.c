@@ -29,21 +29,23 @@ static enum position_sign sign_of_position(struct log_reading *l, const struct e
     if (c->column->said == SAID_TOKEN || c->column->read || !guess_is_number(p)) return POSITION_NONE;
     if (p->whole < p->numbers || p->usual_low > 1 || p->usual_high > LONGEST_MEAN) return POSITION_NONE;
     bool is_other = guess_hints(name) & (HINT_ID | HINT_NUMBER);
-    /* Without whole lists, as in a sample of the rows, the name decides. A rank that belongs to the item or the user
-     * is a feature, and no position. */
+    /* Without a column of lists, as in a sample of the rows, only the name can show a position. A rank that is fixed
+     * for an item or a user, such as a sales rank, is a feature and no position. */
     if (!list) return name_tells_place(name) && !is_other && !log_is_attribute(l, c) ? POSITION_LIKELY : POSITION_NONE;
     struct numbering n = pattern_numbering(&l->table, list, NULL, c);
     if (n.distinct <= 0.95) return POSITION_NONE;
     if (name_tells_place(name) || name_says(name, ROLE_POSITION)) return POSITION_NAMED;
     if (n.consecutive > 0.9 && n.rising > 0.99) return POSITION_COUNTS;
-    /* Nearly every list has a first position, but it also has a first rank by price, so this evidence is weak. */
+    /* A column whose commonest value occurs once in nearly every list may be the position, with that value as the
+     * first place. A rank by price looks the same, so this evidence is weak. */
     bool has_first = n.distinct > 0.995 && 10 * pattern_commonest(c) > 9 * list->keys.n;
     return has_first && !is_other && c->keys.n > 2 ? POSITION_LIKELY : POSITION_NONE;
 }
 
 static double as_position(struct log_reading *l, const struct event_column *c)
 {
-    /* Also rates the column without the lists, because a grid has several items in one position. */
+    /* Also rates the column by its name alone, because the test within lists fails for a grid, in which several
+     * items share a position. */
     return fmax(sign_of_position(l, l->list.c, c), log_decides(l, l->list.c, c) ? 0 : sign_of_position(l, NULL, c));
 }
 
@@ -66,7 +68,8 @@ static double as_list(struct log_reading *l, const struct event_column *c)
     /* Ranking libraries call a list a group, and keep its rows together. */
     is_named |= is_contiguous && !strncasecmp(column->name, "group", 5);
     if (c->keys.n < (is_named && is_contiguous ? FEWEST_LISTS / 2 : FEWEST_LISTS)) return 0;
-    /* The first rows of a shuffled log hold only a part of each list. */
+    /* A list must average 1.5 rows. Less suffices if only the first rows of a shuffled log were read, since they
+     * hold only a part of each list. */
     double length = (double)c->present / (double)c->keys.n;
     if (length < (l->g->whole || is_contiguous ? 1.5 : 1.05) || length > LONGEST_MEAN) return 0;
     if (l->user.c && !log_decides(l, c, l->user.c)) return 0;
@@ -75,7 +78,8 @@ static double as_list(struct log_reading *l, const struct event_column *c)
     if (column->time != TIME_NONE || column->said == SAID_TOKEN) return 0;
     if (has_fine_clock(l)) return log_decides(l, c, l->time.c);
     if (l->g->data.train.items.given && is_contiguous) return 1;
-    /* The steps of a session are numbered like positions, but were not shown together. */
+    /* Positions within its groups suggest a list, unless the column is named like a session, whose steps are
+     * numbered too but were not shown together. */
     return !name_says(column->name, ROLE_SESSION) && has_positions(l, c);
 }
 
@@ -95,7 +99,8 @@ static enum status find_moments(struct log_reading *l, struct error *err)
         m->values[m->codes[row]].rows++;
     }
     for (size_t k = 0; k < m->keys.n; k++) alone += m->values[k].rows == 1;
-    /* Users also rate or buy several items in one second, but then many other rows stand alone. */
+    /* Rows with the same visitor and time count as shown lists only if under 5 % of all rows stand alone. Users also
+     * rate or buy several items in one second, but such a log has many single rows. */
     bool are_lists =
         m->keys.n >= FEWEST_LISTS && 20 * alone < m->present && ((visitor && has_fine_clock(l)) || has_positions(l, m));
     if (l->g->data.train.items.given ? visitor || has_fine_clock(l) : are_lists)
@@ -108,7 +113,8 @@ static enum status find_without_list_id(struct log_reading *l, struct error *err
     const struct log_role user = l->user, item = l->item, session = l->session;
     if (log_has_clock(l) && !(user.c && item.c)) log_find_other_ids(l);
     TRY(find_moments(l, err));
-    /* Many tables have a time and two columns of ids, so these alone prove too little. */
+    /* Keeps the guessed user and item only if lists were found, or the user's rows come in visits. A time and two
+     * columns of ids alone prove too little, since many plain tables have them. */
     if (l->list.c || log_has_visits(l, l->user.c, l->item.c)) return ST_OK;
     l->user = user;
     l->item = item;
@@ -125,7 +131,8 @@ static double as_item(struct log_reading *l, const struct event_column *c)
     enum name_match match = name_says(c->column->name, ROLE_ITEM);
     if (distinct <= (match ? 0.7 : 0.97)) return 0;
     if (match || guess_hints(c->column->name) & HINT_KEY) return 3 + match;
-    /* An item determines other columns that vary within a list, namely its properties. A price does not. */
+    /* The column is likely the item if it determines another column that varies within a list, as an item determines
+     * its category. A price, which also varies within a list, determines nothing. */
     LOG_COLUMNS (other, l)
         if (other != c && log_decides(l, c, other) && !log_decides(l, l->list.c, other)) return 2;
     return distinct > 0.995 && 2 * c->keys.n < c->present;
@@ -149,7 +156,8 @@ enum status log_find_lists(struct log_reading *l, struct error *err)
     if (!l->list.c) return ST_OK;
     if (l->position.c && as_position(l, l->position.c) > POSITION_LIKELY)
         l->position.why = "it numbers the rows of a list";
-    /* An item occurs once in a list, but a user may see it again. */
+    /* Chooses the item again, as a column that differs within each list. That test does not hold if the list is all
+     * rows of a user, who may see an item twice. */
     if (!l->q->item && l->list.c != l->user.c) l->item.c = NULL;
     log_choose(l, &l->item, as_item, "it differs within a list");
     if (l->list.c != &l->moments) log_find_other_ids(l);

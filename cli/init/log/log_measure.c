@@ -26,24 +26,27 @@ static size_t rows_before(const struct log_reading *l, double time)
     return low;
 }
 
-/* The ages of the items in the newest fifth of the rows, as far as they had earlier rows. */
+/* The age of the item in each of the newest fifth of the rows, for the items that have earlier rows too. */
 struct item_ages {
     const struct log_reading *l;
     const struct event_groups *items;
     double *seconds;
-    /* Each age, measured in rows of the log, and divided by the age that the item would have if its rows were spread
-     * over the whole log. Unlike seconds, this does not take rare items for young ones. */
+    /* Each age in rows of the log, divided by the age that the item would have if its rows were spread evenly over
+     * the whole log. So it is near 1 for a lasting item, even a rare one, whose first row may come late by chance
+     * and make it look young in seconds. */
     double *relative;
     _Atomic size_t n; /* only medians are taken, so threads may append in any order */
 };
 
-/* Adds the ages of one item's newest rows. A few users find an item long before the others do, so its age counts
- * from the time by which it had a tenth of its earlier rows. A sample of the users gives the same time. */
+/* Adds the ages of one item at those of its n rows that are in the log's newest fifth. The age counts from the time
+ * by which the item had a tenth of its earlier rows, and not from its first row, because a few users find an item
+ * long before the others. That time also stays the same in a sample of the users. */
 static void add_ages(const struct log_reading *l, const uint32_t *rows, size_t n, struct item_ages *ages)
 {
     double newer = l->times[l->n_times * 4 / 5], others = 0;
     for (size_t i = 1; i < n; i++) {
-        /* One user who views and buys a rare item does not show that it is new. */
+        /* Skips further rows of the item's first user: a view and a purchase by one user do not show that a rare
+         * item is new. */
         if (l->user.c->codes[rows[i]] == l->user.c->codes[rows[0]]) continue;
         others++;
         double time = event_number(l->time.c, rows[i]), start = event_number(l->time.c, rows[i / 10]);
@@ -133,8 +136,9 @@ static double mean_had_before(struct log_reading *l, double cut)
     return n > 0 ? sum / n : (double)NAN;
 }
 
-/* Measures the share of items that users return to. If the users are sessions, hardly any has rows both before and
- * after one moment, so each is divided by itself. */
+/* Measures the share of a user's recent items that the user has had before. The recent rows are the log's newest
+ * tenth. But hardly any session spans that cut, so if the users are sessions, or share no clock, they are the last
+ * tenth of each user's own rows. */
 static double measure_returns(struct log_reading *l, const struct guess_retrieval *r)
 {
     double share = (double)NAN;

@@ -50,9 +50,9 @@ static bool is_fixed_by(struct log_reading *l, const struct log_role *owner, con
     return pattern_dependence(&l->table, owner->c, c) >= 0.99;
 }
 
-/* Whether the time is that of the row's event, unlike the day on which a user joined or an item appeared. Visitors
- * who are shown only one list also have a single time each, so the column's name or the order of the files must then
- * decide. */
+/* Whether the column is the time of the row's event, and not a constant of the user or the item, such as the day of
+ * joining. A time that is constant for each user may still be the event's, if each visitor is shown only one list.
+ * It then needs a plain name, or files that are sorted by it. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c)
 {
     if (l->has_labels && name_tells_origin(c->column->name) &&
@@ -109,8 +109,8 @@ void log_find_positions(struct log_reading *l)
 {
     LOG_COLUMNS (c, l) {
         if (!may_count(l, c)) continue;
-        /* Estimates the number of groups, such as users, within which the column may be a position. Each group has
-         * the commonest position at most once, and few lack it. */
+        /* If the column is a position within groups, such as users, its commonest value occurs about once in each
+         * group. That count so estimates how many values the grouping column must have. */
         double owners = (double)pattern_commonest(c);
         LOG_COLUMNS (owner, l) {
             bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
@@ -139,8 +139,8 @@ enum order_sign {
     ORDER_NAMED_TIME
 };
 
-/* Whether the column grows through the files in uneven steps, as the seconds since some start do.
- * The number of the row tells nothing, and neither does the order of files sorted by user. */
+/* Whether the column grows through the files in uneven steps, as the seconds since some start do. Even steps would
+ * be a mere row number. In files that are sorted by user, a growing column says nothing about time either. */
 static bool grows_like_clock(const struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -166,13 +166,15 @@ static double sign_of_order(struct log_reading *l, const struct event_column *c)
     bool is_of_session = l->session.c && pattern_dependence(&l->table, l->session.c, c) > 0.99;
     struct numbering steps = pattern_numbering(&l->table, l->user.c, is_of_session ? l->session.c : NULL, c);
     bool rises = steps.rising >= 0.98, counts = may_count(l, c) && steps.consecutive >= 0.8;
-    /* A column `time` may be a duration, and `day` the day of the week, unless they grow through the log. */
+    /* A telling name suffices, except `time`, which may be a duration, and `day`, which may be the day of the week.
+     * Those must also grow through the log. */
     bool says_moment = guess_hints(name) & HINT_TIME && strcasecmp(name, "time") != 0;
     if (name_says(name, ROLE_TIME) && (rises || says_moment) && is_of_event(l, c)) return ORDER_NAMED_TIME;
     if (name_says(name, ROLE_POSITION) && counts) return ORDER_NAMED_COUNT;
     if (name_says(name, ROLE_POSITION) && (steps.distinct >= 0.8 || rises) && c->keys.n > 2)
         return ORDER_NAMED_POSITION;
-    /* A count from the end runs through the same numbers, but falls. */
+    /* A step number must rise within a user's rows. One that counts down to the session's end has the same values,
+     * but would reverse the order. */
     if (counts && steps.rising > 0.25) return ORDER_COUNTS;
     if (grows_like_clock(l, c)) return ORDER_GROWS;
     return numbers_periods(l, c, rises) ? ORDER_NAMED_PERIOD : ORDER_NONE;
@@ -208,8 +210,8 @@ static const char *in_seconds(struct guess *g, const struct guess_column *c)
     return guess_print(g, "seconds(%s)", times_text(g, c));
 }
 
-/* Returns the start of the session if the files are sorted by it, or NULL. Logs are often written session by
- * session, so that an event's own time jumps back and forth. */
+/* Returns the expression for the session's start time, if the files are sorted by that and not by the event's own
+ * time; otherwise NULL. Logs are often written session by session, so that the events' times jump back and forth. */
 static const char *find_file_order(struct log_reading *l, bool user_is_session)
 {
     const double rarely = 0.01;
@@ -266,9 +268,9 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     }
 }
 
-/* Whether the column is the time of the rows in a log with labels. A time with gaps may be that of a click, unless
- * the rows of a shown list share it. A plain table may have several dates, or large numbers that only look like
- * times. */
+/* Whether the column is the time of the rows in a log with labels. A column with gaps may be the time of a click, so
+ * it counts only if all rows of a shown list share it. The data must also have lists or items, since a plain table
+ * may have several dates, or large numbers that only look like times. */
 static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
 {
     if (l->q->time || (is_in_most_rows(l, c) && pattern_dependence(&l->table, l->list.c, c) == 1)) return true;
@@ -276,15 +278,17 @@ static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
            (l->list.c || (l->item.c && (c->column->time || log_has_visits(l, l->user.c, l->item.c))));
 }
 
-/* Rates a column as the time to split by, for rows without a time of their own. One with a plain name comes first. */
+/* Rates a date column for the train/test split, if no column is known to be the rows' own time; 0 if it is unfit.
+ * One with a plain name such as `date` is preferred. */
 static double merit_for_split(const struct guess_column *c)
 {
     if (!c || c->kind != GUESS_TIME || !times_cover_rows(c)) return 0;
     return (c->has_parts || name_says(c->name, ROLE_TIME) == NAME_PLAIN ? 4 : 2) - 1 / merit_of_time(c);
 }
 
-/* Whether a side table's date describes its join key and not the log's row. A table of requests or sessions may hold
- * the time of the log's rows, and so may one with a row for each of them. */
+/* Whether a side table's date is a constant of a user or an item, such as a release date, and not the time of the
+ * log's row. It may be the row's time if the table is keyed by requests or sessions, or has a row for nearly each
+ * row of the log. */
 static bool is_joined_attribute(struct log_reading *l, const struct guess_column *c)
 {
     if (c->join->keys.n != 1) return false;
@@ -295,8 +299,9 @@ static bool is_joined_attribute(struct log_reading *l, const struct guess_column
     return key && key != l->list.c && (key == l->item.c || key == l->user.c);
 }
 
-/* Whether the date describes the item or the user. A split by it would test only on unknown ones.
- * Items that are offered for a single day also fix the date of their rows, which its name shows. */
+/* Whether the date is a constant of the item or the user, such as a release date. Splitting by it would put only
+ * unknown items or users into the test set. A date that is named like an event's time never counts, since items that
+ * are offered for a single day also have one date each. */
 static bool is_attribute(struct log_reading *l, const struct guess_column *column)
 {
     if (column->join) return is_joined_attribute(l, column);
@@ -314,9 +319,9 @@ static bool is_creation_of_item(struct log_reading *l, const struct guess_column
     return own && is_fixed_by(l, &l->item, own);
 }
 
-/* Decides whether a date other than the rows' time is a feature. In a log without a time, the date of an item or a
- * user stays one, unless it may reveal the label. The date of a last visit may do that, and so may gaps: only buyers
- * have the date of a first purchase. */
+/* Decides whether a date column other than the rows' time stays a feature. It does only in a log without a time, if
+ * it is a constant of the item or the user, and cannot leak the label. The date of a last visit may leak it, and so
+ * may a date with gaps: only buyers have the date of a first purchase. */
 static void settle_other_time(struct log_reading *l, struct guess_column *c, bool has_time)
 {
     if (!has_time && !name_tells_future(c->name) && (times_cover_rows(c) || name_tells_origin(c->name)) &&

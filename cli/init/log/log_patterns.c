@@ -50,7 +50,8 @@ double pattern_dependence(struct event_table *t, const struct event_column *owne
         for (const uint32_t *row = first; row < end; row++)
             if (c->codes[*row] != NO_VALUE) t->marks[c->codes[*row]] = 0;
         if (n < 2) continue;
-        /* All pairs of n rows weigh as much as n - 1 independent comparisons. */
+        /* The pairs within a group of n rows are not independent, so together they are weighted as n - 1
+         * comparisons. */
         compared += n - 1;
         differing += n - 1 - 2 * equal_pairs / n;
     }
@@ -200,8 +201,8 @@ static double rows_around(const struct event_groups *groups, size_t k, const str
     return (double)(first_after(groups, k, time, x + reach) - first_after(groups, k, time, x - reach));
 }
 
-/* Returns the seconds that count as one visit: ten minutes, but less in a short log, and no less than the clock can
- * tell apart. */
+/* Returns the time in seconds within which two rows count as the same visit: ten minutes, or 1/200 of the log's span
+ * if that is less, but at least half the smallest step of the log's clock. */
 static double reach_of_visit(const struct event_table *t, const struct event_column *time, double span)
 {
     double finest = span;

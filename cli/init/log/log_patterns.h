@@ -23,7 +23,7 @@ bool pattern_decides_gaps(struct event_table *t, const struct event_column *owne
  * group. All members are shares from 0 to 1. */
 struct numbering {
     double distinct;    /* the share of a group's rows or sessions with a number of their own */
-    double consecutive; /* the share of the rows whose group is numbered without gaps */
+    double consecutive; /* the share of the rows in groups whose numbers have no gaps, as in 1, 2, 3 */
     double rising;      /* the share of the changes, in the table's order, that go up */
 };
 /* Measures how `c` numbers the steps within each value of the column `owner`, such as a user. A step is a value of

@@ -39,8 +39,8 @@ struct log_reading {
     bool user_is_session;
     bool has_labels; /* guess_tasks() and guess_kinds() have run, and lists of shown items are sought */
     struct log_role list, position;
-    /* Identifies the lists of shown items in a log without an id for them: it has a value for each pair of visitor
-     * and time. Its `column` is NULL. */
+    /* A synthetic list id, for a log that has no column for it: one value for each pair of visitor and time, since
+     * such rows were shown together. Its `column` is NULL. */
     struct event_column moments;
     struct log_spellings spellings[GUESS_BEHAVIOURS]; /* indexed by the code of the kind of event */
     /* The columns that mark dislikes and failures, apart from `event`. */
@@ -111,7 +111,8 @@ void log_find_named_ids(struct log_reading *l);
 /* Finds the columns of the user, the item and the session by their values, for those that are not known yet and if
  * the values are clear. The table must be sorted by l->time if that is set. */
 void log_find_other_ids(struct log_reading *l);
-/* Whether the rows of `a` come in short visits, far more than those of `b`. */
+/* Whether the rows with one value of column `a` cluster in short bursts of time, as a user's visits do, clearly more
+ * than those of column `b`. */
 bool log_has_visits(struct log_reading *l, const struct event_column *a, const struct event_column *b);
 /* Why the column cannot be the user or the item, to complete "because"; NULL if it can. */
 const char *log_why_unfit(const struct log_reading *l, const struct event_column *c, enum column_role role);
@@ -167,7 +168,8 @@ enum status log_describe_columns(struct log_reading *l, struct guess_retrieval *
 /* ---- log_measure.c ---- */
 
 bool log_is_positive(const struct log_reading *l, size_t row);
-/* Measures the log into l->times and r->log, apart from r->log's times and repeats. Only a feed gets a return_share. */
+/* Fills l->times with the rows' sorted times, and r->log with the log's statistics, such as its counts and the
+ * items' lifetime. Other stages set r->log's times and repeats. Its return_share is measured only for a feed. */
 enum status log_measure(struct log_reading *l, struct guess_retrieval *r, struct error *err) MUST_USE;
 
 /* ---- log_holdout.c ---- */

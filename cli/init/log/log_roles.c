@@ -60,7 +60,8 @@ static enum status take_options(struct log_reading *l, struct error *err)
             q->time);
     /* guess_kinds() has set g->group if the file format groups rows into lists. */
     if (!q->group) return take_asked(l, "the file format", l->g->group, &l->list, err);
-    /* A --group column that is named like a user becomes the user, since a mere list id would be no feature. */
+    /* A --group column that is named like a user also gets the user's role. As a mere list id, it would be dropped
+     * from the features. */
     if (!l->user.c && name_says(q->group, ROLE_USER) == NAME_PLAIN)
         TRY(take_asked(l, "--group", q->group, &l->user, err));
     if (!l->user.c || guess_find(l->g, q->group) != l->user.c->column)
@@ -84,8 +85,9 @@ static enum column_rank rank_of(const struct guess *g, const struct guess_column
     return c->profile->tally.n > 2 ? RANK_ID : RANK_FLAG;
 }
 
-/* Adds the log's columns to the table of events, by priority. In a ranking draft, one that the evaluation files lack
- * cannot be the user, the item or the like. */
+/* Adds the log's columns to the table of events, in the order of their priority, until it is full. In a ranking
+ * draft, it skips those that the evaluation files lack, so that they are not chosen as the user, the item or the
+ * like. */
 static enum status add_columns(struct log_reading *l, struct error *err)
 {
     struct guess *g = l->g;

@@ -1,20 +1,21 @@
 /* The draft of a feed: its plan (feed_plan.c, feed_trials.c) and its text (feed_data.c, feed_model.c). Private to
  * cli/init.
  *
- * A user is described by counters alone. So a request needs only the user's id, a new user needs no
- * training, and no id with a few rows is memorised. There are two models:
+ * The user's tower reads only counters, such as histories of items, and has no embedding of the user's id. So a
+ * request needs only that id, a new user needs no training, and users with few rows are not memorised. The model
+ * depends on how long items live:
  *
- *   lasting items       Means of the history share the items' embeddings, and the score is a cosine.
- *                       That learns most from the few rows that each item has.
- *   short-lived items   Each list has a table of its own, and the score is a plain dot product. An item
- *                       then has many rows at once, and must be learnt within minutes. */
+ *   lasting items       The histories are averaged in the items' own embedding table, and the score is a cosine.
+ *                       Sharing that table makes the most of the few rows that each item has.
+ *   short-lived items   Each history has a table of its own, and the score is a plain dot product. Such an item
+ *                       has many rows at once, and must be learnt within minutes. */
 #ifndef MTPS_CLI_INIT_RETRIEVAL_FEED_H
 #define MTPS_CLI_INIT_RETRIEVAL_FEED_H
 
 #include "cli/init/retrieval/feed_blend.h"
 #include "cli/init/retrieval/guess_retrieval.h"
 
-/* A behaviour needs this many rows to become a task. */
+/* A behaviour, such as purchases, needs this many rows to get a retrieval task of its own. */
 enum { FEED_TASK_ROWS = 50 };
 
 /* The norms of the three means of item embeddings that add up to a user's vector. */
@@ -28,9 +29,10 @@ struct feed_plan {
     /* The behaviours that are tasks of their own, with the goal first. */
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
-    bool keeps_seen;        /* the feed repeats seen items, unless a request forbids that */
-    bool offers_some_again; /* without keeps_seen: some behaviours do not make their item seen */
-    const char *seen;       /* an expression for the rows that make their item seen; NULL: all */
+    bool keeps_seen; /* the feed repeats seen items, unless a request forbids that */
+    bool
+        offers_some_again; /* an item is still recommended after some behaviours, such as a view (without keeps_seen) */
+    const char *seen;      /* a filter for the rows after which the feed leaves their item out; NULL: all rows */
     struct feed_blend blend;
     struct feed_weights weights;
     size_t negatives;   /* sampled negative items; 0: the default */
@@ -62,8 +64,9 @@ bool feed_has_content(const struct guess *g);
 void feed_write_content_features(struct guess *g, struct buffer *b);
 void feed_write_popularity(struct guess *g, struct buffer *b);
 void feed_write_content_blocks(struct guess *g, struct buffer *b);
-/* Gives the inputs of the user's or the item's tower, with the vectors of content added to the sum of `of`. `of` has
- * room for one more name. Any blocks that it appends have names that begin with `name`. */
+/* Returns the inputs of the user's or the item's tower: the learnt inputs `of`, and the content vector. Unless that
+ * vector is projected, it appends blocks to `b` that sum `of` and concatenate the vector to the sum, with names that
+ * begin with `name`. `of` must have room for one more name. */
 struct list_cfg feed_add_content(struct guess *g, enum model_side side, const char *name, struct list_cfg of,
                                  struct buffer *b);
 
@@ -73,9 +76,9 @@ const char *feed_name(struct guess *g, const char *name);
 const char *feed_goal_list(struct guess *g);
 /* A duration for the configuration, rounded to whole minutes, hours or days. */
 const char *feed_duration(struct guess *g, double seconds);
-/* Returns the duration without a row after which a followed job may forget a user or an item. It exceeds the span of
- * the inspected log. NULL if the rows are ordered by something other than a time. A log without any order gets a
- * duration too, but only for eviction. */
+/* Returns the idle time after which a followed job may forget a user or an item, as a text such as "365 d". It
+ * exceeds the span of the inspected log. NULL if the rows are ordered by a number that is no time. A log without any
+ * order gets a duration too, which is used only to evict embeddings. */
 const char *feed_memory(struct guess *g);
 
 #endif

@@ -7,9 +7,9 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* The terms for an item's demand. Half-lives are multiples of the log's *period*: the time that its newest tenth
- * took, or about the life of a short-lived item. The usual weights are near the middle of those fitted on public
- * logs. */
+/* The named score's terms for an item's *demand*: its recent rows, counted with several half-lives. Those are
+ * multiples of the log's *period*, the time that its newest tenth of rows spans, or about the life of a short-lived
+ * item. The default weights are near the middle of those fitted on public logs. */
 static const struct {
     const char *name;
     double periods, weight;
@@ -25,14 +25,15 @@ static const double LEAST_RETURNS = 0.03;
 
 /* ---- the terms ---- */
 
-/* Returns the log's period, the unit of the half-lives. It is 0 if the log has no clock that all users share. */
+/* Returns the unit of the counters' half-lives: the time that the log's newest tenth of rows spans, or twice the
+ * lifetime of short-lived items. It is 0 if the log has no clock that all users share. */
 static double period_of(const struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
     if (!r->order || !r->log.is_interleaved) return 0;
     if (g->feed->is_short_lived) return 2 * r->log.lifetime;
-    /* Measures the newest tenth of the rows by quantiles, so that a few wrong times do not decide. A coarse time may
-     * be the same in the whole tenth. */
+    /* Measures the span of the newest tenth between two quantiles, so that a few wrong times do not matter. With a
+     * coarse time, such as days, that span may be 0, and a tenth of the whole log's span is used. */
     const double end = guess_time_before(&r->log, 0.995);
     const double tenth = end - guess_time_before(&r->log, 0.895);
     const double period = tenth > 0 ? tenth : (end - guess_time_before(&r->log, 0.005)) / 10;
@@ -51,8 +52,8 @@ static struct blend_term *add_term(struct guess *g, struct blend_term term)
 static void add_demand(struct guess *g, double period)
 {
     enum { N = sizeof DEMANDS / sizeof *DEMANDS };
-    /* The shortest time scale for counting an item's demand. A shorter count would have faded before the feed's next
-     * version is published. */
+    /* The shortest half-life for counting an item's recent rows, in seconds if the time is real. A count with a
+     * shorter one would have faded before the feed's next version is published. */
     const double shortest = !g->retrieval->is_real_time ? 0.25 : g->feed->is_short_lived ? 300 : 3600;
     double weight = 0;
     for (size_t i = 0; i < N; i++) {
@@ -82,8 +83,9 @@ static const char *add_pair(struct guess *g, struct blend_term term)
     return count;
 }
 
-/* Adds terms for how often the user has had the item in each behaviour. The least important behaviour is the
- * remainder of the count of all rows, so it needs no term. */
+/* Adds terms to the named score that count the user's earlier events with the item, one for each behaviour, such as
+ * cart or purchase. The least important behaviour needs none, since its count is that of all events minus the
+ * others. */
 static void add_ways(struct guess *g, double half_life)
 {
     enum { MOST_BEHAVIOURS = 2 };
@@ -195,7 +197,9 @@ void blend_write_counters(struct guess *g, struct buffer *b)
         if (blend->terms[i].counts != COUNTS_NOTHING) write_counter(g, &blend->terms[i], b);
 }
 
-/* Appends retrieve.candidates. A trial takes candidates from all counters, since it does not know their weights yet. */
+/* Appends retrieve.candidates: the counters whose items are ranked beside those that the model retrieves. The draft
+ * lists only the item counters with a positive weight, and the first. A trial lists all, since their weights are not
+ * fitted yet. */
 void blend_write_candidates(struct guess *g, struct buffer *b)
 {
     const struct feed_blend *blend = &g->feed->blend;

@@ -13,7 +13,8 @@ struct blend_term {
     const char *text, *about;
     double weight;
     enum { STAYS_ALWAYS, STAYS_IF_POSITIVE, STAYS_IF_NEGATIVE, STAYS_IF_LARGE } stays;
-    /* What the term's own counter, which has the term's name, counts by. */
+    /* What the term's counter is keyed by: the item, or the pair of user and item. COUNTS_NOTHING: the term has no
+     * counter of its own. The counter has the term's name. */
     enum { COUNTS_NOTHING, COUNTS_ITEM, COUNTS_PAIR } counts;
     const char *where; /* the counter's filter, or NULL */
     double half_life;  /* of the counter, or 0 */
@@ -23,7 +24,7 @@ struct blend_term {
 struct feed_blend {
     struct blend_term terms[BLEND_MOST_TERMS];
     size_t n;
-    double of_model; /* the weight that the first task and the goal share */
+    double of_model; /* the weight of the model's scores; a goal task gets half of it */
     bool has_pairs;
     const char *note; /* says where the weights come from; NULL: they are the usual ones */
 };
@@ -32,8 +33,9 @@ struct feed_blend {
 void blend_plan(struct guess *g);
 /* The name of the weight of a term or a task. */
 const char *blend_weight_name(struct guess *g, const char *of);
-/* Removes the terms of the named score whose fitted weights are not worth a counter. The item's demand with the
- * longest half-life stays, for a bundle that grows old. */
+/* Removes the terms of the named score whose fitted weights are too small to be worth a counter. The item's
+ * popularity count with the longest half-life always stays, since the shorter ones fade when a bundle is served for
+ * long. */
 void blend_prune(struct feed_blend *blend);
 
 /* Append what the named score needs: its entries of data.counters, the key retrieve.candidates, and `ranking`. */

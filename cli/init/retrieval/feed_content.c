@@ -8,10 +8,12 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* The most items times vector width for which the towers end with the content vectors themselves. `mtps serve` keeps
- * 5 bytes for each number, and a request scans 1. */
+/* The limit on catalogue items times content vector width. Up to it, the towers' outputs include the whole content
+ * vectors; beyond it, they get projections. `mtps serve` holds 5 bytes for each such number, and each request scans
+ * 1 byte of them. */
 static const double MOST_SEARCHED_NUMBERS = 4e7;
-/* The predicted popularity is divided by the temperature as the cosine is, to keep their balance. */
+/* The weight of an item's predicted popularity in the score, and the default softmax temperature. The popularity
+ * term is divided by the temperature, as the cosine is, so that their ratio stays the same. */
 static const double POPULARITY_WEIGHT = 0.1, USUAL_TEMPERATURE = 0.12;
 
 static struct guess_vector_size size_of(const struct guess *g)
@@ -30,20 +32,20 @@ static bool is_projected(const struct guess *g)
     return size.rows * (double)size.width > MOST_SEARCHED_NUMBERS || size.width > GUESS_WIDEST_TABLE;
 }
 
-/* The norms of the content vector in the item's tower, beside its trained embedding, and in the user's, beside the
- * means of the history. */
+/* The L2 norms to which the content vectors are scaled in the item's tower and in the user's. They set the content's
+ * weight against the item's trained embedding, and against the means of the user's history. */
 struct lengths {
     double item, user;
 };
 
-/* Chooses the norms of the content vectors in both towers. The score of short-lived items is a plain dot product,
- * without a temperature. */
+/* Chooses the norms to which the content vectors are scaled in both towers. Short-lived items get other ones,
+ * because their score is a plain dot product, and no cosine divided by a temperature. */
 static struct lengths lengths_of(const struct guess *g)
 {
     if (g->feed->is_short_lived) return (struct lengths){2, 2};
     if (is_projected(g)) return (struct lengths){6, 0.45};
-    /* In a log without an order, the user has one mean of item embeddings instead of three. The content must not
-     * outweigh it, or new items crowd out the others. */
+    /* In a log without an order, the user's vector sums one mean of item embeddings instead of three. So the content
+     * gets a smaller norm, or it would dominate, and new items would crowd out the others. */
     return (struct lengths){12, g->retrieval->order ? 0.7 : 0.3};
 }
 

@@ -5,7 +5,8 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* Whether the user gets a long history. A taste in content needs more items than a mean of trained embeddings does. */
+/* Whether the user gets an additional, longer history of items. It serves the mean of content vectors, which needs
+ * more items to show a taste than a mean of trained embeddings does. */
 static bool has_long_history(const struct guess *g)
 {
     return g->retrieval->order && feed_has_content(g);
@@ -137,7 +138,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
 struct list_mean {
     const char *name;
     const char *table; /* the embedding table; NULL: its own */
-    size_t n_last;     /* the history's last items to read; 0: all of the counter with this name */
+    size_t n_last;     /* how many of the newest history items to average; 0: all in the counter `name` */
 };
 
 static void write_mean(struct guess *g, struct list_mean mean, struct buffer *b)

@@ -4,10 +4,11 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* A followed job evicts an item after so many typical item lifetimes without a row. */
+/* A followed job evicts an item's embedding once the item has had no row for this many times the typical item's
+ * lifetime. */
 static const double LIVES_UNTIL_EVICTED = 4;
-/* Each behaviour's weight is this times its share of the rows, so that all rows weigh the same in
- * the shared embeddings. */
+/* The loss weight of a behaviour's task is this factor times the behaviour's share of the rows. A loss is a mean
+ * over the task's rows, so each row then has the same influence on the shared embeddings. */
 static const double BEHAVIOURS_WEIGHT = 0.5;
 /* The share of the item ids that a training step hides, if the items have vectors of their content. */
 static const double ID_DROPOUT = 0.1;
@@ -33,7 +34,8 @@ static void begin_default_table(struct guess *g, struct buffer *b)
     buffer_printf(b, "  default: {evict: {unseen: %s}", feed_memory(g));
 }
 
-/* Ends an entry of the items' embeddings or biases. */
+/* Closes the YAML entry under `tables` for the items' embeddings or biases. It adds id_dropout if the items have
+ * content vectors. */
 static void end_item_table(const struct guess *g, const char *comma, struct buffer *b)
 {
     if (feed_has_content(g)) buffer_printf(b, "%sid_dropout: %g", comma, ID_DROPOUT);
@@ -157,8 +159,8 @@ static struct sides write_blocks(struct guess *g, struct buffer *b)
 
 /* ---- tasks ---- */
 
-/* Appends the catalogue from the items' side table. A table of vectors often lacks some items, only because nobody
- * has encoded them. */
+/* Appends retrieve.catalogue, so that all items of the items' side table can be retrieved. With content vectors, the
+ * log's items are included too, since a table of vectors often lacks some that nobody has encoded yet. */
 static void write_catalogue(const struct guess *g, struct buffer *b)
 {
     const bool is_both = feed_has_content(g);

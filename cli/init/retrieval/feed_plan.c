@@ -36,12 +36,12 @@ const char *feed_duration(struct guess *g, double seconds)
 
 /* ---- rules ---- */
 
-/* A short sample of the log does not show who comes back, so the duration is at least a year, which covers the
- * seasons. Three months are enough where the items or the users last only hours. */
+/* A log of a few weeks cannot show how late users come back, so the duration is whole years, which covers seasonal
+ * returns. It is multiples of three months if the items are short-lived or the users are sessions. */
 const char *feed_memory(struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
-    const double most_days = 36500, margin = 1.25; /* the margin allows for the held-out rows */
+    const double most_days = 36500, margin = 1.25; /* the span below lacks the held-out rows, hence the margin */
     if (r->order && !r->is_real_time) return NULL;
     double unit = g->feed->is_short_lived || r->user_is_session ? 90 : 365;
     /* Measures the log's span by quantiles, so that a few wrong times do not decide. */
@@ -58,7 +58,7 @@ static void choose_tasks(const struct guess_retrieval *r, struct feed_plan *f)
         const struct guess_behaviour *b = &r->behaviours[k];
         if (b != r->goal && b->is_positive && b->rows >= FEED_TASK_ROWS) f->tasks[f->n_tasks++] = b;
     }
-    if (f->n_tasks == 1) f->n_tasks = 0; /* a single task would repeat the task of all events */
+    if (f->n_tasks == 1) f->n_tasks = 0; /* a lone behaviour's task would duplicate the task of all events */
 }
 
 void feed_allow_repeats(struct guess *g)
@@ -68,9 +68,9 @@ void feed_allow_repeats(struct guess *g)
     g->feed->seen = g->retrieval->has_false_users ? g->retrieval->usable : NULL;
 }
 
-/* Decides which seen items the feed may repeat. Where users go on from a view to a purchase, but do not buy twice,
- * it leaves out just the purchases. Wherever else they come back, the named score decides which items are worth
- * repeating. */
+/* Decides whether the feed may recommend items that the user has seen. If users go on from a view to a purchase but
+ * do not buy twice, it leaves out only the purchased items. If they often return to items in any other way, it
+ * allows all repeats, and the named score decides which are worth showing. */
 static void choose_repeats(struct guess *g)
 {
     const double many_returns = 0.1;
@@ -89,7 +89,8 @@ size_t feed_batch_for(double rows)
     return batch;
 }
 
-/* Short-lived items have many rows each, and are soon learnt. */
+/* Plans the training for short-lived items: at most three epochs, since such items have many rows each and are soon
+ * learnt. */
 static struct guess_plan plan_for_short_lived(struct guess *g)
 {
     const double most_rows = 3e7;
@@ -97,8 +98,9 @@ static struct guess_plan plan_for_short_lived(struct guess *g)
     return (struct guess_plan){.batch_size = 128, .epochs = guess_number(g, epochs)};
 }
 
-/* Plans the training for long-lived items. A small log can afford more than the default number of epochs, and sparse
- * ones gain by them. Where users repeat items, those epochs would only memorise what the counters know. */
+/* Plans the training for long-lived items. A small, ordered log gets 8 epochs instead of the default: it can afford
+ * them, and they help if it is sparse. It does not if the feed repeats seen items, since further epochs would only
+ * memorise the repeats, which the counters already know. */
 static struct guess_plan plan_for_lasting(const struct guess_retrieval *r, bool keeps_seen)
 {
     bool is_small = r->order && r->log.rows < 200000 && !keeps_seen;
@@ -116,14 +118,14 @@ enum status feed_plan(struct guess *g, struct error *err)
     choose_tasks(r, f);
     choose_repeats(g);
     blend_plan(g);
-    /* Sampled negatives are most of the cost. If the named score has counters, more negatives help only in a large
-     * catalogue. */
+    /* Lowers the number of sampled negatives, which cause most of the training's cost. If the named score has
+     * counters, more negatives help only in a large catalogue. */
     if (f->is_short_lived || (f->blend.n && r->log.items < 20000)) f->negatives = 256;
     g->plan = f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r, f->keeps_seen);
     g->plan.type = "blocks";
     for (size_t i = 0; i < r->item_columns.n; i++) r->item_columns.v[i]->kind = GUESS_ID;
-    /* The recall levels off rather than falls, so more training rows gain more than early stopping.
-     * Validation rows stay only as the sole source of metrics. */
+    /* Trains on the validation rows too, if test rows give the metrics. The recall levels off instead of falling, so
+     * early stopping would gain less than those rows do. */
     if (g->data.eval.files.n) {
         g->valid_where = NULL;
         g->valid_fraction = 0;

@@ -39,8 +39,9 @@ static size_t count_rows(const struct log_reading *l, const struct guess_log *lo
     return n;
 }
 
-/* Chooses the items to fit, and the newest ones to test on. Without a clock that all users share, the first items in
- * the files are merely the popular ones, so every fifth item is tested then. */
+/* Lists the items for the regression on popularity, so that the last fifth of the list can be its test set. Those
+ * are the newest items, by their first rows. Without a clock that all users share, popular items merely appear first
+ * in the files, so every fifth item goes into the test set instead. */
 static enum status choose_items(struct regression *s, const struct guess_log *log, struct error *err)
 {
     const struct log_reading *l = s->l;

@@ -16,10 +16,12 @@ enum {
     FEWEST_FITTING_ROWS = 2000
 };
 
-/* Corrections of the named score's fitted weights. A trial learns less than the draft will, so the model keeps a
- * least weight, and the items' demand gets only a share of its weight. */
+/* Corrections of the named score's weights after fitting them on a trial. The trial's model is weaker than the final
+ * one, so the fit trusts it too little. The model's weight is therefore at least LEAST_OF_MODEL, and those of the
+ * items' popularity counts are multiplied by SHARE_OF_DEMAND. */
 static const double LEAST_OF_MODEL = 0.1, SHARE_OF_DEMAND = 0.75;
-/* A temperature for a log in which the next item is easy to foresee, as in a session. */
+/* The lower softmax temperature that trials test. It suits a log in which the next item is easy to predict, as
+ * within a session. */
 static const double LOW_TEMPERATURE = 0.07;
 static const struct feed_weights MORE_OF_NEWEST = {0.6, 0.3, 0.2}, LESS_OF_NEWEST = {0.15, 0.25, 0.7};
 
@@ -31,9 +33,10 @@ static const char *newest_share(struct guess *g, double share)
     return guess_print(g, "%s >= %s", g->retrieval->seconds, guess_number(g, cut));
 }
 
-/* Returns the filter for a trial's training rows. The newest rows validate it, or whole users if they share no
- * clock. In a log without any order, single pairs of user and item do, because a user's history then consists of
- * training rows. */
+/* Returns the filter for the rows that a trial uses, and sets the one for its validation rows in `fold`. Those are
+ * the newest rows, or all rows of some users if the users share no clock. In a log without any order they are random
+ * pairs of user and item, since a user's history is then built from training rows, and a held-out user would have
+ * none. */
 static const char *split_rows(struct guess *g, struct trial_fold *fold)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -130,8 +133,8 @@ static enum status choose_model(struct guess *g, struct search *s, struct error 
 
 /* ---- the blend ---- */
 
-/* Returns the share of the rows on which the named score's weights are fitted. It is small for short-lived items,
- * since those that the model knows would expire during a longer time. */
+/* Returns the share of the rows, from the newest, that is held out for fitting the named score's weights. It is
+ * smaller for short-lived items, since over a longer period the items that the model knows would expire. */
 static double share_for_fitting(const struct guess *g)
 {
     const struct guess_log *log = &g->retrieval->log;
@@ -180,7 +183,8 @@ static void take_weights(struct guess *g, const json_t *fit)
         "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f, with a standard error of %.4f.",
         json_number_value(json_object_get(fit, "users")), json_number_value(json_object_get(recall, "configured")),
         json_number_value(json_object_get(recall, "fitted")), json_number_value(json_object_get(recall, "error")));
-    /* Repeated items may be rare, and yet be most of what can be predicted. */
+    /* Lets the feed repeat items if they make up two thirds of the trial's recall. Repeats may be rare in the log,
+     * and yet be most of what can be predicted. */
     bool repeats_decide =
         json_number_value(json_object_get(fit, "repeats")) >= 2 / 3.0 && g->retrieval->log.return_share >= 0.05;
     if (repeats_decide && !g->feed->offers_some_again) feed_allow_repeats(g);
@@ -204,7 +208,8 @@ enum status feed_tune(struct guess *g, struct error *err)
     struct search s = {.trial = *g};
     struct error why;
     s.trial.feed = &plan;
-    /* Counters read all rows, so the trials of a long log get only the rows of a sample of the users. */
+    /* The trials of a long log use only a sample of the users. Filtering the training rows would not save enough,
+     * since counters are computed from all rows of the files. */
     struct guess_retrieval sampled = *g->retrieval;
     const double share = fmin(1, MOST_COUNTED_ROWS / sampled.log.rows);
     const char *user = guess_print(g, "hash(%s)", guess_quoted(g, sampled.user.column->name));
@@ -216,7 +221,8 @@ enum status feed_tune(struct guess *g, struct error *err)
         return ST_OK;
     }
     enum status st = trial_runner_sample(s.runner, user, share, err);
-    /* Short-lived items need no trials of the model, since their embedding tables learn what the trials would set. */
+    /* Short-lived items get no trials of the temperature and of the history's weights, since their model learns
+     * those scales in its embedding tables. */
     if (st == ST_OK && !g->feed->is_short_lived) st = choose_model(g, &s, err);
     if (st == ST_OK && g->feed->blend.n) st = fit_blend(g, &s, err);
     trial_runner_close(s.runner);

@@ -28,8 +28,8 @@ struct guess_behaviour {
     const char *name;  /* a valid task name that no column or other behaviour has */
     double rows;       /* the rows of --data that pass `test` and have an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
-    /* Whether the feed should leave out an item after this event. It is false if users often go on to a behaviour
-     * that matters more, or if items repeat. */
+    /* Whether this event makes its item a seen item, which the feed no longer recommends to the user. It is false if
+     * users often go on to a more important behaviour on that item, as from cart to purchase, or often repeat items. */
     bool makes_seen;
     /* after[k] is the share of this behaviour's rows whose user had the same item in a
      * strictly earlier row of behaviour k. */
@@ -45,9 +45,9 @@ enum { GUESS_QUANTILES = 1000 };
 struct guess_log {
     double rows, users, items;
     double sessions; /* the number of sessions; 0 without a session column */
-    /* times[k] is the time before which k / GUESS_QUANTILES of the training rows lie, so
-     * times[0] is the first time and times[GUESS_QUANTILES] is the last. Rows that the draft
-     * holds out do not count here. All are 0 without an order. */
+    /* The quantiles of the training rows' times: k / GUESS_QUANTILES of the rows lie before times[k], so times[0] is
+     * the first time and times[GUESS_QUANTILES] the last. Rows that the draft holds out do not count. All are 0 if
+     * the log has no order. */
     double times[GUESS_QUANTILES + 1];
     /* Whether the column that orders the events is comparable between users, as a clock is. It is false for a
      * position that starts again with each user. */
@@ -58,9 +58,9 @@ struct guess_log {
      * before, as a mean over the users with earlier rows. Without a common clock, and for
      * sessions, it is the newest tenth of each user's own rows. */
     double return_share;
-    /* The median age in seconds of an item over the newer rows, counted from the time by which it
-     * had a tenth of its earlier rows. It is INFINITY without a real time, and if the items of the
-     * newer rows are mostly those of the log's beginning. */
+    /* The typical lifetime of an item in seconds: the median age of the items in the log's newer rows. An age counts
+     * from the time by which the item had a tenth of its earlier rows. It is INFINITY without a real time, and if
+     * the items last, so that the newer rows mostly have those of the log's beginning. */
     double lifetime;
 };
 
@@ -90,18 +90,21 @@ struct guess_retrieval {
     size_t n_behaviours;
     const struct guess_behaviour *goal; /* the behaviour that matters most; NULL without `event` */
     const char *goal_why;               /* the reason why it is the goal */
-    /* An expression that is false for the rows of guests' ids, bots and placeholder items; NULL: there are none. It
-     * is the `where` of the sources and of every counter, because a label must not read ids. */
+    /* A filter that drops the rows of guests' ids, bots and placeholder items, or NULL if there are none. The draft
+     * writes it as the `where` of the data sources and of every counter. It cannot be part of the label, which must
+     * not read ids. */
     const char *usable;
     bool has_false_users; /* `usable` leaves out some users, and `seen` includes that filter */
     const char *label;    /* a task's label: true for positive rows; NULL: all rows are */
-    const char *positive; /* a counter's filter: `label` and `usable`; NULL if both are NULL */
+    const char *positive; /* the filter `label` and `usable`, for counters of positive rows; NULL: all rows */
     bool repeats;         /* users come back to the same items, so none is left out as seen */
-    /* An expression for the rows that make their item seen. NULL: all rows do, or none if `repeats`. */
+    /* A filter for the rows after which their item counts as seen, and is no longer recommended to the user. NULL
+     * means all rows, or no row if `repeats` is set. */
     const char *seen;
 
-    /* Id columns of the log. They are GUESS_OUT, and so no features, until the feed's plan sets their kind to
-     * GUESS_ID. The context of an event may be known only after the event. */
+    /* The next three members list further id columns of the log, by what they describe. They are no features
+     * (GUESS_OUT) until the feed's plan sets their kind to GUESS_ID. Those of event_context may be unknown until the
+     * event has happened, and so at the time of a request. */
     struct guess_columns user_context;  /* few values, constant in a session: a device */
     struct guess_columns event_context; /* few values, changing with events: a referrer */
     struct guess_columns item_columns;  /* constant for an item: a category */

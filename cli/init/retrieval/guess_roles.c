@@ -17,8 +17,8 @@ bool guess_asks_for_retrieval(const struct guess_request *q)
     return q->user || q->item || q->session || q->time || q->event || q->goal;
 }
 
-/* Whether the column has several whole numbers, as a position or a basket does. An `order` that is mostly 0 or 1 is
- * a purchase. */
+/* Whether the column has a range of whole numbers, as a position or a basket's number does. That tells the two
+ * meanings of a name such as `order` apart: one that is mostly 0 or 1 is the label of a purchase. */
 static bool has_many_numbers(const struct guess_column *c)
 {
     enum { FEWEST_POSITIONS = 5 };
@@ -35,8 +35,8 @@ static bool has_sure_label(const struct guess *g)
         const struct guess_column *c = &g->columns[i];
         unsigned hints = guess_hints(c->name);
         if (!guess_may_be_label(c) || (is_named_log && hints & HINT_POSITION && has_many_numbers(c))) continue;
-        /* In a log whose names show users and items, a side table describes those. In any other, it may hold the
-         * label. */
+        /* If the log has columns named like a user and an item, a side table's column probably describes those, and
+         * is a label only if it is named like an outcome. In other data, any candidate in a side table counts. */
         if (i >= g->n_own ? !is_named_log || hints & HINT_OUTCOME : hints & (HINT_OUTCOME | HINT_AMOUNT)) return true;
     }
     return false;
@@ -63,7 +63,8 @@ static bool holds_kinds(const struct guess_column *c)
     return name_says(c->name, ROLE_EVENT) || interest_of(c->profile->texts[0]) != INTEREST_UNKNOWN;
 }
 
-/* Whether a column with two values has another use in the log than that of a label. */
+/* Whether a column with two values has an evident other meaning than that of a label: it is the kind of event, a
+ * position, a status, a category, or a constant of the user or the item. */
 static bool is_explained(struct log_reading *l, struct guess_column *column)
 {
     const struct event_column *c = event_table_find(&l->table, column);

@@ -60,8 +60,9 @@ static bool finds_header(const struct source_cfg *source, const char *delimiter,
     return is_same && n_found;
 }
 
-/* `format: tsv` holds for all files. So a table becomes csv, whose delimiter the reader finds in
- * each file, if tabs split the header of some file into too few columns. */
+/* Changes the format from tsv to csv if some file of the source is not separated by tabs, as too few columns in its
+ * header show. `format: tsv` would force tabs on all files, whereas with csv the reader detects each file's
+ * delimiter. */
 static enum status allow_other_delimiters(struct source_cfg *source, struct error *err)
 {
     struct data_cfg data = {.train = *source};

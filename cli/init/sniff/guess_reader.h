@@ -9,14 +9,14 @@
 /* Init compares the header lines of at most so many files of a table. */
 enum { GUESS_MOST_HEADERS = 32 };
 
-/* Leaves it to training's reader to find the header, by searching the files for the columns `names`. The header line
- * must have source->columns. Empties source->columns, and clears skip_lines if the reader skips those lines by
- * itself. */
+/* Removes the explicit column list from the source, so that training's reader finds each file's header line by
+ * searching for the columns `names`. That line must have the names of source->columns. It also clears skip_lines if
+ * the reader would skip those lines by itself. */
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source, struct list_cfg names,
                                   struct error *err) MUST_USE;
 
-/* After data.train has got other settings, keeps the column names by which the reader finds its header, as they were
- * in `before`. */
+/* Call it after replacing the settings of data.train, which were `before`. It carries over the column names that
+ * training's reader searches for to find the header line (guess_leave_to_reader()). */
 enum status guess_keep_names(struct guess *g, const struct source_cfg *before, struct error *err) MUST_USE;
 
 /* Returns the index of `name` in `names`, or else of the only one that differs from it just in its capitals, or

@@ -17,7 +17,7 @@ struct slot_counts {
     const char *separator;
     size_t fixed;           /* values without a name at the start of each line */
     size_t items;           /* items with a colon */
-    size_t n_left, n_right; /* distinct texts before and after the colon */
+    size_t n_left, n_right; /* numbers of distinct texts on each side of the colon in name:value */
     size_t ascending;       /* lines whose names are ascending integers */
 };
 
@@ -295,8 +295,9 @@ struct vw_namespaces {
     } v[MAX_NAMESPACES];
 };
 
-/* Whether the name is a namespace of Vowpal Wabbit. One that is empty in these lines may have features later. But
- * single words that change from line to line are the values of a table separated by bars. */
+/* Whether a word after a bar is a namespace of Vowpal Wabbit: features follow it somewhere, or it occurs in most
+ * lines, and may get features later in the file. Lone words that change from line to line are instead the cells of a
+ * table separated by bars. */
 static bool is_namespace(const struct vw_namespaces *s, struct text name, size_t n_lines)
 {
     size_t index = text_set_find(&s->names, name);
@@ -388,8 +389,9 @@ static bool is_aliccp(const struct first_lines *l, size_t *plain)
 
 /* ---- choosing the format ---- */
 
-/* Lists names for the n unnamed values that begin each line, unless the format's `usual` names apply. A label may
- * also refer to the first value as fixed1, as in slot text. */
+/* Sets source->columns to names for the n unnamed values that begin each line: those of --columns, or fixed1, fixed2
+ * and so on. With `usual`, the format has its own names for them, which stay unless --columns is given or a label
+ * refers to fixed1. */
 static enum status name_plain(struct guess *g, struct source_cfg *source, size_t n, bool usual,
                               const struct guess_request *q, const char *path, struct error *err)
 {

@@ -141,8 +141,9 @@ static size_t find_header(const struct table *t)
     return best;
 }
 
-/* Whether the line is a comment or a single value, and so no row. But the last comment may be the header itself, as
- * in "#user,item", and rows may begin with the mark of a comment. */
+/* Whether the line is a title or a comment above the table, and can be skipped. A comment with as many cells as a
+ * row is kept if it has numbers, since rows may begin with a comment's mark. It is also kept if it is the last
+ * comment, which may be the header, as in "#user,item". */
 static bool is_above_rows(const struct table *t, const struct shape *s)
 {
     if (s->end >= t->n) return false;

@@ -29,7 +29,7 @@ struct candidates {
     } * v;
     size_t n;
 };
-enum { CLOCK = N_UNITS, N_KINDS }; /* a whole time of day comes after the units */
+enum { CLOCK = N_UNITS, N_KINDS }; /* the kinds of parts: year to second, then CLOCK, a time of day such as 21:10 */
 
 struct time_parts {
     struct guess *g;
@@ -220,7 +220,8 @@ static bool has_whole_time(const struct guess *g)
     return false;
 }
 
-/* Whether the table may be a log. In any other, a month and an hour are better left as features. */
+/* Whether the table may be a log of users and items, by its column names or the options. Only then are columns such
+ * as a month and an hour joined into a time; in other tables they are more useful as features. */
 static bool may_be_log(const struct guess *g, const struct guess_request *q)
 {
     return guess_has_name_of(g, ROLE_USER) || guess_has_name_of(g, ROLE_ITEM) || q->user || q->item || q->group ||

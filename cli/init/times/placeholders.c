@@ -1,5 +1,6 @@
-/* Finds dates that have a placeholder where others would have a gap, and that the draft reads as they
- * are. times_prepare() hides only the placeholders of the log's own columns, if they are a minority. */
+/* Finds date columns that write a placeholder such as 1970-01-01 for "never", and that the draft still reads as a
+ * real date. times_prepare() turns placeholders into missing values only in the log's own columns, and only if they
+ * are a minority there. */
 #include <math.h>
 
 #include "cli/init/columns/guess_vocabulary.h"
@@ -15,7 +16,8 @@ static double seconds_of(const struct guess *g, const char *text)
     return values_time(&g->data.values, raw_text_of(text), &seconds) == VALUES_OK ? seconds : (double)NAN;
 }
 
-/* Whether distinct value i of the column is no date, or lies years before or after all the others. */
+/* Whether distinct value i of a date column looks like a placeholder: it is no valid date, or lies over two years
+ * before or after all other values. */
 static bool stands_apart(const struct guess *g, const struct guess_profile *p, size_t i)
 {
     const double two_years = 2 * 365.0 * CALENDAR_DAY_S, own = seconds_of(g, p->texts[i]);
@@ -41,10 +43,10 @@ const char *times_open_placeholder(const struct guess *g, const struct guess_col
         const char *text = i < SHOWN_TEXTS ? p->texts[i] : NULL;
         if (50 * n < values || n > values || 2 * times < values - n) continue;
         if (text && guess_token(raw_text_of(text)) != SIZE_MAX) continue;
-        /* A placeholder is more frequent than a usual date. */
+        /* Skips values that are rarer than the average of the others, since a placeholder is frequent. */
         if (n * (p->tally.n - 1) < values - n) continue;
-        /* Only the first distinct values have their text kept. A later one is the placeholder if it accounts for
-         * most of the values that are no times. */
+        /* The statistics keep the texts of only the first distinct values. A value without one is taken for the
+         * placeholder if its count explains most of the cells that could not be read as times. */
         if (!text && times + n <= values && times + 2 * n > values) return "";
         if (text && p->tally.n > 3 && stands_apart(g, p, i)) return text;
     }

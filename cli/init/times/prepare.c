@@ -23,7 +23,8 @@ struct span {
 
 struct time_census {
     struct guess_column *c;
-    /* Counts of the column's values by class. `unlikely` times, such as those of 1975, are no usual placeholders. */
+    /* Counts of the column's values by class. `unlikely` counts implausible times that are none of the usual
+     * placeholders, such as those of 1975. */
     uint64_t real, ambiguous, placeholders, unlikely, unreadable;
     uint64_t day_first, month_first; /* dates that prove the day, or the month, to come first */
     struct span by_day, by_month;    /* the span of the ambiguous dates, read day first and month first */
@@ -132,7 +133,8 @@ static bool may_hold_times(const struct guess_column *c, const struct guess_requ
     uint64_t n = p->dates_unclear;
     for (size_t form = 0; form < TIME_OTHER; form++) n += p->times[form];
     if (name_says(c->name, ROLE_TIME) || (q->time && !strcmp(q->time, c->name))) return n || p->high >= YEAR_1980;
-    /* Other large numbers may be ids or amounts, unless they grow through the files. */
+    /* Without a telling name, numbers in the range of Unix times may as well be ids or quantities. They count as
+     * times only if they mostly grow through the files. */
     bool may_be_other =
         guess_is_number(p) && (guess_hints(c->name) & (HINT_ID | HINT_NUMBER) || 4 * p->falls > p->numbers);
     return 2 * n > p->values && !may_be_other;
@@ -162,8 +164,9 @@ static enum status scan(struct time_scan *s, const struct guess_request *q, stru
 
 /* ---- the order of day and month ---- */
 
-/* Returns the order of day and month that the dates prove. Even a log without ambiguous dates needs it, because next
- * month's requests will have some. */
+/* Returns whether the log writes the day or the month first, as dates such as 25/01/2026 prove; DATES_OPEN if none
+ * does, or if both orders occur (*is_mixed). Even a log without ambiguous dates needs the setting, because later
+ * requests will have some, such as 02/03/2026. */
 static enum date_order proven_order(const struct time_scan *s, bool *is_mixed)
 {
     uint64_t days = 0, months = 0;
@@ -282,7 +285,8 @@ static void hide_placeholders(struct guess *g, const struct time_census *k)
 {
     struct guess_column *c = k->c;
     const char *time = times_expression(g, c), *is_real = NULL;
-    /* As a text, a small number would make its row a bad row. */
+    /* If some values are small numbers, such as 0, date() gets the column as a number. As a text, such a value is no
+     * valid date, and would make its row a bad row. */
     const char *date = k->has_small_numbers ? guess_print(g, "%s + 0", time) : times_text(g, c);
     if (k->has_early) is_real = guess_print(g, "date(%s) >= 19800101", date);
     if (isfinite(k->first_late)) {
@@ -319,7 +323,8 @@ enum status times_prepare(struct guess *g, struct guess_request *q, struct error
     return has_changed ? guess_profile_again(g, q->rows, err) : ST_OK;
 }
 
-/* A time that some rows lack may be that of an outcome, so its name must say that it is not. */
+/* A time that some rows lack may be the time of an outcome, such as a click. So up to a tenth of the rows may lack
+ * it only if its name shows it to be the row's own time. */
 bool times_cover_rows(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;

@@ -84,8 +84,8 @@ static bool tell_far_dates(const struct guess_column *c)
     return true;
 }
 
-/* Reports an unused column that may be a time of day. A number such as 93005 may be 9:30:05, seconds since midnight,
- * or a duration. */
+/* Warns if the time has only dates, and the unused column `c` may hold the time of day. Returns whether it has
+ * warned. Numbers are not joined automatically, since 93005 may be 9:30:05, seconds since midnight, or a duration. */
 static bool tell_unused_clock(const struct guess *g, const struct guess_column *date, const struct guess_column *c)
 {
     bool is_short_number = guess_is_number(c->profile) && c->profile->high < 240000;

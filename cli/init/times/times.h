@@ -33,7 +33,8 @@ struct row_expressions {
     size_t n;
     bool keeps_cells; /* rows keep their raw time cells, and get no computed ones */
     uint64_t n_true;  /* the result: rows in which texts[0] holds */
-    /* Each reading thread's own array, which replaces `numbers` for row_sample's put(). n_true is then not counted. */
+    /* One array of values for each reading thread. When rows go to row_sample's put() on several threads, it is
+     * filled in place of `numbers`, and n_true is not counted. */
     double *of_reader[ROW_READERS];
 };
 /* Like row_sample_read(), but a time column that an expression replaces (guess_column.formula) has that expression's
@@ -45,7 +46,8 @@ enum status times_sample(const struct guess *g, const struct data_cfg *data, str
 const char *times_expression(struct guess *g, const struct guess_column *c);
 /* Like times_expression(), but as a text, for functions such as seconds(), which take a bare column for a number. */
 const char *times_text(struct guess *g, const struct guess_column *c);
-/* Like times_expression(), for a number of unknown unit: gives a sum that is never read as a date. */
+/* Like times_expression(), for a column of plain numbers that only order the rows. It adds 0 or a small fraction to
+ * the column, so that a value such as 20260105 is never read as a date. */
 const char *times_plain_number(struct guess *g, const struct guess_column *c);
 /* Whether an expression is a sum from times_plain_number(). */
 bool times_is_plain_number(const char *expression);

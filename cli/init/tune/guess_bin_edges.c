@@ -27,7 +27,8 @@ enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
 enum { COLUMN_PIECES = 8, MOST_PIECES = 96, FINE_COLUMNS = 5 };
 static const double shrinkage = 0.2, ridge = 1;
 
-/* The indexes of the boosting's sums over some rows. The sums are a SIMD vector, so that one instruction adds a row. */
+/* The elements of row_sums, which holds the sums of gradients and hessians, and the count, of a set of rows. It is a
+ * SIMD vector, so that one instruction adds a row. */
 enum { GRADIENT, HESSIAN, ROWS };
 typedef double row_sums VECTOR_OF(4 * sizeof(double));
 
@@ -237,9 +238,9 @@ static void grow_tree(struct booster *t)
     for (size_t r = 0; r < t->n_rows; r++) t->score[r] -= step[t->node[r]];
 }
 
-/* Whether the residuals of rows with the same value agree more than by chance, which the
- * trees could not explain by the order of the values. The statistic is the sum of the
- * products of all such pairs, divided by its standard deviation. */
+/* Whether a numeric column acts like an id, with an effect of each single value that the trees' splits could not
+ * capture. That shows as residuals that agree more than by chance among rows with the same value. The statistic is
+ * the sum of the products of all such pairs, divided by its standard deviation. */
 static bool is_coded(struct booster *t, size_t column)
 {
     size_t n = sort_column(t, column);
@@ -321,8 +322,9 @@ static void keep_edges(struct booster *t, size_t column, enum guess_pieces kind,
     }
 }
 
-/* Chooses up to n bin edges at quantiles of the trees' splits, which are weighted by the root of their gain. A split
- * that holds several quantiles is a step in the label, and gets a steep linear piece from the bin before it. */
+/* Chooses up to n edges of the column's piecewise-linear encoding, at quantiles of the trees' split points, each
+ * weighted by the square root of its gain. A split that takes several quantiles marks a jump in the label. It also
+ * gets the edge of the bin before it, which makes a narrow, steep piece. */
 static void choose_edges(struct booster *t, size_t column, size_t n, bool fine)
 {
     const double *gains = t->gains[column];

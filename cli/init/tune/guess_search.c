@@ -17,12 +17,13 @@
 
 /* The fewest rows for trials, and for fitting the bin edges of numeric features. With fewer, both are noise. */
 enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
-/* Smaller data are cross-validated, because one small validation set is too noisy. */
+/* Below ROWS_FOR_VALID rows, trials are cross-validated, because one small validation set is too noisy. From
+ * ROWS_FOR_STAGES rows on, a trial is also scored midway, so that a bad one can end early. */
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
-/* The budget of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays for
- * LEAST_TRIALS, and for the trials of counters. A small sample misleads, so a log's budget grows before the sample
- * falls below ENOUGH_ROWS. Smaller logs and plain tables have the largest budget, because they gain from the late
- * trials, such as those of the regularisation. */
+/* The compute budget of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays for
+ * LEAST_TRIALS trials, and for those of counters. A large log gets budget_of_log, which is raised if its sample
+ * would fall below ENOUGH_ROWS, since a small sample misleads. Smaller logs and plain tables get largest_budget,
+ * because they gain from the trials that come last, such as those of the regularisation. */
 static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 /* No change is worth a smaller gain, however exactly a trial measures it. */
@@ -48,10 +49,10 @@ static const struct {
 struct recipe {
     bool screened, trend, weighs_tasks, own_dim;
     enum size size;
-    /* Embeddings are not reset between epochs, and a single epoch has a constant learning rate. Products of
-     * embeddings need that time to grow. */
+    /* Whether training is *steady*: embeddings are not reset between epochs, and a single epoch keeps a constant
+     * learning rate. Dot products of embeddings start near zero, and need such uninterrupted training to grow. */
     bool is_steady;
-    double steady_rate; /* the tables' learning rate with is_steady; rare events need a higher one */
+    double steady_rate; /* the embeddings' learning rate with is_steady; higher if positive labels are rare */
     enum guess_pieces pieces;
     enum guess_amounts amounts;
     unsigned counters;
@@ -73,16 +74,17 @@ static bool has_rare_ids(const struct guess *g)
 static void plan_tables(struct guess *g, const struct recipe *r)
 {
     struct guess_plan *p = &g->plan;
-    /* Adagrad's initial accumulator keeps the first steps of an embedding small, or its products would be noise. Its
-     * default suits the gradients of a batch of 1,024 rows. */
+    /* Adagrad's initial accumulator damps an embedding's first updates, without which dot products of embeddings
+     * would be noise. Its default suits the gradients of a batch of 1,024 rows, so it is rescaled for other batch
+     * sizes. */
     double scale = p->interactions.n ? 1024 / (double)p->batch_size : 1;
     const char *start = guess_print(g, ", initial_accumulator: %g", 1e-7 * scale * scale);
     if (scale == 1) start = "";
     p->table_optimizer = guess_print(g, "adagrad: {lr: %.2g%s}", r->is_steady ? r->steady_rate : 0.1, start);
     p->dim = has_rare_ids(g) && g->rows >= 5e4 ? 16 : 8;
     if (r->is_steady) p->dim = 32;
-    /* A short-lived item has few rows, so it gets a low learning rate, and its author or category should carry the
-     * users' tastes. */
+    /* If short-lived items have a category or an author, their own embeddings get a low learning rate. Each item has
+     * few rows, so the users' tastes are better learnt by those shared embeddings. */
     for (size_t i = 0; g->survey && g->survey->is_short_lived && i < g->n_columns; i++)
         if (g->survey->columns[i].is_category) p->item_optimizer = guess_print(g, "adagrad: {lr: 0.02%s}", start);
 }
@@ -106,7 +108,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->counters = r->counters;
     p->list_weight = r->list_weight;
     p->weighs_tasks = r->weighs_tasks;
-    /* At these learning rates, about half of a small tower's relu units would die. */
+    /* The towers use silu, because at these learning rates about half of a small tower's relu units would die. */
     p->smooth_towers = true;
     p->dropout = r->dropout;
     p->members = r->members;
@@ -118,8 +120,8 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     }
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows) p->batch_size *= 2;
-    /* A `length` below 1 must not lower most_epochs too, or a trial with counters would get fewer epochs than the
-     * one without. */
+    /* The limit most_epochs grows with a `length` above 1, but does not shrink with one below 1. Trials with
+     * counters have a low limit, and would otherwise get fewer epochs than those that they are compared with. */
     double epochs = r->length * usual_epochs(rows);
     epochs = fmax(1, floor(fmin(epochs, fmax(r->length, 1) * r->most_epochs)));
     if (r->is_steady) epochs = ceil(r->length);
@@ -129,8 +131,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->optimizer = guess_print(g, "adam: {lr: %g, weight_decay: %.2g}", rate, decay);
     plan_tables(g, r);
     p->schedule = r->is_steady && epochs == 1 ? NULL : "cosine: {}";
-    /* Tables that are reset at each epoch are spared the decay of the learning rate, which would keep rare ids from
-     * learning the later rows. So they also suit a log that is too large for a second epoch. */
+    /* Resets the tables of rare ids at each epoch. Such tables are also exempt from the learning rate's decay, which
+     * would keep rare ids from learning the later rows. So the setting also helps a log that is too large for a
+     * second epoch. */
     p->reset = (epochs > 1 || usual_epochs(g->rows) < 2) && !r->is_steady;
 }
 
@@ -180,7 +183,7 @@ struct search {
     struct trial_fold folds[TRIAL_FOLDS];
     size_t n_folds, n_tried;
     double sampled, rows; /* rows of the sample, and training rows of a fold */
-    bool is_by_user;      /* users are sampled whole, so ids recur as they do in the log */
+    bool is_by_user;      /* the sample has all rows of some users, so their ids recur as in the whole log */
     const char *gains;    /* the gains of the trials so far, as text for the draft's comment */
     double budget, spent;
     double least_loss; /* the lowest loss of the trials that ran to their end */
@@ -190,8 +193,9 @@ struct search {
     bool improved;                            /* the latest trial has beaten the best settings */
 };
 
-/* Returns a trial's score. AUC alone would not notice overconfidence. In a log with lists of shown items, their
- * order is what counts. The loss mostly measures differences between whole lists, so it only breaks near ties there. */
+/* Returns a trial's score: its AUC minus its relative loss, since AUC alone would not notice overconfidence. In a
+ * log with lists of shown items, only the order within a list matters, whereas the loss mostly measures differences
+ * between lists. There it gets a small weight, and only breaks near ties. */
 static double score_of(const struct guess *g, struct trial_result r)
 {
     return r.auc - (has_lists(g) ? 0.02 : 1) * r.loss;
@@ -202,7 +206,9 @@ static const char *auc_name(const struct guess *g)
     return has_lists(g) ? "list AUC" : "AUC";
 }
 
-/* Sets g->plan for a trial. One that has all rows of its sampled users can train as the draft will. */
+/* Sets g->plan for a trial of the settings `r`. Sizes, epochs and rates depend on the number of rows. If the sample
+ * has all rows of its users, they are chosen for the whole log, as the final draft's will be, and otherwise for the
+ * sample. */
 static void plan_trial(struct search *t, const struct recipe *r)
 {
     apply(t->g, r, t->is_by_user ? t->rows * t->g->rows / t->sampled : t->rows);
@@ -220,14 +226,15 @@ static double error_of(struct trial_result r)
     return fmax(smallest_gain, sqrt(r.variance) / 2);
 }
 
-/* Returns the gain that the settings `r` must show to be kept. A sample has too few steps, and too few rows for each
- * item's embedding. Counters, more epochs and wider layers make up for that: they gain up to 0.01 with 200 steps,
- * where they gain nothing on all rows. */
+/* Returns the gain in score that the settings `r` must show to be kept. It is one standard error, and more on a
+ * sample if `r` adds counters, epochs or width. A sample has too few steps, and too few rows for each item's
+ * embedding, and those changes make up for that: they gain up to 0.01 with 200 steps, even where they gain nothing
+ * on all rows. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    /* An ensemble does not lose on the whole, so chance cannot select a worse model here. Four members gain 1.5
-     * times as much as the two of the trial. Small data are too noisy for so low a bar, and would often pay for
-     * members that gain nothing. */
+    /* On a large log, an ensemble needs only a small gain. It is not worse on average, so keeping it by chance does
+     * no harm, and four members gain 1.5 times as much as the trial's two. Small data are too noisy for so low a
+     * bar, and would often pay for members that gain nothing. */
     if (r->members && is_large_log(t->g)) return smallest_gain / 1.5;
     if (t->sampled == t->g->rows) return error_of(t->result);
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
@@ -264,7 +271,7 @@ static enum status train_in_stages(struct search *t, const struct recipe *r, str
         TRY(trial_runner_next(t->runner, &o->stages[i], err));
         o->result = o->stages[i];
         o->share = (double)(i + 1) / TRIAL_STAGES;
-        /* While the learning rate is high, the loss swings from step to step. */
+        /* Compares by AUC alone midway, since the loss swings from step to step while the learning rate is high. */
         o->gain = o->result.auc - t->stages[i].auc;
         if (is_comparable && o->gain + error_of(t->stages[i]) < o->needed) break;
     }
@@ -274,7 +281,8 @@ static enum status train_in_stages(struct search *t, const struct recipe *r, str
 
 static enum status train(struct search *t, const struct recipe *r, struct outcome *o, struct error *err)
 {
-    /* In a short trial, two more validations cost as much as an early end saves. */
+    /* Only large trials are scored midway, to end bad ones early. In a short one, the two extra validations cost as
+     * much as an early end saves. */
     if (t->n_folds == 1 && t->sampled >= ROWS_FOR_STAGES)
         TRY(train_in_stages(t, r, o, err));
     else
@@ -349,7 +357,8 @@ static enum status try_schedule(struct search *t, struct error *err)
     struct recipe r = t->best;
     r.is_steady = !r.is_steady;
     if (!t->g->plan.interactions.n || t->sampled < ROWS_FOR_VALID) return ST_OK;
-    /* Cosine decay comes with embeddings that are reset at each epoch, which gains only with a second epoch. */
+    /* The schedule with cosine decay also resets embeddings at each epoch, which pays off only with a second epoch.
+     * So its trial is lengthened until it has one, if possible. */
     while (!r.is_steady && r.length < 1 && epochs_of(t, &r) == 1) r.length *= 2;
     if (epochs_of(t, &r) == 1) r.length = t->best.length;
     return attempt(t, &r, r.is_steady ? "no decay or restarts" : "cosine decay", err);
@@ -362,15 +371,15 @@ static enum status try_counters(struct search *t, struct error *err)
                                        "with the user's counters", "with each label's rates by user and item",
                                        "with the user's history"};
     unsigned untried = drafted_counters_allowed(t->g) & ~t->best.counters;
-    /* With random validation rows, counters of label rates and histories would gain from the labels of the other
-     * validation rows. */
+    /* Tries counters of label rates and histories only if enough rows are split by time. With random validation
+     * rows, such counters would include the labels of other validation rows, and seem better than they are. */
     if (!t->g->valid_where || t->sampled < ROWS_FOR_VALID) untried &= ~(unsigned)(DRAFTED_RATES | DRAFTED_HISTORY);
     for (size_t i = 0; i < sizeof sets / sizeof *sets; i++) {
         struct recipe r = t->best;
         r.counters |= 1U << i;
         r.most_epochs = fmin(r.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
-        /* Where items are often shown again, counters by user and item gain, but only by about the noise of a trial.
-         * So they are tried together with the item's counters. */
+        /* Counters by pair of user and item help where items are often shown again, but too little for a trial of
+         * their own to detect. So they are tried together with the item's counters. */
         if (1U << i == DRAFTED_ITEM) r.counters |= drafted_counters_by_rule(t->g) & DRAFTED_PAIR;
         if (untried & ~t->best.counters & 1U << i) TRY(attempt(t, &r, sets[i], err));
     }
@@ -400,8 +409,8 @@ static enum status try_features(struct search *t, struct error *err)
     if (t->best.screened) TRY(attempt(t, &r, "with all numeric columns", err));
     r = t->best;
     r.trend = true;
-    /* Tries the row's period of time as a feature. It is the same throughout a shown list, and counters follow a
-     * trend by themselves, so it is not tried with either. */
+    /* Tries the row's time as a feature, to learn a trend. That is pointless with shown lists, whose rows all have
+     * the same time, and with counters, which follow a trend by themselves. */
     if (t->g->when && !r.counters && !has_lists(t->g)) TRY(attempt(t, &r, "with the period of the row", err));
     r = t->best;
     r.amounts = AMOUNTS_AS_BOTH;
@@ -414,7 +423,8 @@ static enum status try_features(struct search *t, struct error *err)
     return t->improved ? ST_OK : attempt(t, &r, "without pieces of the numbers", err);
 }
 
-/* Multiplies the training's length by `factor` while that gains. Epochs are whole, so some lengths are alike. */
+/* Multiplies the number of epochs by `factor` again and again, while trials show a gain. A length that rounds to the
+ * same whole number of epochs is skipped. */
 static enum status try_length(struct search *t, double factor, const char *what, struct error *err)
 {
     struct recipe r = t->best;
@@ -454,8 +464,9 @@ static enum status try_regularisation(struct search *t, struct error *err)
     return t->improved ? ST_OK : attempt(t, &r, "less weight decay and less dropout", err);
 }
 
-/* Tries an ensemble of two members, which show whether it gains. It gains less on all rows than on a sample, so only
- * small data get one. It has its own budget, because it is tried last. */
+/* Tries an ensemble of two members, and if that gains, chooses up to four. It is tried only if the trials use all
+ * rows, since its gain on a sample overstates that on the whole data. It may exceed the budget, which the earlier
+ * trials may have used up. */
 static enum status try_ensemble(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
@@ -469,8 +480,8 @@ static enum status try_ensemble(struct search *t, struct error *err)
     return ST_OK;
 }
 
-/* Returns the first trial's share of the usual epochs: as little as a quarter, but enough steps for the network to
- * learn. */
+/* Returns the factor on the usual number of epochs with which the search begins: the smallest of 1/4, 1/2 and 1 that
+ * gives the network enough steps to learn. */
 static double first_length(struct guess *g, struct recipe r)
 {
     enum { LEAST_STEPS = 1000 };
@@ -488,7 +499,8 @@ static const char *both(struct guess *g, const char *a, const char *b)
     return a ? guess_print(g, "(%s) and (%s)", a, b) : b;
 }
 
-/* The work of the trials that the budget must pay for. */
+/* Returns the compute that the budget must at least cover: LEAST_TRIALS trials, and one more trial and data
+ * preparation for each set of counters. */
 static double least_work(struct search *t)
 {
     struct recipe counting = t->best;
@@ -548,8 +560,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
     g->data.train.where.text = where;
     g->data.eval.files.n = 0;
     g->valid_fraction = 0.2;
-    /* Random validation rows have no new items, so trials cannot show that short-lived items need counters. They get
-     * them anyway. */
+    /* With random validation rows, short-lived items get item counters without a trial. The counters help with new
+     * items, and such validation rows have none, so a trial could not show the gain. */
     if (!g->valid_where && g->survey && g->survey->is_short_lived) {
         t->best.counters = DRAFTED_ITEM;
         t->best.most_epochs = fmin(t->best.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
@@ -557,8 +569,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
     return ST_OK;
 }
 
-/* Whether training minimises the loss that trials measure. A listwise loss gives up some log loss for the order, and
- * of the regression losses only mse aims at the RMSE. */
+/* Whether training minimises the same loss that trials measure, log loss or RMSE. It does not with a listwise loss,
+ * which trades some log loss for a better order, nor with a regression loss other than mse. */
 static bool trains_for_its_loss(const struct search *t)
 {
     for (size_t k = 0; k < t->g->n_tasks; k++)
@@ -590,7 +602,8 @@ static enum status run_trials(struct search *t, struct error *err)
     TRY(prepare_trials(t, err));
     log_line(LOG_INFO, "init", "tuning the model with trial runs on %.0f rows; --quick skips them", t->sampled);
     TRY(attempt(t, &t->best, "the first model", err));
-    /* A label that only the newest rows have leaves the older rows nothing to train on. */
+    /* If the first trial has failed with the newest rows for validation, it is repeated with random ones. A label
+     * may exist only in the newest rows, which leaves none to train on. */
     if (!t->improved && t->g->valid_where) {
         t->g->valid_where = NULL;
         t->n_tried = 0;
@@ -601,12 +614,13 @@ static enum status run_trials(struct search *t, struct error *err)
     if (!t->improved) return ST_OK;
     TRY(try_counters(t, err));
     TRY(try_schedule(t, err));
-    /* Changes of the tasks cost nothing, and may gain what more layers or epochs would. */
+    /* Tries changes to the tasks first: they do not slow training, and may give the same gain as more layers or
+     * epochs, which do. */
     TRY(try_tasks(t, err));
     TRY(try_lengths(t, err));
     TRY(try_sizes(t, err));
-    /* With counters, trials of other features cost much, because the counters are computed again, so they come
-     * later. */
+    /* With counters, each trial of other features must compute the counters again. It is then costly, and so comes
+     * after the trials of regularisation. */
     if (!t->best.counters) TRY(try_features(t, err));
     TRY(try_regularisation(t, err));
     if (t->best.counters) TRY(try_features(t, err));
@@ -623,8 +637,9 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe, struct 
     t.best.screened = f.weak && f.strong;
     t.best.amounts = AMOUNTS_BY_SHAPE;
     t.best.counters = 0;
-    /* A large log is mostly learnt by embeddings. Other data need both their layers and their
-     * epochs, though each alone gains too little for a trial to show it. */
+    /* Only on a large log does the search begin with fewer epochs, since embeddings do most of the learning there.
+     * Other data need both the usual layers and the usual epochs. A search from less would never get there, because
+     * each step alone gains too little for a trial to show. */
     if (is_large_log(g)) t.best.length = first_length(&trial, t.best);
     struct error why = {.text = "the first one failed"};
     if (trial_runner_open(&trial, &t.runner, &why) == ST_OK) {
@@ -662,12 +677,13 @@ static void plan_by_rules(struct guess *g, struct recipe *r)
     r->list_weight = list_weights_by_rule(g);
     r->counters = drafted_counters_by_rule(g);
     r->most_epochs = r->counters ? MOST_EPOCHS_WITH_COUNTERS : MOST_EPOCHS;
-    /* With under ten positives for each column, further epochs would only memorise them. Other
-     * drafts have early stopping against that. */
+    /* Limits a draft with a listwise loss to two epochs if it has under ten positives for each column, since more
+     * would only memorise them. Other drafts are protected by early stopping. */
     if (r->list_weight > 0 && rate * g->rows < 10 * (double)g->n_columns) r->most_epochs = 2;
     r->is_steady = g->impressions && g->rows >= ROWS_FOR_TASTES && rate * g->impressions->user_rows >= EVENTS_FOR_TASTE;
     r->size = g->rows >= 5e5 && !r->is_steady ? SIZE_WIDE : SIZE_USUAL;
-    /* A strong listwise loss would hide from the embeddings how keen each user is. */
+    /* Weakens the listwise loss for steady training. That loss only compares the items of one list, so a strong one
+     * would keep the embeddings from learning how often each user responds at all. */
     if (r->is_steady) r->list_weight = fmin(r->list_weight, LIST_WEIGHT_WEAK);
     if (r->is_steady || (r->counters && g->survey->is_short_lived && g->rows >= 5e4)) r->dropout = 0;
 }
@@ -697,9 +713,9 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     if (search && g->rows >= LEAST_ROWS) TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
-    /* Early stopping guards a number of epochs that no trial has checked. Otherwise all rows train, unless the
-     * validation rows are the only source of metrics. Stopping by the log loss does not suit a model with a listwise
-     * loss, and one with counters needs its newest rows for training. */
+    /* Uses early stopping only for several epochs that no trial has checked. Not with a listwise loss, which the
+     * monitored log loss does not reflect, nor with counters, which need the newest rows for training. Without it,
+     * the validation rows are trained on too, unless they are the only source of metrics. */
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0)) g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {

@@ -274,14 +274,15 @@ enum status trial_runner_fit_weights(struct trial_runner *r, json_t **out, struc
 
 /* ---- the sample ---- */
 
-/* A prime, so that the sample is independent of the evaluation rows and the folds. */
+/* Rows are sampled by their hash modulo this number. It is a prime, so that the sample is independent of the test
+ * rows and the folds, which take hashes modulo other numbers. */
 enum { SAMPLE_PARTS = 1000003 };
 
 struct sample_writer {
     const struct guess *g;
     struct list_cfg columns;
     struct buffer text;
-    double share, part; /* the fraction of rows to keep; the current row's hash part, or NaN */
+    double share, part; /* the fraction of rows to keep; the row's hash modulo SAMPLE_PARTS, or NaN */
     uint64_t n_read;
 };
 
@@ -290,7 +291,8 @@ static void put_bytes(void *buffer, const char *bytes, size_t n)
     buffer_add(buffer, bytes, n);
 }
 
-/* Copies a sampled row as CSV, or as slot text if the source is that, whose columns can have several values. */
+/* Appends the row to the trials' copy of the data, if it is in the sample. The copy is CSV, except for a source of
+ * slot text, which stays so because its columns can have several values. */
 static enum status copy_row(void *arg, const struct raw_row *row, struct error *err)
 {
     struct sample_writer *w = arg;

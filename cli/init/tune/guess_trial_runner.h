@@ -9,19 +9,20 @@
 
 #include "cli/init/guess.h"
 
-/* Folds of cross-validation. They train in parallel. */
+/* The number of folds when a trial is cross-validated. They train in parallel. */
 enum { TRIAL_FOLDS = 3 };
 
 struct trial_fold {
     const char *valid_where;          /* chooses the validation rows; NULL: the draft's valid_fraction does */
-    const struct guess_shape *shapes; /* the columns' bin edges, fitted without the validation rows */
+    const struct guess_shape *shapes; /* bin edges of the numeric columns, fitted without this fold's validation rows */
 };
 
 /* A trial's metrics: means over the folds and tasks, after the last epoch. NaN if a run failed. */
 struct trial_result {
     double auc;  /* within the lists of shown items, if any; XAUC for a regression task */
     double loss; /* log loss or RMSE, divided by that of always predicting the mean label */
-    /* The `loss` of the best constant prediction for the validation rows. Rare or drifting labels move it from 1. */
+    /* The `loss` of the best constant prediction for the validation rows. It would be 1 if their mean label were
+     * that of all rows, but differs if labels are rare or drift. */
     double constant;
     double variance; /* of `auc`, from the chance in the validation rows */
     /* For a retrieval task, in place of the other members: the recall at 20, and the number of users that it is

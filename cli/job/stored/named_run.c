@@ -194,8 +194,8 @@ static enum status load(struct opening *o, struct error *err)
 {
     const struct named_run *r = o->run;
     TRY(settings_load(o->config, NULL, 0, &o->stored, err));
-    /* Sets run_dir only if needed. A run that has not moved keeps its stored path, which tells the folder that it
-     * was started in. */
+    /* Overrides run_dir only if the run has moved, or a new name would change it. Otherwise the stored relative path
+     * stays, since it shows from which folder the run was started. */
     if (!same_place(o->stored->run_dir, r->folder) || key_changes_typed(o->typed, "name"))
         key_changes_put_text(&o->keys, "run_dir", r->folder);
     if (r->options->fresh) stored_keys_unresolve(o->stored, &o->keys);
@@ -208,8 +208,9 @@ static enum status load(struct opening *o, struct error *err)
     return check_outputs(r, o->wanted, o->typed, original_of(r, o->stored, &o->home), &o->home, err);
 }
 
-/* Warns that the folder to train in is a guess. A checkpoint refuses other files than the run's own, but a run that
- * starts anew would take any. */
+/* Warns that the run's original working folder is unknown, so its relative data paths may lead to other files. A
+ * resume needs no warning, since its checkpoint would refuse such files, but a run that starts anew would train on
+ * them. */
 static void warn_of_guess(const struct opening *o)
 {
     const struct named_run *r = o->run;

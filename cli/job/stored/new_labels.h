@@ -7,13 +7,13 @@
 
 struct new_labels_spec {
     const struct next_run *next;
-    const char *caller; /* begins a refusal, such as "--add-task" */
+    const char *caller; /* the option that error messages begin with, such as "--add-task" */
     const char *config;
     const struct settings *old;      /* the settings of the file `config` */
-    const struct settings *begun;    /* of the run that the command resumes, or NULL */
-    const struct common_args *typed; /* the user's own keys, which the caller applies last */
-    /* Whether the rules see the configuration with the keys of `typed`. Otherwise they do so only if it fails
-     * without them, or if a part of the model is not loaded. */
+    const struct settings *begun;    /* the stored settings of the new run, if the command resumes it; or NULL */
+    const struct common_args *typed; /* the command line's --set keys, which the caller applies after all others */
+    /* Whether the command line's keys (`typed`) are applied before these rules inspect the configuration. Otherwise
+     * that happens only if it does not load without them, or if the hot start loads only a part of the model. */
     bool typed_come_first;
     bool tells;
 };
@@ -21,9 +21,9 @@ struct new_labels_spec {
 /* What the new rows mean for the old tasks. The texts are in the arena of the keys. */
 struct new_labels {
     struct list_cfg unlabelled; /* old tasks that the rows have no labels of */
-    bool keeps_some;            /* another old task has labels */
+    bool keeps_some;            /* some old task still has labels in the new rows */
     bool is_frozen;             /* only the new weights learn */
-    bool restarts_tables;       /* the embeddings return to their loaded values in each epoch */
+    bool restarts_tables;       /* the embeddings are reset to the old model's values before each epoch */
 };
 
 /* Decides the tasks' settings for `mtps train --from`, and appends them to `keys`, which already name the old model
