@@ -460,7 +460,7 @@ static enum status explain(struct parser *p, int argc, char **argv, char *messag
     size_t n_known = 0;
     for (size_t i = 0; i < p->n_rows; i++) {
         if (p->rows[i]->help) known[n_known++] = p->rows[i]->name;
-        takes_set |= p->rows[i]->read == read_set; /* a command's own --set takes only some keys */
+        takes_set |= p->rows[i]->read == read_set; /* only the common --set takes any configuration key */
     }
     bool is_unknown = !strncmp(message, "unrec", 5);
     const char *value = value_of(word, argc, argv);

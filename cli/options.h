@@ -79,7 +79,7 @@ struct cli_option {
     enum cli_type type;
     size_t at, count_at; /* offsets in struct args */
     uint64_t least, most;
-    const char *what; /* a list's items in messages, or a key's path */
+    const char *what; /* for a list: what messages call its items; for AS_KEY: the configuration key */
     enum status (*read)(struct cli_parser *p, char *value);
 };
 

@@ -31,7 +31,7 @@ struct run_start {
     double known_until;
     const char *published_in; /* a folder of versions whose erased ids the run inherits too; NULL: follow.publish */
     bool awaits_old_rows;     /* later runs may still meet rows of erased ids that predate the erasure */
-    bool is_pretraining;      /* a pretraining; the erased ids' row numbers do not apply to its data */
+    bool is_pretraining;      /* a pretraining; it inherits no list of the erased ids' old rows */
     /* For `mtps retrain`: whether to record which files the counters have read (worker/counters/counted_files.h),
      * and whether the user's settings are those of the hot start's run. `keeps_settings` is set at the leader. */
     bool lists_counted_files, keeps_settings;

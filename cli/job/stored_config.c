@@ -116,8 +116,8 @@ static bool is_written_by_run(const struct settings *s)
     return true;
 }
 
-/* Whether the run in s->run_dir publishes to the same folder as `s`, or has made the version that is served there. A
- * folder without a readable version is anybody's. */
+/* Whether the run in s->run_dir may publish to s->follow.publish: its stored configuration already does, or it has
+ * made the version that is served there. Any run may publish to a folder without a readable version. */
 static bool is_publisher(const struct settings *s)
 {
     struct settings *stored = load_stored(s->run_dir);
@@ -128,8 +128,8 @@ static bool is_publisher(const struct settings *s)
     return !*served.run_dir || same_place(served.run_dir, s->run_dir);
 }
 
-/* Refuses a copy of a run's config.yaml that would publish over another run's model. Once its run_dir has been
- * edited, an experiment and an intended successor look alike. */
+/* Refuses a copy of a run's config.yaml, with an edited run_dir, that would publish over another run's model. It may
+ * be an experiment or an intended successor, so the user must say which on the command line. */
 static enum status check_edited_copy(const struct common_args *args, const struct settings *s, struct error *err)
 {
     if (!s->follow.publish || key_changes_typed(args, "follow.publish") || key_changes_typed(args, "follow") ||

@@ -14,8 +14,9 @@
 enum status stored_config_check(const struct common_args *args, const struct training_options *options,
                                 const struct settings *s, struct error *err) MUST_USE;
 
-/* Removes follow.publish from a run's stored configuration that trains in another run directory than it names,
- * unless the command gives that key. `args` then borrows from the arena. Only the first rank of a job `tells` of it. */
+/* Switches publishing off (follow.publish) if the command trains a run's stored config.yaml in another run
+ * directory, unless it sets that key itself. Otherwise an experiment would publish over the original's versions.
+ * `args` then borrows from the arena. With `tells`, as on a job's first rank, this is logged. */
 enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells,
                                     struct error *err) MUST_USE;
 

@@ -19,8 +19,9 @@ struct training_options {
     uint64_t until;           /* the step to stop at; 0: the end */
     uint64_t pause_fd;        /* the descriptor through which `mtps compare` pauses the run; 0: none */
     bool is_earlier;          /* a pretraining or first training: it neither prints nor publishes */
-    struct run_sequel sequel; /* work after the run's own training, which then prints no result */
-    /* A hook that may call a new run off once its rows are chosen, or NULL. Collective. */
+    struct run_sequel sequel; /* what the caller does with the trained model; the training then prints no result */
+    /* A callback, or NULL, that may cancel a new run by setting *is_skipped, once its training rows have been
+     * selected. Collective. */
     enum status (*review)(void *arg, struct job *j, bool *is_skipped, struct error *err);
     void *review_arg;
 };

@@ -219,8 +219,9 @@ static enum status check_result(const struct relays *r, struct error *err)
 
 /* ---- mpirun ---- */
 
-/* Forwards signals to mpirun once the job has begun, because mpirun may fail on one that it cannot pass on yet. A
- * job that is still waiting for a host or a lock has nothing to lose by that. */
+/* Forwards requests to stop or to checkpoint to mpirun. It waits until the job has begun, because a signal may kill
+ * an mpirun that has no ranks yet. An overdue stop is sent anyway, since a job that still waits for a host or a lock
+ * has nothing to lose. */
 static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun, bool restarts, double *stop_sent_at)
 {
     if (kill_requested) kill(-mpirun, SIGKILL);
@@ -329,7 +330,8 @@ static void conclude(struct attempt *a, const struct job_status *s, const char *
     a->step = own ? s->step : 0;
     uint64_t previous = a->checkpoint;
     a->checkpoint = attempt_checkpoint(a->run_dir);
-    /* status.json is updated only with each log line, so a checkpoint may be newer. */
+    /* Takes the step of the newest checkpoint if that is ahead, since status.json is updated only when a line of
+     * progress is logged. */
     if (own && a->step < a->checkpoint && (a->step || previous < a->checkpoint)) a->step = a->checkpoint;
     a->trained = a->step > 0;
     a->earlier_checkpoints = 0;
@@ -350,12 +352,12 @@ static void conclude(struct attempt *a, const struct job_status *s, const char *
     }
     if (a->st == ST_OK) return;
     const char *reason = (failed || stopped) && *s->message ? s->message : last_error;
-    /* A host that is cut off may still write status.json, and blames the others there. Its
-     * printed error does not arrive. */
+    /* After a lost peer, prefers the error that the job has printed. status.json may come from the host that was cut
+     * off, which blames the others there, whereas its printed error cannot reach us. */
     if (a->st == ST_PEER && *last_error) reason = last_error;
     a->message_printed = *reason || a->st == ST_BUSY;
-    /* The job's own message comes first, because another job may hold its mirror or its versions, and
-     * not its run directory. */
+    /* Prefers the job's own message even for ST_BUSY, since what another job holds may be the mirror or the folder
+     * of versions, and not the run directory. */
     if (*reason)
         snprintf(a->message, sizeof a->message, "%s", reason);
     else if (a->st == ST_BUSY)
@@ -421,8 +423,8 @@ enum status attempt_run(struct attempt *a, struct error *err)
     return a->st == ST_OK ? check_result(&relays, err) : ST_OK;
 }
 
-/* Stands in for an mpirun that hangs: it sends the ranks an overdue request to stop, and returns true once they have
- * been gone for a while. *seen_at is when they were last alive. */
+/* Watches the ranks directly, in case mpirun hangs. It sends them a stop request that mpirun has not passed on in
+ * time, and returns true once they have been gone for a while. *seen_at is when they were last alive. */
 static bool watch_ranks(struct rank_watch *watch, double *seen_at, double *stop_sent_at)
 {
     const double now = clock_seconds();
@@ -456,7 +458,8 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     }
     end_relayed(&relays, true);
     if (watch) rank_watch_poll(watch);
-    /* The ranks' success counts only if their output has arrived, which a hanging mpirun may have kept. */
+    /* Takes the exit code that the ranks have reported. If mpirun hangs, a success counts only if their output has
+     * arrived, since mpirun may still hold it. */
     const bool is_told = watch && (watch->code > 0 || (watch->code == 0 && (!hangs || relays.out.heard_at)));
     *code = is_told ? watch->code : hangs ? ATTEMPT_HUNG : mpirun_exit_code(mpirun, end.code);
     warn_of_memory(mpirun, *code, relays.errors.error);

@@ -23,7 +23,7 @@ struct attempt {
     const char *run_dir;       /* its status.json has the job's progress and outcome */
     double deadline_s;         /* cluster.deadline */
     bool dry_run;              /* the job writes no status */
-    struct long_wait *storage; /* detects a hung run directory; renewed while that answers */
+    struct long_wait *storage; /* a watchdog that warns if access to the run directory hangs */
     struct host_watch *watch;  /* watches the hosts, and may have the job stopped */
     /* If this is not 0, it is an exit code with which the job may end after its training, and which then counts as a
      * result and not as a failure. */
@@ -34,8 +34,8 @@ struct attempt {
     int code;                     /* mpirun's exit code, or 128 + signal */
     uint64_t step;                /* the last training step; 0 if there was none */
     uint64_t checkpoint;          /* step of the newest checkpoint */
-    uint64_t earlier_checkpoints; /* the sum of the checkpoints' steps of `pretrain` and data.holdout */
-    bool trained;                 /* the run's own training, its pretraining or its first training has begun */
+    uint64_t earlier_checkpoints; /* the newest checkpoint steps of `pretrain` and data.holdout, added up */
+    bool trained;                 /* some training has made a step, be it the pretraining or data.holdout's first */
     double seconds, idle_s;       /* the attempt's time in all, and waiting for a followed log's files */
     char message[600];            /* why the attempt ended */
     bool message_printed;         /* the job has already printed `message` */

@@ -45,7 +45,7 @@ struct args {
     struct common_args common;
     const char *hosts;
     size_t use, per_host, retries, wait;
-    size_t restart_wait; /* replaces `wait` for a restart, unless it is 0 */
+    size_t restart_wait; /* --restart-wait: seconds to wait for hosts at a restart; 0: as `wait` */
     size_t local;        /* the number of ranks on this host; 0 without --local */
     bool print_mpirun, sshd;
 };
@@ -135,8 +135,8 @@ static void add_option(struct launch *l, char *option)
     l->command[2] = option;
 }
 
-/* Adds --restarted to the ranks' command. The job may have been given up for dead and started elsewhere, and its
- * restart must then not take the mirror back from that other job. */
+/* Adds --restarted to the ranks' command, so that they do not take over the mirror from another job. The user may
+ * have taken this job for dead, and started the run elsewhere from that mirror. */
 static void mark_as_restart(struct launch *l)
 {
     static char option[] = "--restarted";
@@ -258,8 +258,9 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
     return attempt_run(a, err);
 }
 
-/* A measure of progress, which stays the same if the job keeps failing at one place. A followed job may
- * write no checkpoint for lack of files, so its passes and its long idle attempts count too. */
+/* Returns a number that grows whenever an attempt has made progress, so that only repeated failures at the same
+ * point use up the retries. It adds up checkpoint steps. A followed job may write no checkpoint while no files
+ * arrive, so its passes and its long idle attempts count too. */
 static uint64_t progress_of(struct launch *l, const struct attempt *a)
 {
     if (!l->settings->follow.enabled) return a->earlier_checkpoints + a->checkpoint;
@@ -280,9 +281,9 @@ static bool failed_with_newcomers(struct launch *l, const struct attempt *a)
     return has_failed && !a->trained && !a->hosts_join && host_watch_blame_newcomers(l->watch);
 }
 
-/* Decides whether the job is started again. Ranks of the previous attempt may hold the run directory's lock until
- * they notice that they are alone. Waiting for them uses up no retry. The lock of a dead rank is waited for by the
- * job itself. */
+/* Decides whether the job is started again. If the attempt found the run directory locked by surviving ranks of the
+ * previous attempt, launch waits for them to end, which uses up no retry. If the lock's owner is dead, the job waits
+ * for the lock itself. */
 static bool tries_again(struct launch *l, const struct attempt *a)
 {
     if (a->owned_run_dir) {

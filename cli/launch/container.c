@@ -69,8 +69,9 @@ static bool is_guard(pid_t pid)
     return n >= program + sizeof arguments && memcmp(words + program, arguments, sizeof arguments) == 0;
 }
 
-/* Whether the process supervises mpirun's daemon (daemon_guard.h) for a job that ends when we do. In our own
- * container all jobs do, however they came in. Elsewhere only our descendants do. */
+/* Whether the process is the supervisor of an mpirun daemon (daemon_guard.h) whose job would die with this process,
+ * and so should be stopped first. If we are a container's main process, that holds for every job in it. Otherwise it
+ * holds only for our descendants. */
 static bool is_our_guard(pid_t pid, pid_t self)
 {
     if (!is_guard(pid)) return false;

@@ -22,8 +22,9 @@ static void nap(void)
     nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
 }
 
-/* The most inherited children that are spared. A process keeps its children across exec. So the `tee` of `mtps
- * launch ... 2> >(tee log)` is a child, and so is whatever a script has started before `exec mtps launch`. */
+/* The most children that are remembered as older than mtps, and so are not killed with a job. A process keeps its
+ * children across exec, such as the `tee` of `mtps launch ... 2> >(tee log)`, or whatever a script has started
+ * before `exec mtps launch`. */
 enum { MOST_INHERITED = 1024 };
 static struct {
     pid_t v[MOST_INHERITED];
@@ -103,8 +104,8 @@ static int supervise(pid_t daemon)
         bool leaves = await_signal() == DAEMON_GUARD_LEAVE;
         if (leaves && !has_announced) announce_leaving();
         has_announced |= leaves;
-        /* SIGTERM to all children of the daemon stops only ranks, since the remote shells that it has started block
-         * that signal. */
+        /* If the host shuts down, asks the ranks to stop by a SIGTERM to all children of the daemon. Its other
+         * children are remote shells, which block that signal. */
         if (leaves ? processes_signal_children(daemon, SIGTERM) : has_ranks(daemon)) {
             had_ranks = true;
             last_seen = clock_seconds();

@@ -128,7 +128,7 @@ static void note_losses(struct host_watch *w, double now)
             join_note_lost(&k->record, now);
         join_note_probe(&k->record, false, now);
         k->is_newcomer = false;
-        k->is_explained = true; /* the caller says why the host was lost */
+        k->is_explained = true; /* suppresses a log line, since the caller reports the lost host */
         if (i < h->n && h->v[i].refuses) k->refused_until = now + REFUSED_PAUSE_S;
     }
 }

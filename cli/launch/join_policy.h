@@ -25,8 +25,9 @@ void join_note_probe(struct host_record *h, bool answers, double now);
 bool join_probe_is_due(const struct host_record *h, double now);
 /* Whether the host has left the job so often that no restart takes it in before join_is_steady() holds. */
 bool join_is_suspect(const struct host_record *h);
-/* Whether the host has answered for long enough to join the job. Two probes suffice at first. From its second loss
- * on, it must answer for the time of ten restarts or a minute, which doubles with each further loss. */
+/* Whether the host has answered probes for long enough to join the job. Two probes suffice, unless it has dropped
+ * out of the job twice. It must then have answered for ten times restart_s, and at least a minute. That time doubles
+ * with each further dropout. */
 bool join_is_steady(const struct host_record *h, double restart_s);
 
 struct job_pace {

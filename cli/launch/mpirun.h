@@ -17,11 +17,12 @@ struct mpirun {
     char self[PATH_MAX]; /* this program, which mpirun runs as its helper on every host */
 };
 
-/* Finds the mpirun of the MPI library that this program has loaded, which is of that kind:
- * the one that MTPS_MPIRUN names, else the one installed with the library, else one in
- * PATH. LAUNCHER_NONE stands for a program whose ranks load the library of their mpirun. It
- * takes the first that suits them (common/net/open_mpi_search.h) unless MTPS_MPIRUN names one.
- * ST_USAGE if there is none, or if it belongs to another MPI. */
+/* Finds the mpirun for the MPI library that this program has loaded, whose type is `kind`. It takes the one that
+ * MTPS_MPIRUN names, else the one installed with the library, else one in PATH.
+ *
+ * `kind` is LAUNCHER_NONE for a build whose ranks load the library that comes with their mpirun. Without
+ * MTPS_MPIRUN, it then takes the first whose library they can load (common/net/open_mpi_search.h). ST_USAGE if there
+ * is no mpirun, or if it belongs to another MPI. */
 enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct error *err) MUST_USE;
 
 struct mpirun_job {

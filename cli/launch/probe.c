@@ -24,7 +24,7 @@ enum { POLL_MS = 20, MARKER_POLL_MS = 200, MARKER_SIZE = 2 * PATH_MAX };
 enum { CONNECTION_TRIES = 3 };
 enum { UNFIT = 126, NOT_FOUND = 127 }; /* exit codes, as those of a shell */
 static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5;
-static const double MARKER_WAIT_S = 5; /* some file systems show a new file late */
+static const double MARKER_WAIT_S = 5; /* a host's wait for launch's test file, which may appear late */
 /* Hosts are used in the order given, so a spare host replaces only one that is slower to answer by so many seconds. */
 static const double SPARE_DELAY_S = 2;
 
@@ -46,7 +46,7 @@ struct probe {
     double started_at, next_at;
     int tries;
     bool lacks_folder;
-    double retry_s; /* the spec's retry_s, or 0 for a host that was left out before */
+    double retry_s; /* how long the host is tried again after failures; 0 if it was unreachable before */
 };
 
 struct round {
@@ -62,7 +62,8 @@ static int check_writable(const char *marker)
 {
     char folder[MARKER_SIZE];
     const char *slash = strrchr(marker, '/');
-    if (!slash || slash == marker) return 0; /* without a folder, launch could not write its test file either */
+    if (!slash || slash == marker)
+        return 0; /* launch itself could not write to the run directory; the job reports that */
     snprintf(folder, sizeof folder, "%.*s", (int)(slash - marker), marker);
     if (access(folder, W_OK) == 0) return 0;
     fprintf(stderr, "it cannot write to %.200s: %s\n", folder, strerror(errno));
@@ -196,7 +197,8 @@ static void conclude(struct round *r, struct host *host, struct probe *p, int co
     double now = clock_seconds();
     close_streams(p);
     p->pid = 0;
-    /* Some remote shells of schedulers carry no output, so silence proves nothing. */
+    /* A host that exits with 0 counts as reachable if it has printed the greeting, or nothing at all, since some
+     * schedulers' remote shells do not forward output. */
     host->reachable = code == 0 && (p->output.has_greeting || !*p->output.said);
     host->refuses = !host->reachable && is_refused(p);
     if (host->reachable) {
@@ -295,8 +297,8 @@ static bool make_marker(const char *run_dir, char marker[MARKER_SIZE])
     return fd >= 0;
 }
 
-/* Admits the hosts that do not see our run directory if no other is reachable. They may share one among themselves,
- * which the job checks. */
+/* If no host is reachable, accepts those whose only fault is that they do not see our run directory. They may share
+ * one among themselves under that path, which the job checks when it starts. */
 static void admit_hosts_with_own_folder(struct round *r)
 {
     for (size_t i = 0; i < r->hosts->n; i++)
@@ -304,7 +306,8 @@ static void admit_hosts_with_own_folder(struct round *r)
     for (size_t i = 0; i < r->hosts->n; i++) r->hosts->v[i].reachable = r->probes[i].lacks_folder;
 }
 
-/* Prepares a round of probes. A name server or a busy host can make that slow, which is not the file system's fault. */
+/* Resets the hosts' states for a round of probes. Looking up names or running ompi_info may be slow, so the watchdog
+ * is told what is awaited, lest it blame the run directory's file system. */
 static void prepare(struct round *r)
 {
     struct hosts *h = r->hosts;

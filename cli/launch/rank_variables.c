@@ -53,8 +53,8 @@ void rank_variables_use_place(const char *place)
     if (address_is(place) && address_parse(place, &parts, NULL) == ST_OK) used_stores |= 1U << parts.store;
 }
 
-/* Variables for proxies and certificates stay: they are no credentials of an object store, and the way to other
- * hosts may need them. */
+/* Variables that apply to all stores, such as those for proxies and certificates, are kept. They are no credentials,
+ * and logging in to other hosts may need them. */
 void rank_variables_drop_unused_keys(void)
 {
     for (size_t i = 0; environ[i];) {

@@ -18,7 +18,9 @@ struct planned_hosts {
     size_t hosts, ranks_per_host;
 };
 
-/* Launch calls these in this order, to choose the variables for its ranks. They change its own environment. */
+/* `mtps launch` calls the next three functions in this order, to choose the environment variables for its ranks. The
+ * first notes an object store that the job uses. The second passes on all variables, for a job with a data command.
+ * The third removes the credentials of unused stores. They change launch's own environment. */
 void rank_variables_use_place(const char *place); /* a path or an address of the job, or NULL */
 enum status rank_variables_send_all(struct error *err) MUST_USE;
 void rank_variables_drop_unused_keys(void);

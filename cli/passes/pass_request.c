@@ -23,7 +23,7 @@ struct letter {
     const struct pass_request *spec;
     char run_dir[PATH_MAX]; /* absolute */
     char request[PATH_MAX + 64], answer[PATH_MAX + 64];
-    bool ran_job; /* a job was run to its end, so every request has been carried out */
+    bool ran_job; /* this process has run a job itself, which has carried out all pending requests */
 };
 
 /* Writes the request for the job. Requests are served in the order of their names, which begin with the time. */

@@ -78,7 +78,7 @@ struct planner {
     struct auto_batch auto_batch;
     double byte_s;
     struct step_setup setup; /* the step model's setup for the job as configured */
-    struct ckpt *resumed;    /* the run's checkpoint, if it has begun */
+    struct ckpt *resumed;    /* the checkpoint that training would resume, or NULL */
     struct estimate estimate;
     struct peak_memory peak; /* the peak memory of the job as configured */
     /* The memory limits if each host has a worker and a server, or a rank for each core. */
@@ -127,7 +127,8 @@ static enum status find_auto_batch(struct planner *p, struct error *err)
     return st == ST_USAGE ? ST_OK : st;
 }
 
-/* Turns a refused hot start into a warning, since the needs of a job can be estimated before its hot start works. */
+/* Turns the error of a missing or unfitting hot start into a warning, since the job's memory and time can be
+ * estimated without it. */
 static enum status excuse_hot_start(enum status st, const struct error *err)
 {
     if (st != ST_NOINPUT && st != ST_MISMATCH) return st;
@@ -360,10 +361,12 @@ static void advise_command(const struct planner *p, size_t hosts)
     printf("mtps%s train", hosts == 1 ? "" : " launch --hosts HOSTS");
     print_option("-c", a->common.config);
     for (size_t i = 0; i < a->common.n_sets; i++) print_option("--set", a->common.sets[i]);
-    /* `mtps launch` starts two ranks on each host, and one of them must be a worker. */
+    /* Resets cluster.servers to auto if it exceeds the hosts. `mtps launch` starts two ranks on each host, one of
+     * which must be a worker, so each host can have only one server. */
     const bool has_too_many_servers = hosts > 1 && p->settings->cluster.servers > hosts;
     if (has_too_many_servers) print_option("--set", AUTO_SERVERS);
-    /* The changes for speed were chosen for the number of hosts that the user asked for. */
+    /* Prints the settings that speed the job up. They were chosen for the number of hosts that the user asked for,
+     * so for a single host only those that help there too are kept. */
     for (size_t i = 1; i < speed->n; i++) {
         if (hosts == 1 && !step_advice_helps_one(speed, i)) continue;
         if (has_too_many_servers && speed->options[i].set == AUTO_SERVERS) continue;
@@ -386,7 +389,8 @@ static void advise_lanes(const struct planner *p, size_t advised_hosts)
     size_t more = settings_lanes_for(p->settings, a->hosts);
     if (used >= cores) return;
     printf("advice            only %zu of %zu cores would be used", used, cores);
-    /* More lanes do not help if there were already enough for twice the advised hosts, and those did not pay. */
+    /* Advises more lanes only if they limit the hosts. If there are already enough for twice the advised hosts, it
+     * was not the lanes that made more hosts useless. */
     const bool lacks_lanes = lanes < smaller(a->hosts, 2 * advised_hosts);
     if (lacks_lanes && more > lanes && !changes_batch && shape.base % more == 0)
         printf(": plan again with --set train.lanes=%zu", more);

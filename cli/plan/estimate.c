@@ -76,7 +76,8 @@ static void add_tables_of_tasks(struct estimate *e, const struct ckpt *resumed, 
     }
 }
 
-/* Sets the bytes of all tables. At train.table_memory, all are taken to shrink or to grow alike. */
+/* Sets the memory and checkpoint bytes of all embedding tables together. For their size at the limit
+ * train.table_memory, all tables are taken to shrink or grow by the same factor. */
 static void sum_tables(struct estimate *e, const struct learnt_sums *sums)
 {
     const uint64_t limit = e->session->spec.settings->train.table_memory;

@@ -5,8 +5,9 @@
 #include "common/base/partition.h"
 #include "common/base/status.h"
 
-/* How the lanes are first divided among the workers. A worker sends one partial sum of gradients, a *part*, for each
- * whole subtree that its lanes form in the tree of sums. */
+/* How the lanes are divided among the workers when a run begins. The lanes' gradients are added in a fixed binary
+ * tree, so that the bits do not depend on that division. A worker sends one partial sum, a *part*, for each whole
+ * subtree that its lanes form. */
 struct first_deal {
     struct range lanes; /* the lanes of the busiest worker (most lanes, then most partial sums) */
     size_t parts;       /* the partial sums of gradients that the busiest worker sends */

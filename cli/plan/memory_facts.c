@@ -91,8 +91,8 @@ static uint64_t count_more_ids(const struct session *s, struct dataset *data)
     return rows && more > 0 ? (uint64_t)more / rows : 0;
 }
 
-/* Replaces *most with the sizes of this source if it has more rows. `data` is NULL if the source has not been
- * opened. */
+/* Finds the largest evaluation, which decides the memory for scoring: it replaces *most with the counts of this data
+ * source, if that has more rows. `data` is NULL if the source has not been opened, and its rows are then estimated. */
 static void add_rows(const struct session *s, struct dataset *data, const struct source_cfg *source,
                      struct scored_rows *most)
 {
@@ -111,9 +111,10 @@ static bool parses_later(const struct session *s)
     return c->follow.enabled || (c->data.valid.source.files.n && !s->valid) || (c->data.eval.files.n && !s->eval);
 }
 
-/* Reads the files again to measure the memory that a full cache has spared this process, but will not spare the job.
- * Publishing and the test of served recommendations read the side tables again. One process alone would need more
- * for the counters than each of several. */
+/* Reads the raw files again to measure memory that this process did not need, because the rows were cached, but that
+ * the job will need: it may parse further rows, or read the side tables for publishing or for testing served
+ * recommendations. Counters are included only in a job of one process, since one process needs more for them than
+ * each of several. */
 static void rehearse(struct memory_facts *f, const struct session *s)
 {
     struct error why;

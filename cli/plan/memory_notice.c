@@ -8,8 +8,9 @@
 #include "common/base/log.h"
 #include "common/base/os/memory_use.h"
 
-/* The bytes of memory that the last notice has named. A command is silent up to three quarters of the least limit
- * that `mtps plan` gives, and the rest is left for the program's code and its small buffers. */
+/* The memory need, in bytes, above which the next notice is logged: the one that the last notice has named. It
+ * starts at three quarters of the smallest limit that `mtps plan` advises, which leaves room for the program's code
+ * and small buffers. */
 static _Atomic uint64_t said_bytes = (uint64_t)PEAK_MEMORY_HOST_MARGIN / 4 * 3;
 
 static void say(uint64_t bytes, const char *what, const char *path, const char *remark)

@@ -55,7 +55,8 @@ static uint64_t writer_bytes(const struct job_sizes *z)
     return smaller(MIB + z->e->file, WRITER_BYTES);
 }
 
-/* The buffers that stay at the leader after a transfer between hosts. */
+/* Returns the bytes of the message buffers that the leader keeps after it has exchanged the dense parameters with
+ * other hosts. 0 if the job has one host. */
 static uint64_t transfer_bytes(const struct job_sizes *z)
 {
     const struct memory_layout *l = z->layout;
@@ -76,7 +77,7 @@ static void fill_server(const struct job_sizes *z, const struct table_bytes *tab
 {
     const struct memory_layout *l = z->layout;
     const uint64_t rows = (tables->learnt + tables->vectors) / l->servers;
-    /* Each shard's heap ends in a huge page that is partly used. */
+    /* Adds the unused rest of the last huge page in each shard's heap. */
     const uint64_t unused = smaller(count_shards(z->e->session, l) * MEM_HUGE_PAGE, rows / 2);
     const uint64_t process = l->is_one_process ? 0 : PROCESS_BYTES;
     out[JOB_PREPARING] = process;
@@ -98,7 +99,8 @@ static uint64_t parsing_bytes(const struct job_sizes *z)
     const size_t parsers =
         smaller(l->threads, dataset_expected_rows(z->e->session->train) / l->workers / (8 * PAGE_ROWS));
     const size_t more = parsers - smaller(parsers, facts->threads);
-    /* Fewer connections to the Parquet reader than threads show that the files cannot be divided further. */
+    /* More threads would open more connections to the Parquet reader, unless the measured run already had fewer than
+     * threads. That shows that the files cannot be divided further. */
     const size_t seen = facts->parquet.connections;
     const size_t connections = smaller(seen, l->threads) + (seen < facts->threads ? 0 : more);
     return larger(facts->preparing, facts->kept) - facts->kept + more * PARSER_BYTES +
@@ -150,8 +152,9 @@ static uint64_t publishing_bytes(const struct job_sizes *z, const struct table_b
     return larger(side, queued + model_n_params(s->model) * sizeof(float));
 }
 
-/* Gives the bytes in each phase of the leader, a worker that also loads and saves. A validation may begin while it
- * still writes a checkpoint. The servers free their vectors before it tests recommendations as they would be served. */
+/* Fills `out` with the memory of the leader in each phase of the job. Beside a worker's memory, it has that for
+ * loading and saving checkpoints, and may validate while it still writes one. Before it tests recommendations as
+ * they would be served, the servers free their tables of vectors, which is subtracted. */
 static void fill_leader(const struct job_sizes *z, const struct table_bytes *tables, uint64_t out[JOB_PHASES])
 {
     const struct estimate *e = z->e;

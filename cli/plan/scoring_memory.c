@@ -33,8 +33,8 @@ static uint64_t activation_bytes(const struct model *m, bool watches)
     return THREAD_BYTES + chunk + (watches ? step_memory_rounding(chunk) : 0) + NET_CHUNK * first_layer * sizeof(float);
 }
 
-/* The bytes of a scorer (worker/eval/scorer.h) that takes so many rows. Only a thread that gets a block holds a page
- * of examples, a batch with its builder, and the batch's embedding rows. */
+/* Returns the memory of a scorer (worker/eval/scorer.h) for so many rows. Threads score blocks of SCORE_BLOCK rows.
+ * Only those that get a block hold examples, a batch and its embedding rows, so few rows need less. */
 static uint64_t scorer_bytes(const struct scoring_sizes *z, uint64_t rows, size_t threads, bool watches)
 {
     const struct model *m = z->s->model;

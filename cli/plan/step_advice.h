@@ -13,8 +13,8 @@
  * with a raised batch. */
 enum { STEP_ADVICE_MIN_STALE_STEPS = 1000 };
 
-/* The changes that may speed a job up, in the order in which they are tried. The automatic batch brings its own
- * message precision and staleness, unless the configuration names them. */
+/* The changes of settings that may speed a job up, in the order in which they are tried. `train.batch_size: auto`
+ * also changes the message precision and the staleness, unless the configuration sets those. */
 enum step_change {
     STEP_CHANGE_NONE,
     STEP_CHANGE_SERVERS,
@@ -35,17 +35,18 @@ struct step_job {
 struct step_advice_spec {
     size_t hosts;
     const char *sets[STEP_CHANGES]; /* KEY=VALUE of each change, or NULL if it is not possible */
-    /* Gives the job as configured, or with the automatic batch. No job is asked for twice. */
+    /* A callback that measures the job on so many hosts, as configured or with `train.batch_size: auto`. It is never
+     * called twice with the same arguments, so it need not cache. */
     enum status (*measure)(void *arg, size_t hosts, bool auto_batch, struct step_job *out, struct error *err);
     void *arg;
 };
 
 struct step_speed {
-    const char *set; /* the change's KEY=VALUE from the spec, or "" */
+    const char *set; /* the KEY=VALUE of the setting that this entry adds, or "" */
     size_t hosts;
     struct step_time time;
     double rows_per_s;
-    double speedup; /* over one process with the same batch */
+    double speedup; /* the speed relative to one process with the same batch size */
 };
 
 enum { STEP_ADVICE_MOST_DOUBLINGS = 10 };
@@ -59,14 +60,15 @@ struct step_advice {
      * that were asked for. */
     struct step_speed by_hosts[STEP_ADVICE_MOST_DOUBLINGS + 2];
     size_t n_by_hosts;
-    /* The entry of `by_hosts` with the most hosts that are 10 % faster than fewer, and keep half of each host's
-     * speed. */
+    /* The entry of `by_hosts` with the most hosts that are worth using: they are at least 10 % faster than the best
+     * smaller number, and their speedup is at least half their number. */
     struct step_speed pays;
 };
 
 enum status step_advice(const struct step_advice_spec *spec, struct step_advice *out, struct error *err) MUST_USE;
 
-/* Returns how many of the hosts that were asked for to use: no more than still speed the job up. */
+/* Returns the number of hosts to advise: those that the user asked for, or fewer if the others would not speed the
+ * job up. */
 size_t step_advice_hosts(const struct step_advice *a);
 /* Whether the change a->options[i], with i > 0, also makes a single process clearly faster. */
 bool step_advice_helps_one(const struct step_advice *a, size_t i);

@@ -68,8 +68,9 @@ struct example_bytes step_memory_longer(struct example_bytes example, uint64_t i
     return (struct example_bytes){example.stored + ids * sizeof(uint64_t), example.batched + ids * BATCH_KEY};
 }
 
-/* Returns the rows of each lane's two shuffle windows (data/prepared/stream/windows.h), of which the second may be
- * of the next epoch. With data.one_pass, several workers also hold a window while they distribute its rows. */
+/* Returns how many rows the worker holds in shuffle buffers (data/prepared/stream/windows.h). Each of its lanes has
+ * two such windows, of which the second may belong to the next epoch. With data.one_pass and several workers, it
+ * also holds rows while it distributes them. */
 static uint64_t window_rows(const struct step_sizes *z)
 {
     const struct settings *c = z->s->spec.settings;
@@ -115,8 +116,8 @@ static uint64_t rounding_of_weights(const struct net *net)
     return 2 * bytes;
 }
 
-/* The bytes that waves_bytes() counts too many: it takes all weights as packed, but those of projected inputs are
- * not. */
+/* Returns the bytes to subtract from waves_bytes(), which counts packed copies of all weights for the matrix
+ * products. The first layer's weights for projected inputs have no such copies. */
 static uint64_t unpacked_bytes(const struct model *m)
 {
     uint64_t rows = 0;
@@ -134,7 +135,8 @@ static enum status trainer_bytes(const struct step_sizes *z, uint64_t *out, stru
     TRY(step_memory_example(s, &example, err));
     TRY(session_caps_expected(s, &caps, err));
     const struct waves waves = waves_choose(s->model, &caps.caps, z->lanes, threads);
-    /* From here on, the capacities are those that a usual batch fills. */
+    /* Lowers the counts of distinct ids from the allocated capacity to what a usual batch has, since only the used
+     * pages take memory. */
     for (size_t i = 0; i < s->schema->n_ids; i++)
         if (!s->schema->features[s->schema->plan->ids[i]].multi)
             caps.distinct[i] =

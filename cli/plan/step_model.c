@@ -95,12 +95,12 @@ static double largest_of(double n)
     return 1.47 * sqrt(log(n)) - 0.68;
 }
 
-/* One message of each worker to each server, and the replies. */
+/* The times of one round trip, in which each worker sends a message to each server, and gets the replies. */
 struct round {
     struct transfer there, back;
     double packing, serve; /* seconds on the threads of a worker, and of a server */
     double copy;           /* processor time in MPI and the kernel */
-    double beside;         /* seconds that the server and `copy` take from each core of a host */
+    double beside;         /* seconds that each core of a host loses to the server and to `copy` */
     double trip;           /* seconds from the first byte sent to the last one received */
 };
 
@@ -117,17 +117,19 @@ static struct round round_of(const struct step_cost *c, const struct step_setup 
     return r;
 }
 
-/* Turns the times of a synchronous step into those of a step with a stale network and stale rows. */
+/* Turns the times of a synchronous step into those of a step with staleness in both the dense parameters and the
+ * embedding rows. Steps then overlap, so the busiest resource sets the step time. */
 static struct step_time overlap_all(struct step_time t, const struct round *r, size_t staleness)
 {
     const double overlap = (double)(staleness + 1);
     t.slowest /= sqrt(overlap);
-    const double limits[] = {t.compute + r->beside + t.slowest,          /* the host's cores */
-                             r->there.worker + r->back.worker,           /* the thread that moves the worker's bytes */
-                             r->there.server + t.serve + r->back.server, /* the server */
+    const double limits[] = {t.compute + r->beside + t.slowest, /* busy time of the host's cores */
+                             r->there.worker + r->back.worker,  /* of the thread that moves the worker's bytes */
+                             r->there.server + t.serve + r->back.server, /* of the server */
                              r->there.server_link + r->back.worker_link, /* the link into a host */
                              r->there.worker_link + r->back.server_link, /* the link out of a host */
-                             (t.step + r->beside) / overlap};            /* the way from one answer to the next */
+                             (t.step + r->beside) /
+                                 overlap}; /* a whole step's latency, with `overlap` steps in flight */
     t.step = 0;
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) t.step = fmax(t.step, limits[i]);
     return t;
@@ -141,8 +143,9 @@ static double idle_s(const struct step_cost *c, double trip)
     return left - fmin(c->building * left, c->build_s);
 }
 
-/* Turns the times of a synchronous step into those of a step with stale embedding rows, whose dense and sparse
- * halves travel apart (common/net/step_halves.h). */
+/* Turns the times of a synchronous step into those of a step in which only the embedding rows are stale. The dense
+ * parameters and the embedding rows then have separate round trips (common/net/step_halves.h), and the worker waits
+ * only for the dense one. */
 static struct step_time overlap_rows(struct step_time t, const struct step_cost *c, const struct step_setup *s)
 {
     struct step_cost of_dense = *c, of_rows = *c;
@@ -153,8 +156,8 @@ static struct step_time overlap_rows(struct step_time t, const struct step_cost 
     const double wait = fmax(idle_s(c, dense.trip - rows.packing), dense.beside);
     t.copy = dense.copy + rows.copy;
     t.wire += 2 * s->latency_s;
-    /* A server takes a step's dense and sparse halves in turn, so the embedding rows must be done before the next
-     * dense half. */
+    /* A server handles a step's dense and embedding messages one after the other, so a step takes at least both
+     * round trips. */
     t.step = fmax(t.compute + t.slowest + wait + rows.beside, dense.trip + rows.trip);
     return t;
 }

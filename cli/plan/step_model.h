@@ -1,6 +1,6 @@
-/* Predicts the time of a step on several hosts, with one worker each, from the costs
- * measured on one host. docs/internals/step.md has the equations and their accuracy.
- * tests/bench/scaling/large_hosts.py applies the limits of a stale network to the times of real ranks. */
+/* Predicts the time of a step on several hosts, with one worker each, from the costs measured on one host.
+ * docs/internals/step.md has the equations and their accuracy. tests/bench/scaling/large_hosts.py applies the same
+ * bounds for steps with staleness to times measured on real ranks. */
 #ifndef MTPS_CLI_PLAN_STEP_MODEL_H
 #define MTPS_CLI_PLAN_STEP_MODEL_H
 
@@ -10,9 +10,9 @@
 /* The cost of the busiest worker's share of a batch. Times are in seconds. */
 struct step_cost {
     double compute_s; /* on a host's cores: batch building, model and gradient sums */
-    /* The parts of compute_s that need no dense parameters, as means over all steps. keys_s is for keys and for
-     * summing the gradients of embedding rows. build_s is for building batches, which only the fraction `building`
-     * of the steps does. */
+    /* The parts of compute_s that need no dense parameters, and so can run while those are awaited, as means over
+     * all steps. keys_s is the time for handling embedding keys and for summing the gradients of their rows. build_s
+     * is that for building batches, which happens only in the fraction `building` of the steps. */
     double keys_s, build_s, building;
     double apply_s;          /* the optimizers on one core: all dense parameters, and this worker's rows */
     double apply_path_s;     /* the time of the optimizers' work on all cores of a host */
@@ -20,8 +20,8 @@ struct step_cost {
     double byte_s;           /* seconds for copying a byte that is in no cache */
     double params;           /* the number of dense parameters */
     double keys, row_floats; /* distinct keys, and the floats of their rows */
-    double shares;           /* all lanes, as a multiple of this worker's lanes */
-    double parts, all_parts; /* dense gradients that this worker sends, and that all do */
+    double shares;           /* the job's lanes divided by this worker's; scales its counts to the whole job */
+    double parts, all_parts; /* partial sums of the dense gradient sent in a step: by this worker, and by all */
 };
 
 struct step_setup {
@@ -30,7 +30,7 @@ struct step_setup {
     double bytes_per_s, latency_s; /* the bandwidth and latency of a host's link, each way */
     size_t staleness;              /* of both the embedding rows and the dense part */
     double synchronous;            /* fraction of steps that run synchronously */
-    bool stale_rows;               /* with a staleness of 0, dense and embedding gradients then travel apart */
+    bool stale_rows;               /* only embedding rows are stale, so with staleness 0 they have their own messages */
     bool bf16;
 };
 
@@ -50,7 +50,7 @@ struct scoring_cost {
     double threads, round_rows;
     double server_threads; /* all threads that a server starts, not only those of a step */
     double byte_s;         /* seconds for copying a byte that is in no cache */
-    /* The remaining members are for one row. */
+    /* The remaining members are costs and counts per scored row. */
     double compute_s;        /* seconds on one core for reading, look-ups and the forward pass */
     double scores;           /* a row's scores that get metrics */
     double block_keys;       /* keys that are distinct in one thread's block of rows */

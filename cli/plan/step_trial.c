@@ -23,12 +23,12 @@ static const double TRIAL_S = 0.5;
 /* The measured times of each step with a full batch, except the first ones, which touch fresh memory. */
 struct samples {
     double compute[MAX_STEPS], apply[MAX_STEPS], apply_path[MAX_STEPS];
-    double of_keys[MAX_STEPS]; /* the part of `compute` for step_cost.keys_s */
+    double of_keys[MAX_STEPS]; /* the part of `compute` that is spent on embedding keys and their gradients */
     double keys[MAX_STEPS], floats[MAX_STEPS];
     size_t n;
     uint64_t full_rows;
-    /* The times of building batches. Threads build those of several steps at once, which the median of all steps
-     * would miss. */
+    /* The times of building batches, kept apart from `compute`. Batches for several steps are built at once, so most
+     * steps build none, and a typical step's time would leave that work out. */
     double build[MAX_STEPS];
     size_t n_builds;
     uint64_t steps, built_steps; /* all steps, and those up to the last build of batches */
@@ -90,7 +90,7 @@ static enum status train(struct job *j, struct range lanes, struct samples *s, s
     const struct trainer_spec spec = {.session = j->session,
                                       .client = j->client,
                                       .threads = j->threads,
-                                      .worker = 1, /* workers 0 and 2 stand for all other workers */
+                                      .worker = 1, /* the measured worker; 0 and 2 hold all other lanes and never run */
                                       .lane_table = {3, before},
                                       .end_step = TRAINER_NO_END};
     struct trainer *t;
@@ -139,7 +139,8 @@ enum status step_trial_copies(double *byte_s, struct error *err)
 static struct step_cost cost_of(const struct session *session, struct first_deal deal, struct samples *s)
 {
     const struct train_cfg *t = &session->spec.settings->train;
-    /* The sample of data.one_pass may have fewer rows than a batch. */
+    /* Scales the measured cost up to a full batch. With data.one_pass only a sample is prepared, which may have
+     * fewer rows than a batch. */
     const double scale = (double)smaller(t->batch_size, dataset_expected_rows(session->train)) /
                          (double)smaller(t->batch_size, dataset_rows(session->train));
     const double deviation = deviation_of(s->compute, s->n);
@@ -188,8 +189,9 @@ static enum status measure(const struct step_trial_spec *spec, struct session *s
     return st;
 }
 
-/* Measures a step with lanes of another size. They need their own model, because the forms of the first layer follow
- * from how often ids repeat in a lane. `view` is a copy of the session. */
+/* Measures a step whose lanes have another number of rows than the session's. That needs a new model, because the
+ * way in which the first layer is computed for each feature depends on how often its ids repeat within a lane.
+ * `view` is a copy of the session. */
 static enum status measure_other_lanes(const struct step_trial_spec *spec, struct session view, struct step_cost *out,
                                        struct error *err)
 {

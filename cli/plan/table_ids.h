@@ -19,7 +19,8 @@ struct table_ids {
         uint64_t ids, occurrences;
     } bins[TABLE_IDS_BINS];
     uint64_t n_vectors; /* the rows of the side table, if the table holds vectors */
-    /* The keys and the occurrences of a step's negatives, which every lane has beside its examples. */
+    /* The distinct keys, and the id occurrences, of the negative items that a step samples. Every lane looks those
+     * up beside its own examples. */
     uint64_t pool_keys, pool_occurrences;
 };
 
@@ -36,7 +37,8 @@ size_t table_ids_negatives(const struct session *s);
 struct key_counts {
     uint64_t keys, floats;
 };
-/* Returns the most keys that so many lanes have in a step, if they share no id until they have all ids of a table. */
+/* Returns an upper bound on the distinct keys that so many lanes have in a step. It assumes that different lanes
+ * share no id, up to the number of ids that each table has. */
 struct key_counts table_ids_most(const struct session *s, const struct table_ids *ids, size_t lanes);
 /* Returns the expected keys of so many examples that are drawn at random, with a step's negatives. */
 struct key_counts table_ids_expected(const struct session *s, const struct table_ids *ids, uint64_t examples);

@@ -15,14 +15,14 @@ enum { MOST_READ_KEYS = 1 << 20 };
 struct counting {
     const char *name;
     const struct table_ids *ids;
-    uint64_t least_times; /* the occurrences with which an id gets a row by the run's end */
+    uint64_t least_times; /* how often an id must occur in one epoch to be admitted by the run's end */
     bool restores;        /* evict.each_epoch restores the loaded rows */
     struct table_rows fresh;
 };
 
 struct loaded_rows {
     uint64_t all;
-    uint64_t in_data, admitted; /* loaded rows that the data has, and would give a row anyway */
+    uint64_t in_data, admitted; /* loaded rows whose id is in the data, and often enough to be admitted anyway */
 };
 
 static struct counting count_fresh(const struct session *s, const struct table_ids *ids, size_t table)
@@ -33,8 +33,8 @@ static struct counting count_fresh(const struct session *s, const struct table_i
                          .ids = &ids[s->tables->source[table]],
                          .least_times = (uint64_t)ceil((double)cfg.admit.min_count / epochs),
                          .restores = cfg.evict.each_epoch};
-    /* Ignores admission where the counts say too little: with data.one_pass they cover only a sample, and items also
-     * occur as sampled negatives. */
+    /* Counts all ids as admitted if their occurrences are underestimated: with data.one_pass only a sample was
+     * counted, and items also occur as sampled negatives. */
     if (s->spec.settings->data.one_pass || c.ids->pool_keys) c.least_times = 0;
     for (size_t i = 0; i < c.ids->distinct; i++) c.fresh.waiting += c.ids->times[i] < c.least_times;
     c.fresh.all = c.fresh.trained = c.ids->distinct - c.fresh.waiting;
@@ -49,8 +49,8 @@ static void add_loaded(const struct counting *c, uint64_t key, struct loaded_row
     loaded->admitted += i != SET_NONE && c->ids->times[i] >= c->least_times;
 }
 
-/* Sets *most to the table's row counts after loading `loaded` and training, unless it is larger already. `waiting`
- * counts the loaded ids that await admission, and that the data lack. */
+/* Computes the table's row counts at the end of a run that loads the rows `loaded` and trains, and stores them in
+ * *most if they are larger. `waiting` counts the loaded ids that await admission, and do not occur in the data. */
 static void keep_larger(const struct counting *c, struct loaded_rows loaded, uint64_t waiting, struct table_rows *most)
 {
     const uint64_t added = c->fresh.all - smaller(loaded.admitted, c->fresh.all);
@@ -68,7 +68,7 @@ struct stored_table {
     struct ckpt *ckpt;
     size_t place;
     uint64_t min_count, min_step;
-    bool is_earlier_run; /* the table's counts of ids add to those of the data */
+    bool is_earlier_run; /* a hot start: its counts of ids for admission add to those of the new data */
 };
 
 /* Returns the index of the checkpoint's table whose name is `name` followed by `ending`, or SIZE_MAX. */
@@ -122,7 +122,7 @@ static void add_stored(const struct counting *c, struct stored_table t, struct t
     t.place = find_stored(t.ckpt, ckpt_table(t.ckpt, t.place)->name, CKPT_WAITING);
     t.min_count = 0;
     if (t.place != SIZE_MAX) waiting = count_stored(c, t);
-    /* An id that awaits admission, and occurs again, is taken to get its row. */
+    /* In a hot start, a loaded id that awaits admission and occurs again in the new data is assumed to be admitted. */
     if (t.is_earlier_run) loaded.all += waiting.in_data - waiting.admitted;
     keep_larger(c, loaded, waiting.all - waiting.in_data, out);
 }

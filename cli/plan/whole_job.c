@@ -72,8 +72,9 @@ static struct planned_training training_of(const struct session *s)
     return t;
 }
 
-/* Measures a pretraining, or the first training of data.holdout. A failure is ignored: training skips a holdout that
- * leaves no rows, and reports any other fault itself. */
+/* Prepares and measures the data of a training that precedes the main one: the pretraining, or with `run`,
+ * data.holdout's first training. A failure is ignored, since training skips a holdout that leaves no rows, and
+ * reports any other fault itself. */
 static enum status measure_earlier(struct whole_job *w, struct settings *s, const struct settings *run, size_t hosts,
                                    struct error *err)
 {
@@ -95,7 +96,8 @@ static enum status measure_earlier(struct whole_job *w, struct settings *s, cons
     return ST_OK;
 }
 
-/* Opens the test rows if it can. A plan may come before its test files, and it must not use up a stream. */
+/* Opens the test rows, and returns false if the run has some that cannot be opened now. Their files may not exist
+ * yet, and reading a stream or a command's output would use it up. */
 static bool open_test(struct session *s)
 {
     const struct source_cfg *eval = &s->spec.settings->data.eval;
@@ -166,8 +168,9 @@ static dev_t device_of(const char *folder)
     return found.st_dev;
 }
 
-/* Returns the bytes of n checkpoints. Large files of counter states are hard links, so the checkpoints of a training
- * have at most two copies of them. On one file system, the first copy is the cache's own. */
+/* Returns the disk space of n checkpoints of one training. Large files of counter states are shared between
+ * checkpoints as hard links, so at most two copies count. The first of them is a link to the data cache's file, if
+ * that is on the same file system. */
 static uint64_t bytes_of_checkpoints(const struct whole_job *w, const struct settings *s, const struct estimate *e,
                                      uint64_t n)
 {

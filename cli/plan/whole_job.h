@@ -18,7 +18,8 @@ struct planned_training {
 };
 
 struct whole_job {
-    /* The job's trainings. They and the members up to `pretraining` are measured in this process. */
+    /* The job's trainings: the main one, data.holdout's first training, and the pretraining. These and the following
+     * members up to `pretraining` are measured in this process. */
     struct planned_training own, holdout, pretrain;
     struct cpu_account prepare_cpu;
     uint64_t log_bytes, side_bytes; /* the sizes of the raw files, and of the side tables */

@@ -69,7 +69,8 @@ static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, 
     return loaded_open_ranked(path, flags | LOADED_ALL_TASKS, now, model, err);
 }
 
-/* Gives the bundle's model the keys that -c and --set may change, and makes the paths of the settings `now` usable. */
+/* Applies to the opened model the settings that -c and --set may change, such as its named scores and markers of
+ * missing values. Without -c, it also resolves the relative paths of `now` against the folder of the bundle's run. */
 static enum status adopt_keys(const struct common_args *common, struct settings *now, unsigned flags,
                               struct mtps_model **model, struct error *err)
 {
@@ -140,7 +141,7 @@ enum status from_bundle_open(const char *path, unsigned flags, const struct comm
     TRY(scratch_folder("bundle", copy, sizeof copy, err));
     enum status st = bucket_copy(path, copy, err);
     if (st == ST_OK) st = open_path(copy, flags, common, model, settings, err);
-    if (st == ST_OK) (*model)->info.path = (*model)->bundle->path = path; /* for messages */
+    if (st == ST_OK) (*model)->info.path = (*model)->bundle->path = path; /* messages name the address, not the copy */
     bucket_name_original(err, st, copy, path);
     version_folder_discard(copy); /* the model stays open without the copied files */
     return st;
@@ -280,7 +281,8 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
     evaluator_drop_meaningless(s, results);
-    if (spec->source->files.v != s->data.train.files.v) /* training files are known to be learnt */
+    if (spec->source->files.v !=
+        s->data.train.files.v) /* no note for the training files, which are plainly not held out */
         log_line(LOG_INFO, "data",
                  "a bundle does not list its training files, so it is unknown whether these "
                  "rows are held out; `mtps eval RUN FILE` checks that");
@@ -387,8 +389,9 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model)) {
         const struct hot_start_cfg *hot = &spec->model->settings->hot_start;
         const double early = like_its_run_early_share(spec->model, &settings, spec->source);
-        /* The files of a hot start may lack earlier days. Recomputing the counters from them, for the few rows that
-         * the stored states already cover, would spoil all other rows. */
+        /* If only a few rows predate the stored counter states of a hot-started model, they are scored with missing
+         * counters. Recomputing the counters from its files, which may lack earlier days, would spoil all other
+         * rows. */
         p.allows_early_rows = hot->given && hot->from && early > 0 && early <= MOST_COVERED;
         continued.as_requests = early == 0 || p.allows_early_rows;
     }

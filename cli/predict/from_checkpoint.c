@@ -14,7 +14,7 @@
 enum {
     STRIPE_VALUES = 1 << 18, /* scores in a stripe, the rows that a worker formats at once: about 3 MB of text */
     MOST_STRIPE_BLOCKS = 64,
-    LEAST_THREAD_BLOCKS = 4 /* a thread's fewest blocks, which repay opening a scan */
+    LEAST_THREAD_BLOCKS = 4 /* the fewest blocks of rows that are worth a thread's start-up cost */
 };
 
 /* What scoring and writing have cost so far, in processor time of the main thread. */
@@ -90,7 +90,8 @@ static enum status put_rows(struct formatter *f, const struct batch *b, const fl
     return ST_OK;
 }
 
-/* Ends the last block, which has fewer than SCORE_BLOCK readable rows, and the unreadable ones behind them. */
+/* Ends the output's last block of rows, which is not full, after adding the empty lines of any unreadable rows at
+ * the end of the data. */
 static enum status end_last_block(struct formatter *f, struct error *err)
 {
     TRY(put_skipped(f, n_skipped_lines(f->prediction), err));
@@ -117,8 +118,8 @@ static enum status format_block(void *formatter, uint64_t block, const struct ba
     return block + 1 == scorer_n_blocks(scoring->data) ? end_last_block(f, err) : ST_OK;
 }
 
-/* Scores and formats a stripe: `length` blocks of rows from block `first` on. Data without rows has one empty
- * stripe. */
+/* Scores and formats this worker's share of a round, a *stripe*: `length` blocks of rows from block `first` on. For
+ * data without readable rows, it only ends the output's one block. */
 static enum status make_stripe(struct prediction *p, size_t first, size_t length, struct error *err)
 {
     const size_t n_blocks = scorer_n_blocks(p->scoring->data);
@@ -177,8 +178,8 @@ static size_t choose_leader_blocks(const struct prediction *p)
     return blocks < 1 ? 1 : (size_t)blocks;
 }
 
-/* Lets each worker score its next blocks of rows, beginning at block `first`, and sets the leader's share of the
- * next round in *leader_blocks. */
+/* Runs one round, in which the workers score consecutive ranges of row blocks from block `first` on, and the leader
+ * writes them. *leader_blocks is the leader's number of blocks, and is updated for the next round. */
 static enum status run_round(struct prediction *p, size_t first, size_t *leader_blocks, struct error *err)
 {
     size_t self = p->team.self, length = self ? p->stripe_blocks : *leader_blocks;

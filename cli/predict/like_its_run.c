@@ -20,7 +20,8 @@ static const char *home_of(const struct mtps_model *m)
     return bundle_text(m->bundle, BUNDLE_HOME, &home, &(struct error){0}) == ST_OK ? home : NULL;
 }
 
-/* Whether the run's stored name leads from the current folder to the bundle's checkpoint, as in a copied project. */
+/* Whether the bundle's run is under the current folder, as in a copied project: its stored run_dir leads from here
+ * to the very checkpoint that the bundle was exported from. */
 static bool has_run_here(const struct mtps_model *m)
 {
     char path[PATH_MAX];
@@ -86,8 +87,8 @@ static double share_before(double time, const struct score_columns *rows)
     return n_early ? (double)n_early / (double)n_rows : 0;
 }
 
-/* Counter states keep the rows of their latest time apart, so a row of that very time does not see itself, and does
- * not count here. */
+/* Only rows strictly before the states' latest time count. The states keep the rows of that time apart, so such a
+ * row would not see its own label. */
 double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
 {
     const struct score_rows_spec spec = {.settings = s, .source = source, .model = m, .joins_files = true};

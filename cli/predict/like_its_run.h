@@ -1,6 +1,8 @@
-/* A bundle that was exported with the defaults has side tables and counter states for requests. Files are still
- * scored as its run would score them: with the present side tables, and without counters that hold a row's own
- * label. */
+/* Scores data files with a bundle in the way that its training run would.
+ *
+ * A bundle with the default export options contains side tables and counter states, which are meant for live
+ * requests. Files are instead joined with the side tables' present files. And their counters are recomputed if the
+ * stored states already include their rows, since a row would otherwise see its own label. */
 #ifndef MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
 #define MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
 

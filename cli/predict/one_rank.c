@@ -56,8 +56,8 @@ static bool is_neutral(const char *word)
     return *word == '-' || is_number || strchr(word, '=') || is_among(word, wrappers);
 }
 
-/* Whether the launcher starts mtps alike on all ranks. `line` is what it has started, up to the name of mtps's
- * command. */
+/* Whether mpirun starts mtps in the same way on all ranks: directly, and not through a shell or an unknown wrapper
+ * that may tell them apart. `line` is the launcher's command line, up to the name of mtps's command. */
 static bool starts_only_mtps(char *line)
 {
     char *rest;
@@ -140,7 +140,7 @@ static bool prints_own_work(struct copies_of_command copies, const char *const *
         warn(copies.work ? EACH_HOST : EVERY_RANK);
     if (!copies.work) return true;
     const bool works = reads_input_of_mpirun(inputs, n_inputs) ? launcher_rank() == 0 : work_claim_take(copies.work);
-    /* The warning has a claim of its own (work_claim.h), so that only one idle rank gives it. */
+    /* The idle ranks race for a second claim (work_claim.h), so that only one of them warns. */
     if (!works && is_one_host && work_claim_take(~copies.work))
         warn("only one of the ranks with the same folder and arguments works");
     return works;
@@ -150,11 +150,13 @@ bool one_rank_works(struct copies_of_command copies, const char *const *inputs, 
 {
     struct stat out;
     const bool prints = output_is_stdout(output);
-    /* A launcher collects the output through a pipe or a terminal, so a file is this rank's own. */
+    /* If stdout is a regular file, a script has redirected this rank's output, so the rank works. A launcher would
+     * collect it through a pipe or a terminal. */
     if (prints && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode)) return true;
     const struct launcher_host host = launcher_host();
     const bool is_one_host = host.size == launcher_size();
-    /* MPICH's ranks on other hosts never learn the command. */
+    /* Under MPICH, ranks on other hosts cannot see mpirun's command line. So with several hosts, no rank relies on
+     * it. */
     if (copies.certainty != COPIES_CERTAIN || (!is_one_host && launcher_kind() == LAUNCHER_HYDRA))
         return !prints || prints_own_work(copies, inputs, n_inputs);
     const bool is_once = is_one_host || hosts_share_files(inputs, n_inputs, output);

@@ -1,6 +1,8 @@
-/* A bundle is scored in one process. If mpirun starts such a command several times, each rank would print all rows.
- * But equal command lines are not equal work: a script may give each rank its own folder, and each host has its own
- * disks. So a rank stays idle only if another one certainly does its work. */
+/* Decides which ranks do the work when mpirun starts a command that scores a bundle. That needs only one process, so
+ * each rank would otherwise print all rows.
+ *
+ * Equal command lines do not prove equal work: a script may give each rank its own folder, and each host has its own
+ * disks. So a rank stays idle only if another one certainly produces the same output. */
 #ifndef MTPS_CLI_PREDICT_ONE_RANK_H
 #define MTPS_CLI_PREDICT_ONE_RANK_H
 
@@ -12,7 +14,7 @@
 enum copy_certainty { COPIES_NONE, COPIES_POSSIBLE, COPIES_CERTAIN };
 
 struct copies_of_command {
-    enum copy_certainty certainty; /* whether other ranks do the same, by the launcher's command */
+    enum copy_certainty certainty; /* how surely other ranks run the same command, by mpirun's command line */
     uint64_t work;                 /* the hash from work_claim_identify() */
 };
 

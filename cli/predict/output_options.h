@@ -12,7 +12,8 @@ struct output_options {
 
 #define OUTPUT_FORMATS_HELP "in the format of its name: .csv, .tsv, .jsonl, each also as .gz or .zst, or .parquet"
 
-/* Rows of a command's table of options. `member` is the output_options in its `struct args`. */
+/* Entries for a command's table of options (cli/options.h), which fill the struct output_options that is `member` of
+ * its `struct args`. */
 #define NO_ESCAPE_FORMULAS_OPTION(member)                                                                              \
     {                                                                                                                  \
         "no-escape-formulas", AS_FLAG(member.escapes_none),                                                            \
@@ -30,7 +31,7 @@ struct output_options {
             .help = "format of standard output, or of a file whose name does not tell it (default: csv)"               \
     }
 
-/* Completes o->form. */
+/* Checks the output options after parsing, and sets the path, quoting and format in o->form from them. */
 static inline enum status output_options_check(struct cli_parser *p, struct output_options *o)
 {
     if (o->escapes_all && o->escapes_none)

@@ -48,7 +48,8 @@ bool work_claim_has_own_input(void)
 {
     struct stat in;
     if (fstat(STDIN_FILENO, &in) != 0) return false;
-    /* mpirun may already have closed its end of the first rank's pipe. */
+    /* On rank 0, any pipe may come from mpirun. The test below cannot tell, since mpirun may already have closed its
+     * end. */
     if (launcher_rank() == 0 && S_ISFIFO(in.st_mode)) return false;
     return !is_file("/dev/null", &in) && !has_open(launcher_ancestors().daemon, "*", &in);
 }

@@ -11,7 +11,8 @@
  * rank. */
 uint64_t work_claim_identify(int argc, char **argv);
 
-/* Whether the standard input is known not to be the one that mpirun has given to this rank. */
+/* Whether this rank certainly has a standard input of its own, such as a file that a script has redirected, and not
+ * the one from mpirun. */
 bool work_claim_has_own_input(void);
 
 /* Claims the work for this rank. Returns false if another rank has claimed it. A rank may repeat its own work. */

@@ -194,8 +194,9 @@ static void warn(UNUSED void *arg, const char *text)
     log_line(LOG_WARN, "data", "%s", text);
 }
 
-/* Checks that the file has the columns of the user's side. Those that only ranking reads may be absent, unless the
- * export has left them out. */
+/* Checks the input columns that no user in the file has a value for, apart from the item's. Such a column only gets
+ * a warning, and is missing when items are ranked. It is an error if it comes from a side table or counter that the
+ * bundle was exported without. */
 static enum status check_context(const struct listing *l, struct error *err)
 {
     const struct mtps_model *m = l->spec->model;

@@ -43,8 +43,8 @@ json_t *run_importance_read(const char *run_dir)
     return json_null();
 }
 
-/* Whether the file is absent, or mtps has written it. An empty file may be waiting for this command's
- * own output, and mtps makes no links. */
+/* Whether RUN/importance.json may be written: it is absent, or mtps has written it. An empty file is kept, since the
+ * shell may have created it for this command's redirected output. A symbolic link is the user's too. */
 static bool may_replace(const char *run_dir)
 {
     char path[PATH_MAX];
@@ -57,8 +57,8 @@ static bool may_replace(const char *run_dir)
     return is_own;
 }
 
-/* Whether the stored importance should stay. A result with other settings must not replace what the same step has shown
- * on the run's own test rows. */
+/* Whether the stored feature importance is to be kept in place of `result`. That is so if it was measured at the
+ * same step with the run's own settings, and `result` with changed ones, such as other test rows. */
 static bool has_better_result(const char *run_dir, const json_t *result)
 {
     json_t *old = run_importance_read(run_dir);

@@ -140,7 +140,8 @@ static double number_at(const json_t *line, const char *key)
     return json_number_value(json_object_get(line, key));
 }
 
-/* into = its value * share + that of from * (1 - share), for numbers that both have. */
+/* Sets each real number of the JSON object `into` to a weighted mean of itself, with the weight `share`, and the
+ * member of `from` with the same name. */
 static void mix(json_t *into, const json_t *from, double share)
 {
     const char *key;
@@ -178,7 +179,8 @@ enum status run_summary_thin(json_t *lines, const char *kind, size_t max, struct
             if (before) merge_lines(line, before, first_step);
             before = line;
             seen++;
-            /* The n lines are merged into `max` groups, and group g ends with line (g + 1) n / max. */
+            /* Divides the n lines evenly into `max` groups, and keeps only the last line of each, into which the
+             * others are merged. */
             if (seen * max / n == (seen - 1) * max / n) continue;
             first_step = number_at(line, "step");
             before = NULL;

@@ -39,8 +39,9 @@ struct shares {
     float last; /* the share in the previous retraining's test, or 0 */
 };
 
-/* Collects the shares of the test rows that one side table has matched, or one feature has filled, in all recent
- * tests. `last` is 1 after a test that has stored no shares. */
+/* Collects, from all recent tests, the share of the rows that side table `name` has matched, or that feature `name`
+ * has filled, as `kind` says. If the previous test is from a release that stored no shares, its share (`last`) is
+ * taken to be 1. */
 static struct shares shares_of(const json_t *tests, const char *kind, const char *name)
 {
     const size_t n_tests = json_array_size(tests);
@@ -62,8 +63,8 @@ static bool has_fallen(const struct shares *s)
     return side_watch_may_be_cut((uint64_t)(s->last * s->tonight.n), (uint64_t)(s->tonight.value * s->tonight.n));
 }
 
-/* Whether the share of test rows in most earlier retrainings is like that in the previous one. Refused retrainings
- * are among them, so not all must agree. */
+/* Whether the share of matched or filled test rows has been stable: in most earlier retrainings it was close to that
+ * of the previous one. Not all must agree, since refused retrainings with broken data are among them. */
 static bool is_steady(const struct shares *s)
 {
     size_t n_alike = 0;
@@ -78,8 +79,9 @@ static bool is_sparse(const struct shares *s)
     return 2 * n_complete < s->earlier.n && !(s->last > MOST && is_steady(s));
 }
 
-/* Whether the side table matches only some test rows, and an unsteady share, so that it may shrink on any day. A
- * table of members also misses rows, those of guests, but its share is steady, or mostly above a half. */
+/* Whether the side table may shrink on any day without being broken, because it has only ever matched a small and
+ * varying share of the test rows. A table of members also misses rows, those of guests, but its share is steady, or
+ * mostly above a half. */
 static bool may_shrink(const struct shares *matched)
 {
     size_t n_most = 0;
@@ -101,8 +103,8 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
               "%s: this side table has far fewer keys than the served one, and matches only "
               "%.3g%% of the test rows, so it may be cut off",
               table->files.v[0], 100 * (double)matched.tonight.value);
-    /* Without earlier tests to compare with, the keys that the table has lost are taken to be as frequent as the
-     * others. */
+    /* A sparse table gets only a warning. Without earlier tests, its former share of matched rows is estimated as
+     * today's divided by `kept`, as if the lost keys had been as frequent as the others. */
     if (matched.earlier.n ? may_shrink(&matched) : matched.tonight.value <= MOST * (float)kept) {
         log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides", doubt.text);
         return false;
@@ -117,8 +119,8 @@ static json_t *of_tonight(const json_t *tests, const char *kind)
     return json_object_get(json_array_get(tests, json_array_size(tests) - 1), kind);
 }
 
-/* Whether a feature's share of filled test rows may fall without a fault, as that of a mostly empty column may. If
- * it has no value at all, that must be explained by a side table of few keys that has lost as many matches. */
+/* Whether a feature may be filled in fewer test rows without a fault, because it has always been mostly empty. If it
+ * is now empty in all rows, a sparse side table must explain that, by having lost at least as many matches. */
 static bool may_vary(const struct shares *filled, const json_t *tests)
 {
     const char *name;

@@ -1,11 +1,13 @@
-/* A side table that is cut off or has lost a column may harm the model too little for the comparison, and would then
- * be served. So a retraining makes the checks of a followed job: that of a table's size (side_watch.h), and the
- * guard's rule `empty_feature`. Both apply only if the current test rows find clearly less in the table than the
- * last test's did. So a lasting change costs one retraining, and is then left to the comparison.
+/* Detects a side table that is cut off or has lost a column. That may harm the model too little to fail the
+ * comparison with the served one, and would then be published.
  *
- * A *sparse* table, such as today's offers, lists only some keys, and may shrink or be empty on any day. So a fall
- * is a fault only if the earlier tests have shown that the table's share is steady or mostly above a half, or that
- * the column is complete or a steady majority. */
+ * So a retraining applies two checks of followed jobs: that of a table's size (side_watch.h), and the guard's rule
+ * `empty_feature`. Both apply only if clearly fewer test rows get values from the table than in the previous
+ * retraining. A lasting change is thus refused once, and then left to the comparison.
+ *
+ * A *sparse* table, such as today's offers, matches only some rows, and may shrink or be empty on any day. So a fall
+ * counts as a fault only if, in the earlier tests, the table matched a steady share of the rows or mostly over half,
+ * or the column was filled in all rows or in a steady majority. */
 #ifndef MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 #define MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 

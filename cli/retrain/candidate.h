@@ -4,7 +4,8 @@
 
 #include "serve/publish/version_writer.h"
 
-/* Makes `dir` a folder of versions with only this one. Its files are linked where they can be. */
+/* Copies the staged version into `dir`, which becomes a folder of versions with only that one. Files are linked
+ * instead of copied where possible. */
 enum status candidate_keep(const struct staged_version *staged, const char *dir, struct error *err) MUST_USE;
 enum status candidate_copy_file(const char *from, const char *to, struct error *err) MUST_USE;
 

@@ -26,9 +26,9 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* the settings of the current run */
     struct promotion promotion;
-    bool is_final;        /* the run is chosen for good; see runs_choose() */
+    bool is_final;        /* no other run is tried if training refuses this one (runs_choose()) */
     bool is_from_scratch; /* it trains from scratch in spite of --hot */
-    uint64_t reissue;     /* the version that was published again without removed ids, or 0 */
+    uint64_t reissue;     /* the version under which the served model was republished after removals, or 0 */
     struct buffer typed;  /* the command line without --hot */
 };
 
@@ -45,8 +45,9 @@ static enum status share_path(struct job *j, char path[PATH_MAX], struct error *
     return ST_OK;
 }
 
-/* At the leader: `out` gets the model that --hot starts from, or stays empty. The served run keeps the model that it
- * began with, since its resume would warn of any other. */
+/* At the leader: `out` gets the path of the model that --hot starts from, or "" if there is none. If the current run
+ * is itself the served one, and is only resumed, that is the model which it began from, since a resume warns of any
+ * other. */
 static void find_source(const struct run_series *runs, char out[PATH_MAX])
 {
     char path[PATH_MAX];
@@ -70,9 +71,10 @@ static enum status load_settings(struct retraining *r, const char *source, struc
     return ST_OK;
 }
 
-/* At the leader: gives the facts that decide whether a retraining may train from scratch instead of by a hot start.
- * They are empty in three cases: the user has set hot_start.from; --force is given, so that no test would guard a
- * model from scratch; or a training from scratch would refuse train.early_stop. */
+/* At the leader: gives the facts from which from_scratch.h decides whether to train from scratch instead of by a hot
+ * start. They are zeros, which keeps the hot start, in three cases: the user has set hot_start.from; --force is
+ * given, so that no test would guard a model from scratch; or train.early_stop would be invalid without the hot
+ * start. */
 static struct scratch_facts scratch_facts_of(const struct retraining *r)
 {
     const struct retrain_config *c = &r->config;
@@ -167,8 +169,8 @@ static enum status train(struct retraining *r, struct error *err)
     return train_current(r, err);
 }
 
-/* Trains again from scratch if the hot start's model was worse and that may help. The servers must have stopped
- * serving. */
+/* Trains a second run, from scratch, if the hot start's model was refused as worse and from_scratch.h has found that
+ * this may help. The servers must have stopped serving. */
 static enum status retry_if_due(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
@@ -240,8 +242,9 @@ static void print_text(const struct retraining *r)
     if (p->outcome == PROMOTION_PUBLISHED) printf("%s is published in %s.\n", r->runs.current, p->options->publish);
 }
 
-/* Returns a hint to try data.shuffle=false, or "". Each hot start after a refusal shuffles the refused days among
- * the later ones. In their order, the last day would set the level of the scores. */
+/* Returns a hint to try data.shuffle=false, or "". After a refusal, the next hot start learns the refused days
+ * shuffled among the later ones, so an unusual day keeps shifting its scores. In the files' order, the last day
+ * would decide their level. */
 static const char *hint_about_order(const struct retraining *r)
 {
     if (!r->config.options.hot || !r->settings->data.shuffle || runs_since_source(&r->runs) < 2) return "";

@@ -10,15 +10,16 @@
 #include "worker/counters/counted_files.h"
 #include "worker/hot/plan/hot_changes.h"
 
-/* The share of learnt rows that may seem missing, since a row whose first label was corrected looks like one that is
- * gone. */
+/* The share of the learnt rows that may be missing from the files before a training from scratch is ruled out. It is
+ * not 0, because a row whose first label was corrected looks like one that is gone. */
 static const double MOST_MISSING = 0.05;
 
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 {
-    /* Chooses after which refusals to train from scratch. That second training is a run too, so this gives the
-     * retrainings 2, 5, 8, ... or 4, 7, 10, ... A broken day may spoil two retrainings: as the test, and as training
-     * rows. */
+    /* After a refusal, trains from scratch only in every third retraining: in the 2nd, 5th, 8th, ... since the last
+     * publication if the hot start repeats learnt rows, and otherwise in the 4th, 7th, 10th, ... (That second
+     * training counts as a run too, hence the 4.) It waits because one broken day may spoil two retrainings: first
+     * as the test, and then as training rows. */
     const bool is_time = f->is_refused ? f->n_unpublished % 4 == (f->repeats_some ? 2 : 0)
                                        : f->repeats_most && f->files.reading == READ_ALL_FROM_ZERO;
     if (!f->n_unpublished || f->follows_scratch || !is_time) return SCRATCH_IS_NEEDLESS;
@@ -28,8 +29,8 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 /* How many of the learnt rows are still in the files, as estimated from the samples. */
 struct found_rows {
     double n_learnt, n_found;
-    double n_unknown;                 /* rows from the learnt period that the model has not learnt */
-    double n_inserted;                /* such unlearnt rows that stand before a learnt row */
+    double n_unknown;                 /* rows from the period that the model was trained on, which it has not learnt */
+    double n_inserted;                /* unlearnt rows that come before a learnt row in the files, and so shift it */
     uint64_t labelled_tasks;          /* a learnt_task_bit() for each task with labels */
     double first_learnt, first_found; /* the times of the first learnt and first found row, or NaN */
 };
@@ -39,7 +40,7 @@ struct search {
     struct fingerprinter *fingerprinter;
     const struct learnt_sample_head *head;
     struct key_set learnt, found;
-    double n_new, n_inserted; /* counts of new and inserted rows, of those that have a fingerprint */
+    double n_new, n_inserted; /* sampled rows that are not learnt, and those of them before a learnt row */
     struct found_rows *out;
 };
 
@@ -101,8 +102,9 @@ static enum status find_rows(const struct session *session, bool only_trained, s
     return st;
 }
 
-/* Whether the record of learnt rows can tell which of them the files still give. Rows that are in the files are lost
- * all the same if `where` no longer selects them. */
+/* Whether the checkpoint's samples of the learnt rows can show that the files still give all of them. They cannot if
+ * they are incomplete, or if the filter `where` has changed, since rows that it no longer selects would be lost
+ * although they are in the files. */
 static bool can_tell(const struct learnt *l, const char *where)
 {
     for (size_t i = 0; where && i < l->n_splits; i++)
@@ -123,8 +125,9 @@ static bool trains_all_parts(const struct schema *s)
     return s->settings->train.optimizer.lr != 0;
 }
 
-/* Checks whether the files still hold the learnt labels. Without times, labels are counted by row number. So if rows
- * have moved, a loss is only a guess. */
+/* Checks whether the files still hold the labels that the model has learnt, by comparing counts of labels. In a log
+ * without times, those counts are kept by row number. So if rows have shifted (`have_moved`), an apparent loss may
+ * be false, and only gets a warning. */
 static enum status survey_labels(const struct session *s, bool have_moved, struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -163,8 +166,9 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     if (!f->holds_rows) return ST_OK;
     if (f->files.reading == READ_NEW_FILES) return survey_labels(s, false, f, err);
     TRY(find_rows(s, false, &rows, err));
-    /* A corrected row comes back as an unlearnt one, and a deleted row does not. The factor 2 allows for the
-     * sample's noise. Once retrainings are refused, a few deleted rows no longer prevent a training from scratch. */
+    /* Missing rows are acceptable if they were corrected, and not deleted. A corrected row reappears as an unlearnt
+     * one, so about as many of those must exist; the factor 2 allows for sampling noise. After a refused retraining,
+     * a few deleted rows are accepted too. */
     const double n_missing = rows.n_learnt - rows.n_found;
     f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt && (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
                     !(rows.first_found > rows.first_learnt);
@@ -174,8 +178,9 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     return survey_labels(s, rows.n_inserted > 2 * n_missing, f, err);
 }
 
-/* Finds how far the hot start repeats learnt rows. A changed model fits the old rows best from scratch, so those
- * count as repeated even if they are skipped. */
+/* Sets f->repeats_some and f->repeats_most, by how many of the old model's learnt rows the hot start trains on
+ * again. If the model has changed, skipped old rows count as repeated too, since it would fit them best from
+ * scratch. */
 static enum status find_repeats(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");

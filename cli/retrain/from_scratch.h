@@ -1,11 +1,12 @@
-/* Decides when `mtps retrain --hot` trains from scratch. Repeating old rows on trained weights overfits, and each night
- * after a refused one would start from the same run, and do the same. The invariants go on from those of
- * worker/counters/file_changes.h, whose decision this one uses:
+/* Decides when `mtps retrain --hot` trains from scratch instead. A hot start that repeats learnt rows overfits, and
+ * after it is refused, each later retraining would start from the same run and fail alike. This module uses the
+ * decision of worker/counters/file_changes.h, and continues the list of invariants there:
  *
- *   6. Nothing that only the checkpoint knows is given up: the files hold the learnt rows and labels, and have lost
- *      no count. Every task has labels, and no part is frozen.
- *   7. Before any refusal, it costs about as much as the hot start would, and surely gives the same counts.
- *   8. A broken day alone costs no second training, and a long outage costs one in three nights.
+ *   6. Training from scratch loses nothing that only the checkpoint knows: the files still hold the learnt rows and
+ *      labels, and all that the counters have counted. Every task has labels, and no part of the model is frozen.
+ *   7. Without a refusal, it is chosen only if it costs about as much as the hot start, and surely gives the same
+ *      counter values.
+ *   8. One day of broken data causes no second training, and a long outage causes one in every third retraining.
  *   9. A refused training from scratch is followed by a hot start, so neither way can block the other. */
 #ifndef MTPS_CLI_RETRAIN_FROM_SCRATCH_H
 #define MTPS_CLI_RETRAIN_FROM_SCRATCH_H
@@ -14,8 +15,8 @@
 #include "worker/session/session.h"
 
 struct scratch_facts {
-    /* The number of runs since the one that the hot start begins from, with the current one; 0 if the run must stay
-     * a hot start. */
+    /* The number of runs after the one that the hot start begins from, the current one included; 0 if training from
+     * scratch is not allowed. */
     uint64_t n_unpublished;
     bool follows_scratch; /* the previous run trained from scratch and was refused */
     bool is_refused;      /* the current hot start was refused; else it has not trained yet */

@@ -1,9 +1,11 @@
-/* If both the test and the newest training rows have lost a task's labels, the model that has learnt the fault wins
- * the comparison. Only the earlier rates can show that, by the guard's rule `label_rate` (worker/guard/rules.h).
+/* Detects that a task's labels have gone missing in both the test rows and the newest training rows. Comparing the
+ * models cannot show that, since the new one has learnt the fault and wins. So the label rate is compared with that
+ * of earlier tests, by the guard's rule `label_rate` (worker/guard/rules.h).
  *
- * A refused retraining costs more than a pass that is set aside, and a holiday must not cost one. So the rate must
- * also have collapsed, and a new rate is believed in its third test. Labels that are all equal are believed only if
- * most earlier tests had such labels too, as when they always arrive days later. */
+ * Refusing a retraining costs more than setting aside a pass of a followed job, and must not happen for a mere
+ * holiday. So the rate must also have collapsed, and a new rate is accepted as normal in its third test. Labels that
+ * are all equal are accepted only if most earlier tests had such labels too, as when labels always arrive days
+ * later. */
 #ifndef MTPS_CLI_RETRAIN_LOST_LABELS_H
 #define MTPS_CLI_RETRAIN_LOST_LABELS_H
 

@@ -1,10 +1,11 @@
-/* If labels sit on the wrong rows, or are inverted, in both the test and the newest training rows, the model that has
- * learnt the fault wins the comparison. The guard's rule `label_signal` (worker/guard/rules.h) shows that: each recent
- * test had labels that its new model could order, but the served model cannot order tonight's.
+/* Detects labels that are on the wrong rows, or inverted, in both the test rows and the newest training rows.
+ * Comparing the models cannot show that, since the new one has learnt the fault and wins. The guard's rule
+ * `label_signal` (worker/guard/rules.h) can: in each recent test the model ranked the labels better than chance, but
+ * the served model cannot rank those of the current test.
  *
- * New ids or a repaired leak have the same effect on the served model. So the labels are doubted only if the new model
- * cannot order them either, or if the served one orders them upside down. A refused test adds no signal to the
- * recent ones, so a change is believed once it has outlasted them. */
+ * New ids or a repaired leak would harm the served model in the same way. So the labels are doubted only if the new
+ * model cannot rank them either, or if the served one ranks them in reverse. A refused test records no ranking
+ * quality, so a lasting change is accepted once the good tests are no longer among the recent ones. */
 #ifndef MTPS_CLI_RETRAIN_MISPLACED_LABELS_H
 #define MTPS_CLI_RETRAIN_MISPLACED_LABELS_H
 

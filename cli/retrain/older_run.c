@@ -43,7 +43,8 @@ static enum status count_other_paths(const struct settings *then, const struct s
     out->in_path_text += is_respelt(then->data.cache, now->data.cache);
     if (!is_respelt(then->hot_start.from, source)) return ST_OK;
     out->in_path_text++;
-    /* The stored path of the hot start may be a link that led to another model when the run began. */
+    /* Another spelling of hot_start.from changes the outcome only if it leads to another model than the run began
+     * from, as a link may by now. */
     out->in_outcome += hot_source_has_changed(now->run_dir, source);
     return ST_OK;
 }

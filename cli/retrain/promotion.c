@@ -75,8 +75,9 @@ static enum status write_file(const struct work *w, const char *name, struct buf
 
 /* ---- whether anything is new ---- */
 
-/* Whether the run has nothing new to publish, as a hot start after files were only deleted, renamed or compressed.
- * With joins, what is new may be in a side table. */
+/* Whether the run's model only repeats the served one, so that there is nothing to publish. That is so for a hot
+ * start that has learnt no new row, as after files were only deleted, renamed or compressed. It never is with joins,
+ * since a side table may have changed. */
 static bool repeats_served_run(const struct work *w)
 {
     const struct run_series *runs = w->p->runs;
@@ -99,8 +100,8 @@ static enum status look_at_served(const struct work *w, struct error *err)
 
 /* ---- the test ---- */
 
-/* Makes the test rows data.eval, but only for a while. Neither the checkpoint nor the compared version may depend on
- * them. */
+/* Sets data.eval to the test rows until detach_test(). That is only temporary, because neither the checkpoint nor
+ * the version to be compared may depend on them. */
 static void attach_test(const struct work *w, bool is_for_export)
 {
     w->settings->data.eval = w->test;
@@ -116,8 +117,8 @@ static void detach_test(const struct work *w)
     w->settings->data.eval_counters = w->trained.eval_counters;
 }
 
-/* Whether the model has learnt a few test rows, at most a tenth. A late label may come as a row of its own, which
- * repeats the view that it belongs to. */
+/* Whether the model has learnt some test rows, but at most a tenth. That happens without a fault if a late label
+ * arrives as a row of its own, which repeats a view that was already learnt. */
 static bool has_learnt_few(struct learnt_share test)
 {
     enum { FEW_ONE_IN = 10 };
@@ -180,7 +181,8 @@ static enum status test(struct work *w, struct error *err)
     return st;
 }
 
-/* Adds the test rows to the seen items and the catalogue. The other counters get them in stage(). Collective. */
+/* For --count-test: adds the test rows to the users' seen items and to the catalogue. The other counters get those
+ * rows in stage(). Collective. */
 static enum status collect_test_rows(const struct work *w, struct error *err)
 {
     struct session *s = w->session;
@@ -211,8 +213,9 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
     return st;
 }
 
-/* Writes the new version where no server sees it yet, for the comparison. Counters that had the test rows would know
- * their outcomes, so only --force adds them at once. */
+/* Writes the new version for the comparison, at a place where `mtps serve` does not see it yet. Its counters lack
+ * the test rows of --count-test for now, since they would leak those rows' labels into the test. Only with --force
+ * are they added at once. */
 static enum status stage_first(void *work, struct error *err)
 {
     struct work *w = work;
@@ -277,8 +280,9 @@ struct folders {
     bool is_shared; /* all workers share the comparison of the models */
 };
 
-/* Whether all workers should share the comparison. Each that compares reads most of both versions, which takes
- * longer than scoring a sample of rows. But each list of a retrieval task searches the whole catalogue. */
+/* Whether all workers should share the comparison of the models, instead of the leader alone. Each would have to
+ * read most of both versions, which for large ones takes longer than scoring a sample of rows. It pays with a
+ * retrieval task, where each recommendation searches the whole catalogue. */
 static bool is_worth_sharing(const struct mtps_model *version)
 {
     return version->info.bytes <= BUNDLE_SMALL || version->settings->retrieve;
@@ -349,8 +353,8 @@ static enum status compare_with(const struct work *w, const char *stand_in, stru
     return st;
 }
 
-/* Compares the new version with the served one. A served version whose counters include today's test rows would know
- * their outcomes, so a copy without those rows takes its place. */
+/* Compares the new version with the served one. If the served version's counters already include today's test rows,
+ * they would leak those rows' labels. Its run is then exported again without them, and that copy is compared. */
 static enum status compare(const struct work *w, struct error *err)
 {
     char copy[PATH_MAX];
@@ -407,8 +411,9 @@ static enum status share_outcome(const struct work *w, enum status mine, struct 
     return crew_tell(w->run->spec->crew, &w->p->outcome, sizeof w->p->outcome, "the verdict", err);
 }
 
-/* Runs `work`, in which the leader writes the unpublished version. Collective. `counts_test` says whether that adds
- * the test rows to the counters, since the other workers read the same files. */
+/* Runs `work`, in which the leader writes the unpublished version, with the other workers helping. Collective.
+ * `counts_test` says whether that adds the test rows to the counters, in which case the helpers must read those rows
+ * too. */
 static enum status lead_staging(struct work *w, packing_work *work, bool counts_test, struct error *err)
 {
     const bool attaches = counts_test && !leads(w->run);

@@ -24,11 +24,12 @@ struct promotion {
     struct job *job;
     struct run_series *runs;      /* the series of runs; open only at the leader */
     struct scratch_facts scratch; /* what decides on a training from scratch (from_scratch.h), at the leader */
-    /* The listener for memory use that replaces the training's, because `mtps plan` does not cover the comparison of
-     * the models. */
+    /* The callback that logs memory needs while the models are compared (cli/plan/memory_notice.h). It replaces the
+     * training's, which is silent about whatever `mtps plan` covers; the plan does not cover the comparison. */
     memory_listener *memory_listener;
 
-    /* A failure that all workers know of. It does not make the training a failed one. */
+    /* ST_OK, or the error of testing or publishing, on which all workers have agreed. The training itself still
+     * counts as successful. */
     enum status status;
     struct error err;
 

@@ -52,8 +52,8 @@ static enum status open_served(struct reissue *g, bool removes, struct error *er
     return take_tables(g, g->served, removes, err);
 }
 
-/* Returns the number that identifies the erasure which the version includes, or 0. Only a version that was exported
- * again for a removal has one. */
+/* Returns the mark of the last erasure (`mtps forget`) that the version reflects, or 0. Only a version that was
+ * exported again to remove ids records one. */
 static uint64_t erasure_of(const struct mtps_model *version)
 {
     uint64_t mark;
@@ -83,7 +83,7 @@ static enum status collect_counted(struct reissue *g, const struct source_cfg *t
     struct carried *erased;
     struct bad_rows bad;
     s->data.eval = *test;
-    s->data.eval_counters = EVAL_COUNTERS_SEPARATE; /* the rows' features are not needed */
+    s->data.eval_counters = EVAL_COUNTERS_SEPARATE; /* only the rows' ids are needed, not their counters */
     bad_rows_init(&bad, &s->data);
     TRY(carried_create(&s->data, s->arena, &erased, err));
     TRY(carried_set_erased(erased, ckpt_erased_ids(g->ckpt), err));
@@ -120,8 +120,8 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec, stru
     return collect_counted(g, test, err);
 }
 
-/* Exports the run with the rows of --count-test, or without them if that fails: removing ids matters more than the
- * newest counts. */
+/* Exports the run again, with the test rows that --count-test had added to its counters. If those cannot be read, it
+ * exports without them and warns, since removing the ids matters more than the newest counts. */
 static enum status export_with_counted(struct reissue *g, const struct export_spec *plain, struct export_result *out,
                                        struct error *err)
 {
@@ -144,7 +144,8 @@ static struct export_spec spec_of_run(const struct reissue *g, const char *dir)
     spec.build = MTPS_BUILD_ID;
     spec.skips_newer_files = true;
     spec.tables = g->tables.v;
-    /* Today's configuration says whether the published versions may hold counter states, such as histories. */
+    /* Whether counter states, such as users' histories, may be published follows today's configuration, and not that
+     * of the old run. */
     spec.with_counters = g->runs->config->written->publish.with_counters;
     spec.recounts_early_rows = g->runs->config->written->publish.recounts;
     return spec;

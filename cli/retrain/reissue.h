@@ -1,6 +1,8 @@
-/* Removals must not wait for a better model. If a retraining publishes nothing, and the served version still has ids
- * that were erased from its run, or items that their side table no longer lists, then that run is exported again.
- * This *reissue* has the same weights, counts and side tables, less those ids. */
+/* Publishes the served model again without removed ids, since a removal must not wait for a better model.
+ *
+ * That is due if a retraining publishes nothing, and the served version still has ids that `mtps forget` has erased
+ * from its run, or items that their side table no longer lists. The run is then exported again. This *reissue* has
+ * the same weights, counter states and side tables, less those ids. */
 #ifndef MTPS_CLI_RETRAIN_REISSUE_H
 #define MTPS_CLI_RETRAIN_REISSUE_H
 

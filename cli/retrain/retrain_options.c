@@ -44,7 +44,7 @@ static const struct cli_option options[] = {
      .help = "stop the training after this step, with a checkpoint and exit code 75"},
     SERVERS_OPTION(o.servers),
     {RETRAIN_LAUNCHED_OPTION, AS_FLAG(o.is_launched)},
-    {"restarted", AS_FLAG(o.is_restart)}, /* for mtps launch: see mirror_spec.yields */
+    {"restarted", AS_FLAG(o.is_restart)}, /* set by mtps launch; the job then never takes over a mirror */
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -88,8 +88,8 @@ static void add_text(struct arena *a, struct common_args *to, const char *key, c
     to->sets[to->n_sets++] = set;
 }
 
-/* Loads the user's configuration. Its keys under hot_start may be meant for later retrainings, and would be refused
- * without a model to start from. */
+/* Loads the user's configuration. Keys under hot_start are invalid without a model to start from, but may be meant
+ * for later retrainings with --hot. So a failed load is repeated with a placeholder for hot_start.from. */
 static enum status load_written(struct retrain_config *c, struct error *err)
 {
     struct common_args args;

@@ -26,7 +26,8 @@ char *run_note_read(const char *dir, const char *name)
     struct error why;
     runs_path(path, dir, name);
     if (file_read_all(path, &note, &n, 1 << 16, &why) == ST_OK) return note;
-    /* A run whose whole folder is unreadable gets one warning elsewhere, and not one for each file. */
+    /* Warns only if the file is there but cannot be read. If the run's whole folder is unreadable, that gets one
+     * warning elsewhere. */
     if (file_exists(path)) presence_warn(&why, "without this note, the run may be repeated, even after a rollback");
     return NULL;
 }
@@ -77,7 +78,8 @@ bool run_note_find_place(const char *run, const struct settings *s, char out[PAT
         runs_path(out, folder, stored);
     else
         memcpy(out, stored, PATH_MAX);
-    /* Without the working folder, a relative path may lead to the versions of somebody else. */
+    /* A relative path is usable only if the run's working folder is known. From another folder, it may lead to
+     * another job's versions. */
     return has_folder || !is_relative;
 }
 

@@ -62,8 +62,9 @@ static enum status take_lock(struct run_series *r, struct error *err)
     return error_hint(err, st, "wait for it to finish");
 }
 
-/* Notes the size and the number of the training files, which show that a log has grown without preparing it for the
- * last run. Objects count as empty, and the training reports missing files. */
+/* Sets r->train_bytes to the total size and number of the training files. That shows cheaply whether the log has
+ * grown since the last run, without parsing it. Files in object storage count as empty, and missing files are left
+ * for the training to report. */
 static void measure_files(struct run_series *r, const struct source_cfg *source)
 {
     const char **files = NULL;
@@ -76,7 +77,8 @@ static void measure_files(struct run_series *r, const struct source_cfg *source)
     snprintf(r->train_bytes, sizeof r->train_bytes, "%" PRIu64 " in %zu\n", sum, n);
 }
 
-/* Sets r->test_name to a hash of the test files' first bytes. The test reports any file that cannot be read. */
+/* Sets r->test_name to a hash of the test files' first bytes, which identifies them. Unreadable files are skipped,
+ * since the test itself reports them. */
 static void name_test(struct run_series *r, struct settings *s)
 {
     const char *pattern = r->options->test, **files = NULL;
@@ -103,8 +105,8 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
     return run_note_write(run, "settings", r->settings, err);
 }
 
-/* Renews the stored hash of the settings in the newest run and the served one, so that the same command still finds
- * them after an upgrade. */
+/* Updates the hash of the settings that the newest run and the served one have stored, if another release of mtps
+ * has computed it differently (older_run.h). The same command then still recognises them after an upgrade. */
 static enum status renew_notes(const struct run_series *r, struct retrain_config *c, struct error *err)
 {
     char newest[PATH_MAX];
@@ -252,8 +254,8 @@ static bool is_abandoned(const struct run_series *r)
            !lock_is_held(r->current);
 }
 
-/* Whether the current run began otherwise than a new one would: as a hot start although --hot is not given, or,
- * unless it is published, from another run than r->source. */
+/* Whether the current run has started from another model than a new run would, and so must not be resumed. It was a
+ * hot start although --hot is not given now, or it is unpublished and began from another run than r->source. */
 static bool has_other_source(const struct run_series *r)
 {
     char path[PATH_MAX];
@@ -266,7 +268,8 @@ static bool has_other_source(const struct run_series *r)
     const char *from = then->hot_start.from ? then->hot_start.from : "";
     const char *slash = strrchr(from, '/');
     snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
-    /* The user's own hot_start.from may be the link `served`, whereas --hot names the run behind it. */
+    /* Tells the user's own hot_start.from from that of --hot. Both may lead to the same run, but the user's may name
+     * the link `served`, whereas --hot names the run itself. */
     const bool is_own = same_place(from, r->own_source) && same_place_name(from, r->own_source);
     const bool began_hot = file_is_same(path, r->options->runs) && !is_own;
     const bool is_same = is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
@@ -299,8 +302,8 @@ static bool seems_to_be_todays(const struct run_series *r)
             (runs_is_published_here(r, r->current) && older_run_differs_in_spelling(r->current, r->config)));
 }
 
-/* Prepares the current run to resume. An unfinished one will store today's spelling of its paths in its checkpoints,
- * so its file `settings` gets today's hash. */
+/* Prepares the current run to resume. If it is unfinished, its file `settings` gets the hash of today's
+ * configuration, whose paths may be spelt differently, since its next checkpoints will store that spelling. */
 static enum status resume_current(const struct run_series *r, struct error *err)
 {
     char result[PATH_MAX];

@@ -30,28 +30,30 @@
 #define RUNS_CURRENT "current"
 #define RUNS_COPIES "copies"
 #define RUNS_CANDIDATE "candidate" /* a run's folder for a version that was not published */
-#define RUNS_UNCOUNTED "uncounted" /* a run's folder for the export of reissue_without_test() */
+#define RUNS_UNCOUNTED "uncounted" /* a run's subfolder for the served model, exported without the test rows */
 
 /* The opened folder of runs. Callers may read the first five members, and `number`. */
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* the served run's directory; empty if none has been published */
-    /* The run directory of the newest published version, or empty. If that run is damaged, `source` takes its place. */
+    /* The run directory of the newest version that is still published, or empty. If that run is damaged, it is set
+     * to `source`. */
     char live[PATH_MAX];
-    /* The run that a new one takes its erasures from, and with --hot its model. It is an earlier run than `served`
-     * after a rollback, or if that is damaged. */
+    /* The run directory from which a new run inherits its erased ids, and with --hot its model. That is usually
+     * `served`, but an earlier run after a rollback, or if `served` is damaged. */
     char source[PATH_MAX];
     uint64_t version; /* the newest version at --publish */
 
-    const struct retrain_options *options;                        /* borrowed */
-    struct retrain_config *config;                                /* borrowed */
-    uint64_t number;                                              /* the current run's number */
-    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's text of a run's files so named */
+    const struct retrain_options *options; /* borrowed */
+    struct retrain_config *config;         /* borrowed */
+    uint64_t number;                       /* the current run's number */
+    char settings[PATH_MAX + 80], train_bytes[48],
+        test_name[24];      /* today's contents for a run's files of these names */
     char damaged[PATH_MAX]; /* a damaged run that would have been `source`, or empty */
-    bool is_unverified;     /* the hot start has yet to verify the embedding rows of `source` */
+    bool is_unverified;     /* `source` may be damaged: its embedding rows are checked only when loaded */
     bool has_lost_source;   /* the hot start has found the embedding rows of `source` damaged */
     bool is_new;            /* this command has begun the current run */
-    bool is_rolled_back;    /* the version of the run `served` has been removed */
+    bool is_rolled_back;    /* the user has rolled back, by removing the version that the run `served` made */
     const char *own_source; /* the model that the configuration names for the first retraining, or "" */
     double began;
     struct lock *lock; /* the folder's lock, or NULL */
@@ -62,15 +64,16 @@ struct run_series {
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 
-/* Chooses the last run if it seems to have today's settings and files, and otherwise removes old runs and begins
- * another. Only the training can tell for sure whether the run resumes, or whether the checkpoint of its hot start
- * is intact. So unless *is_final, runs_begin() follows if the training refuses with ST_MISMATCH. */
+/* Chooses the run to train: the last one if it seems to have today's settings and data files, and otherwise a new
+ * one, after removing old runs. The training may still refuse that choice with ST_MISMATCH, if the run cannot resume
+ * or its hot start's checkpoint is damaged. The caller then calls runs_begin(), unless *is_final is set. */
 enum status runs_choose(struct run_series *r, bool *is_final, struct error *err) MUST_USE;
 /* After a training has failed on a file: replaces r->source, the run to start from, by an older run if it is
  * damaged. Returns whether it has. */
 bool runs_replace_damaged_source(struct run_series *r);
-/* Begins the next run. If that would be refused just as the last one was, it returns ST_MISMATCH and leaves the
- * training's error in *err. */
+/* Begins a new run, after the training has refused the one from runs_choose(). If that was already new, and would
+ * start from the same model, another would be refused alike. It then returns ST_MISMATCH, and leaves the training's
+ * error in *err. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
 
 /* Begins a further run in the same retraining, and keeps the refused one. */
@@ -98,7 +101,7 @@ enum status runs_find_version(const struct run_series *r, struct served_version 
 enum status runs_announce(const struct run_series *r, const struct served_version *version, struct error *err) MUST_USE;
 enum status runs_mark_served(const struct run_series *r, struct error *err) MUST_USE;
 
-/* Returns the version number for exporting the run of the newest version again (reissue.h). */
+/* Returns the next free version number, for publishing the served model again without removed ids (reissue.h). */
 uint64_t runs_next_reissue(const struct run_series *r);
 /* Notes in the run that it is being exported again as this version (reissue.h), before that is written. */
 enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err) MUST_USE;
@@ -108,21 +111,22 @@ enum status runs_note_reissue(const char *run, uint64_t version, const char *id,
 struct destination;
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX]);
 
-/* Note the time of the current run's latest test row, and give the latest of all runs, or NaN. An erasure also
- * covers the rows that were only tested before it, which a later retraining will learn. */
+/* runs_note_test() records the time of the current run's latest test row, and runs_tested_until() returns the latest
+ * of all runs, or NaN. An erasure must cover the rows up to that time, since a later retraining will train on rows
+ * that were only tested so far. */
 enum status runs_note_test(const struct run_series *r, double last, struct error *err) MUST_USE;
 double runs_tested_until(const struct run_series *r);
-/* Whether today's test files seem to be those of an earlier run, so that they have not joined the log yet; and
- * whether the served version has counted them. */
+/* runs_has_known_test(): whether today's test files seem to be those of an earlier run, and so have not been added
+ * to the training log yet. runs_has_counted_test(): whether the served version's counters already include them. */
 bool runs_has_known_test(const struct run_series *r);
 bool runs_has_counted_test(const struct run_series *r);
 
 bool runs_is_in_series(const char *run);
 /* Returns the time of the latest test row of all runs of `mtps retrain` in the folder that has this run, or NaN. */
 double runs_tested_beside(const char *run);
-/* Calls `visit` for `run`. If that is a run of `mtps retrain`, it does so under the lock of its folder of runs, and
- * then also for each other run there that has a checkpoint, after removing any refused version. ST_BUSY if a
- * retraining is running. */
+/* runs_visit_with_others() calls `visit` for `run`. If that is a run of `mtps retrain`, it locks the folder of runs,
+ * and also visits each other run there that has a checkpoint, with `is_other` set. Refused versions that the runs
+ * have kept are removed first. ST_BUSY if a retraining is running. */
 typedef enum status runs_visitor(void *arg, const char *run, bool is_other, struct error *err);
 enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg, struct error *err) MUST_USE;
 

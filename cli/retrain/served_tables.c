@@ -17,7 +17,7 @@ struct table_work {
     struct raw_join *listed; /* today's keys; NULL if the files cannot be read */
     bool is_whole;
     struct raw_join *unfiltered; /* today's keys without `where`, or NULL */
-    size_t n_hidden;             /* served keys that only `where` drops */
+    size_t n_hidden;             /* served keys that today's files still have, but that the filter `where` drops */
     struct key_set viewed;       /* items that stay in the catalogue without a row in the side table */
 };
 
@@ -73,8 +73,9 @@ static bool has_shrunk(size_t before, size_t now)
     return now + 1 < before && side_watch_may_be_cut(before, now);
 }
 
-/* Gives ST_DATA if the table of items looks broken. Short-lived items leave in great numbers, but others take their
- * places. If most leave, their spelling has changed. */
+/* Gives ST_DATA if today's side table of items looks broken: it has shrunk a lot, or lacks over half of the served
+ * items. Short-lived items leave in great numbers, but new ones keep the table's size. If most are gone, the
+ * spelling of their ids has probably changed. */
 static enum status check_whole(const struct table_work *t, struct error *err)
 {
     const struct lookup_keys *keys = &t->served->keys;
@@ -104,8 +105,9 @@ static enum status find_viewed(struct table_work *t, struct error *err)
 
 /* ---- one table ---- */
 
-/* Warns that the rows kept from a broken side table may have erased ids. A version has only the hash of a key of
- * several columns, which does not show the ids in it. */
+/* Warns that an erasure may be incomplete, if a broken side table has a key of several columns. Its served rows that
+ * today's files lack are kept, and the version stores only a hash of such a key, which does not show whether it
+ * includes an erased id. */
 static void warn_of_kept_rows(const struct table_work *t)
 {
     const size_t n = count_unlisted(t) - t->n_hidden;
@@ -190,7 +192,8 @@ static enum status take_table(const struct served_tables_spec *spec, size_t join
     return st;
 }
 
-/* Whether the version has this side table. A run that replaces a damaged one may have other joins than the version. */
+/* Whether the served version contains side table `join`, with the same key as `cfg`. It may not if its run is
+ * damaged, and an older run with other joins is exported in its place. */
 static bool has_table(const struct mtps_model *m, size_t join, const struct join_cfg *cfg)
 {
     const struct data_cfg *data = &m->settings->data;

@@ -1,6 +1,6 @@
-/* The side tables for exporting the served model again (reissue.h). No test guards that export, and today's files may
- * be the very reason why the retraining was refused. So every value comes from the served version, and the files only
- * say which keys leave:
+/* Makes the side tables for exporting the served model again without removed ids (reissue.h). That export is
+ * published without a test, and today's files may be the very reason why the retraining was refused. So all values
+ * are copied from the served version, and today's files only help to decide which keys are removed:
  *
  *   - an item that its table no longer lists, unless the table looks broken;
  *   - an erased id (serve/export/erased_sides.h). */
@@ -14,7 +14,8 @@
 struct served_tables {
     struct export_table *v; /* [data.n_joins]; they borrow from the served model */
     size_t n_removed;       /* the removed keys of all tables */
-    /* Why some items stay although their table no longer lists them, or ST_OK. The tables can be used all the same. */
+    /* ST_OK, or the error that explains why items that their side table no longer lists were kept, such as a table
+     * that looks cut off. The tables are usable in either case. */
     enum status doubt;
     struct error why;
     struct arena arena;
@@ -23,7 +24,7 @@ struct served_tables {
 struct served_tables_spec {
     const struct mtps_model *served;
     const struct data_cfg *data; /* the data settings of the run that is exported */
-    bool removes;                /* keys are removed; otherwise no file is read */
+    bool removes;                /* whether to remove keys; if not, the served tables are used and no file is read */
     struct erased_ids erased;    /* the ids erased since that run was trained */
 };
 /* Makes the side tables for exporting the served model again (reissue.h). Close out->arena also after a failure. */

@@ -27,7 +27,8 @@ bool stored_run_may_have_checkpoint(const char *run_dir)
         runs_path(manifest, runs_path(step, folder, names[n]), "MANIFEST.json");
         may = is_step(names[n]) && presence_may_exist(manifest);
     }
-    /* A link may lead to a disk that is not mounted. */
+    /* If the folder gave no list but its name exists, it may be a link to a disk that is not mounted, which may have
+     * checkpoints. */
     if (!names) may |= lstat(folder, &(struct stat){0}) == 0;
     mem_free(names);
     return may;

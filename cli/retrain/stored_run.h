@@ -10,9 +10,9 @@
 bool stored_run_may_have_checkpoint(const char *run_dir);
 /* Whether the run has an undamaged checkpoint. The training reports any other failure, which may be temporary. */
 bool stored_run_is_whole(const char *run);
-/* Whether all but the embedding rows of a run are undamaged, so that a hot start can verify those as it loads them.
- * False for a run that may be exported again for a removal (reissue.h), because that also happens after a retraining
- * that has loaded nothing. */
+/* Whether checking the run's embedding rows can be left to the hot start that loads them, because the rest of its
+ * checkpoint is undamaged. False for a run with erased ids or a catalogue: it may be exported again for a removal
+ * (reissue.h), even by a retraining that has never loaded it. */
 bool stored_run_leaves_only_rows_to_verify(const char *run);
 bool stored_run_has_erased_ids(const char *run);
 /* Gives ST_NOINPUT if the run's model may exist but cannot be read. A damaged model passes, and so does an intact

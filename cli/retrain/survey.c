@@ -142,8 +142,9 @@ static double mean_label(const struct sample *s, size_t task, struct range rows,
     return sums.n >= EVIDENCE_LEAST_ROWS ? sums.labels / sums.weight : (double)NAN;
 }
 
-/* Returns the task's boost, as struct label_arrival defines it: the mean row_weight of the labels, over that of the
- * rows whose label is 0. */
+/* Returns the factor by which the task's row weights favour its positive labels (struct label_arrival): the mean
+ * row_weight, weighted by the labels, divided by the mean row_weight of the rows with label 0. NaN without row
+ * weights. */
 static double boost_of(const struct sample *s, size_t task, struct range rows)
 {
     double labels = 0, weighted_labels = 0, n_zeros = 0, weighted_zeros = 0;
@@ -169,8 +170,9 @@ struct survey {
     json_t *tests;           /* the earlier tests, the oldest first */
 };
 
-/* Returns the time at which the log really ends. Devices whose clocks are ahead put a thin tail of rows into the
- * test's period. The log goes on into a part of that period only if it has half as many rows there as the test. */
+/* Returns the time at which the training log really ends. Its latest row would mislead, since devices whose clocks
+ * are ahead put a thin tail of rows into the test's period. So a part of that period counts as covered only if the
+ * log has at least half as many rows there as the test. */
 static double find_log_end(const struct survey *v)
 {
     const struct sample *log = &v->log, *test = &v->test;
@@ -219,8 +221,9 @@ static void copy_to_other_names(json_t *values, const struct settings *s, const 
     json_decref(was);
 }
 
-/* Renames the tasks in the descriptions of all tests. Their file keeps the served model's names until a retraining
- * with hot_start.rename is published, because that retraining may be refused. */
+/* Converts the task names in the recorded tests between the served model's names and those after hot_start.rename,
+ * as `to` says. The file keeps the served model's names until the renaming retraining is published, since it may be
+ * refused. */
 static void rename_in_tests(json_t *tests, const struct settings *s, const struct run_series *runs, enum task_names to)
 {
     static const char *const keys[] = {"labels", "arrived", MISPLACED_LABELS_KEY};
@@ -263,9 +266,10 @@ static json_t *describe_test(const struct survey *v)
                      json_real(v->period.first), "last", json_real(v->period.last), "labels", labels, "arrived");
 }
 
-/* Finds an earlier test's rows in the training log, for the labels that they have by now. Without times, only the
- * last test can be found: it is the end of the log. Files that the run does not read are unchanged, so their tests
- * keep what an earlier retraining has found. */
+/* Records in an earlier test which share of its labels had arrived at the time, by comparing its mean labels with
+ * those that its rows now have in the training log. The rows are found by their period. Without times, only the last
+ * test can be found, as the end of the log. If the rows are in files that this run does not read, those are
+ * unchanged, and the earlier finding stays. */
 static void look_up_test(const struct survey *v, json_t *test, bool is_last)
 {
     const struct time_span period = period_of(test);
@@ -342,8 +346,9 @@ static struct point rate_of(struct label_sums sums, bool is_binary)
                           .rows = (float)sums.n};
 }
 
-/* Returns a task's label rates in the tests, of which the current one is the last of v->tests. They store means, so
- * a regression task's rates are estimated from the size of the log's labels. */
+/* Returns a task's rates of nonzero labels in the current test, which is the last of v->tests, in the earlier tests,
+ * and in the newest training rows. Tests store only the mean label, so a regression task's rates are estimated from
+ * the typical size of the log's nonzero labels. */
 static struct label_rates rates_of(const struct survey *v, size_t task)
 {
     const struct sample *log = &v->log;
@@ -435,8 +440,9 @@ static double usual_mean(const json_t *tests, const char *task)
     return n ? means[(n - 1) / 2] : (double)NAN;
 }
 
-/* Estimates the value of a positive label in the files that the run has not read. It takes the larger of two
- * estimates, since labels that had not arrived make either too low. */
+/* Estimates the mean value of a task's positive labels in the files that the run has not read: from the earlier
+ * tests, and from the current one. It takes the larger estimate, since labels that had not yet arrived make either
+ * too low. */
 static double label_size(const struct survey *v, const struct unread_rows *unread, size_t task)
 {
     const struct task_cfg *t = &v->settings->tasks[task];
@@ -473,7 +479,8 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
         json_t *tonight = describe_test(&v);
         broken_tables_describe(s->eval, tonight);
-        /* With --force, the present labels are the norm from now on. */
+        /* With --force, this test is recorded without any ranking quality. Later tests are then not doubted for
+         * falling short of earlier ones (misplaced_labels.h). */
         if (runs->options->force) json_object_set_new(tonight, MISPLACED_LABELS_KEY, json_object());
         st = survey_labels(&v, tonight, out, err);
     }
@@ -483,8 +490,8 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
     return st;
 }
 
-/* Labels are doubted only if the settings are those of the served run. Others may have retired a task's best
- * feature, or have given its label another meaning. */
+/* Checks for misplaced labels only if the settings are those of the served run. Other settings may have removed a
+ * task's best feature, or changed its label, which would look like that fault. */
 enum status survey_signals(const struct settings *s, const struct run_series *runs, const struct label_signal *signals,
                            struct error *err)
 {

@@ -5,15 +5,17 @@
 
 #include "data/prepared/learnt/slots.h"
 
-/* An iterator over the synthetic rows. A zeroed struct has none. */
+/* An iterator over synthetic rows that stand in for the files which a retraining does not read again. A zeroed
+ * struct has no rows. */
 struct unread_rows {
     const struct learnt_slots *record;
     const double *sizes; /* by task: the value of a positive label, which `record` lacks */
     uint64_t n;
-    uint64_t n_given, slot, row; /* `row` counts within the current slot of `record` */
+    uint64_t n_given, slot, row; /* rows given so far; the current time span or file of `record`; the row in it */
 };
 
-/* Returns an iterator that borrows both arguments. The sizes may be filled in later. */
+/* Returns an iterator over synthetic rows for the learnt rows that `record` summarises. It borrows both arguments,
+ * so `sizes` may be filled in later. */
 struct unread_rows unread_rows_of(const struct learnt_slots *record, const double *sizes);
 double unread_rows_positive_share(const struct unread_rows *u, size_t task);
 /* Gives the time and the labels of the next row, which must exist, and moves on by `stride` rows. */

@@ -242,7 +242,8 @@ static enum status require_score(const struct settings *s, struct error *err)
 enum status goal_check_keys(const struct goal_args *args, const struct settings *s, struct error *err)
 {
     if (!args->goal) return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
-    /* data.group is checked first, because a hint can then supply the other keys. */
+    /* data.group is checked first. Only the user can name that column, and once it is set, a hint can give a whole
+     * command that supplies the other missing keys. */
     TRY(require_key(s->data.group.text, "data.group",
                     "name the column of users or requests, as in --set data.group=user", err));
     TRY(require_score(s, err));

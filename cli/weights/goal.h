@@ -27,7 +27,8 @@ struct measure {
     enum measure_kind kind;
     size_t k;    /* the cutoff of nDCG */
     double sign; /* 1 if more is wanted, and -1 if less is */
-    /* A constraint's bound: it asks for sign * change >= sign * bound. */
+    /* For a constraint: the worst allowed change of the metric from the baseline. The constraint holds if sign *
+     * change >= sign * bound. */
     double bound;
     bool relative; /* the bound is a share of the baseline's value */
 };
@@ -46,7 +47,8 @@ struct goal {
     const char *baseline_name;
     size_t baseline;
     bool baseline_is_task;
-    /* The metrics: that of the goal, then those of the constraints, then those of the tasks that are only reported. */
+    /* The metrics to compute: first the goal's, then one for each constraint, and then those of other tasks, which
+     * are only reported. */
     struct measure *measures;
     size_t n_measures, n_constraints;
     size_t n_tried;             /* so many measures, from the first on, are computed in every trial */

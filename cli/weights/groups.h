@@ -26,7 +26,8 @@ enum status groups_open(const struct goal *goal, size_t n_measures, const struct
                         struct groups **out, struct error *err) MUST_USE;
 void groups_close(struct groups *g);
 
-/* The groups that count in a metric, and its value under the baseline (NaN if none does). */
+/* groups_count() returns the number of groups for which a metric is defined, and groups_baseline() the metric's
+ * value under the baseline ranking, or NaN if there is no such group. */
 size_t groups_count(const struct groups *g, size_t measure);
 double groups_baseline(const struct groups *g, size_t measure);
 

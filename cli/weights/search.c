@@ -10,13 +10,13 @@
 #include "common/math/fmath.h"
 
 enum {
-    ROUNDS = 10,                 /* rounds that spread trials over the ranges; as many more close in on the best */
+    ROUNDS = 10,                 /* rounds of trials spread over all ranges; as many more search near the best */
     LEAST_GROUPS = GROUPS_FOLDS, /* groups that the goal and each constraint need */
     ALL_FOLDS = GROUPS_FOLDS,
     DIGITS = 3 /* significant digits in which the tried values of a range differ */
 };
-/* How far from the best trial the first round that closes in on it searches, as a share of a range, and the decay of
- * that distance. */
+/* The second half of the search tries points near the best trial so far. Its first round reaches FIRST_REACH of each
+ * parameter's range from that trial, and each later round multiplies the distance by REACH_DECAY. */
 static const double FIRST_REACH = 0.3, REACH_DECAY = 0.7;
 /* How far from the middle of a range the evenly spread trials lie, as a share of it. It is more than a half, so that
  * some lie on its ends. */
@@ -171,7 +171,8 @@ static void add_configured(struct searching *w)
     s->n_trials = 1;
 }
 
-/* Adds trials until there are `end`, within `reach` of a centre; NULL is the middle. */
+/* Adds trials until there are `end`. Their points are spread evenly within `reach` of `centre` in each parameter, on
+ * a scale from 0 to 1. A NULL centre is the middle of the ranges. */
 static void add_trials(struct searching *w, size_t end, const double *centre, double reach)
 {
     struct search *s = w->search;

@@ -25,7 +25,7 @@ struct search {
     size_t n_trials;
     double *params;         /* [n_trials, n_params] */
     struct fold_sums *sums; /* [n_trials, goal->n_tried] */
-    double *bounds;         /* [goal->n_tried] the constraints' bounds, as absolute changes */
+    double *bounds;         /* [goal->n_tried] each constraint's bound, with relative ones made absolute */
     /* The chosen trial. If none meets the constraints, this is the one that comes closest. */
     size_t chosen;
     bool feasible;

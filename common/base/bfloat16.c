@@ -39,7 +39,7 @@ ALWAYS_INLINE void narrow(size_t n, const float *x, uint16_t *restrict y)
 NARROWING_CLONES
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {
-    enum { LINE = 32, AHEAD = 1024 }; /* in elements of y */
+    enum { LINE = 32, AHEAD = 1024 }; /* a cache line and the prefetch distance, in elements of y */
     size_t at = 0;
     for (; at + AHEAD + LINE <= n; at += LINE) {
         PREFETCH(x + at + AHEAD);

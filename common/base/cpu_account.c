@@ -14,7 +14,7 @@ static _Thread_local struct {
     enum cpu_use use;
     enum cpu_growth growth;
     uint64_t since_ns;
-    double share; /* the current loop iteration's size as a fraction of its largest; 0: it has no bound */
+    double share; /* the parallel_for() iteration's size, as a share of its limit; 0: no limit */
 } self;
 
 static uint64_t used_ns(clockid_t clock)

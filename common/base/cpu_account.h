@@ -17,19 +17,19 @@ enum cpu_use {
 enum cpu_growth {
     CPU_DIVIDED,  /* the work grows, and the hosts that have it divide it; threads begin with this */
     CPU_LOCAL,    /* like CPU_DIVIDED, and known to move no data between the hosts */
-    CPU_REPEATED, /* the work grows, and each host that has it does all of it */
+    CPU_REPEATED, /* the work grows with the job, and is not divided: each host repeats all of it */
     CPU_CAPPED    /* the work does not grow with the rows, or a large job skips it or takes a sample */
 };
 
 struct cpu_account {
     double serial_s, capped_s; /* seconds of serial work: what grows with the job, and what does not (CPU_CAPPED) */
     double pooled_s, waiting_s;
-    /* The parts of serial_s and pooled_s that have a certain enum cpu_growth. */
+    /* The parts of serial_s and pooled_s that were marked CPU_LOCAL, CPU_REPEATED or CPU_CAPPED, as their names say. */
     double local_serial_s, repeated_serial_s, repeated_pooled_s, capped_pooled_s;
     /* The seconds of the longest *piece*: one iteration of parallel_for(), which no threads can share. */
     double longest_s;
-    double unbounded_s; /* seconds of the longest parallel_for() iteration whose size grows with the job */
-    double bounded_s;   /* seconds of the slowest loop iteration of bounded size, scaled to that bound */
+    double unbounded_s; /* seconds of the longest parallel_for() iteration that has no size limit */
+    double bounded_s;   /* the longest size-limited iteration's seconds, scaled up to its full size */
 };
 
 void cpu_account_open(void);

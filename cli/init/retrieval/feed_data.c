@@ -5,8 +5,8 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* Whether the user gets an additional, longer history of items. It serves the mean of content vectors, which needs
- * more items to show a taste than a mean of trained embeddings does. */
+/* Whether the user's history keeps more items than usual. The mean of content vectors needs more items to show a
+ * taste than a mean of trained embeddings does. */
 static bool has_long_history(const struct guess *g)
 {
     return g->retrieval->order && feed_has_content(g);

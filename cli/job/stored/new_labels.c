@@ -61,8 +61,8 @@ static const char *name_of_column(struct arena *arena, const char *column)
     return name;
 }
 
-/* The length of NAME in NAME=LABEL, or 0. Comparisons such as `a==b`, `a>=b` and `a = b` have no name.
- * A name has no dot, because that would divide its key. */
+/* Returns the length of NAME in an added task's NAME=LABEL, or 0 if the text has no name, as with the comparisons
+ * `a==b`, `a>=b` and `a = b`. A name cannot have a dot, since it becomes a part of the dotted key tasks.NAME. */
 static size_t name_length(const char *text)
 {
     const size_t n = strcspn(text, "=.");
@@ -113,7 +113,8 @@ static void put_member(struct settling *x, const struct added_task *t, const cha
     key_changes_put_text(keys, arena_printf(x->arena, "%s.%s", t->key, name), text);
 }
 
-/* Loads the new run's configuration with further keys. Early stopping may not suit a new task yet, so it is left out. */
+/* Loads the new run's configuration as derived so far, with the further keys `more`, to inspect it. train.early_stop
+ * is removed, since it may be invalid until it has been adapted to the new tasks. */
 static enum status probe(const struct settling *x, const struct key_changes *more, struct settings **out,
                          struct error *err)
 {
@@ -212,9 +213,9 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
     for (size_t i = 0; i < optional->n; i++) TRY(push(x->arena, &columns, optional->v[i], err));
     qsort((void *)columns.v, columns.n, sizeof *columns.v, by_text);
     key_changes_put_texts(&x->keys, "data.optional_columns", columns.v, columns.n);
-    /* Freezes the old weights, since nothing would keep an old task without labels intact while the shared layers
-     * move. That does not apply to lr, whose tasks share nothing, and where a new one has its weights in the old
-     * tables. */
+    /* Freezes the old weights if tasks are added, since training the shared layers would spoil an old task that has
+     * no labels any more. The model lr is exempt: its tasks share no weights, and those of a new task lie in the old
+     * tables, which must so stay trainable. */
     x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && !preset_lacks_embeddings(&s->model);
     if (x->found.is_frozen) key_changes_put(&x->keys, ONLY_NEW, arena_printf(x->arena, "%llu", TASK_COLUMNS_WHOLE_RUN));
     const char *typed = key_changes_typed_scalar(x->arena, x->spec->typed, ONLY_NEW);
@@ -236,8 +237,8 @@ static enum status settle_absent(struct settling *x, struct error *err)
 
 /* ---- losses and early stopping ---- */
 
-/* Lets a sample of the rows choose the added tasks' losses, by giving the tasks their short form. With `tells`, this
- * logs the choices that will stay. */
+/* Infers the added tasks' losses from a sample of the rows, by loading the configuration with each task in its short
+ * form, NAME: LABEL. With `tells`, it logs the inferred losses, except where the command line sets one. */
 static enum status ask_rows(struct settling *x, bool tells, struct settings **out, struct error *err)
 {
     struct key_changes more = {.arena = x->arena};
@@ -280,8 +281,8 @@ static enum status settle_losses(struct settling *x, struct error *err)
     return st == ST_OK ? arena_status(x->arena, "tasks", err) : st;
 }
 
-/* Makes early stopping follow the first new task if the old ones have no labels, or if no metric suits the mean of
- * all. */
+/* Makes early stopping monitor the first added task, if an old task has no labels any more, or if it monitored the
+ * mean over binary and regression tasks, which share no metric. */
 static void settle_early_stop(struct settling *x)
 {
     static const char *const of_amounts[] = {"mae", "rmse", "xauc", "gxauc"};
@@ -304,10 +305,12 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     for (size_t i = 0; i < typed->n_sets; i++)
         if (strstr(typed->sets[i], "each_epoch")) return false;
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
-    const struct settings *begun = x->spec->begun; /* a resume keeps this choice, even with other epochs */
+    const struct settings *begun =
+        x->spec->begun; /* a resumed run keeps its first decision, even if its epochs change */
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
-    /* The embeddings restart only with whole epochs, since an unfinished one would keep only a part of the rows, and
-     * not in a linear model, which has nothing else that could learn. */
+    /* The embeddings are reset before each epoch only if the last epoch is whole, since they would otherwise end up
+     * trained on a part of the rows. Nor are they in a linear model, which has no other weights to keep what earlier
+     * epochs have taught. */
     const bool ends_with_epoch = s->train.epochs == floor(s->train.epochs) && !s->train.has_max_steps;
     return ends_with_epoch && !preset_lacks_embeddings(&s->model) && shape_counted_epochs(s, false) > 1;
 }
@@ -330,8 +333,9 @@ static void settle_epochs(struct settling *x)
 
 /* ---- own embeddings ---- */
 
-/* Gives the added tasks embeddings of their own (own_dim) if the run starts from imported vectors. Those do not say
- * which tasks they were trained for, so only the command shows which tasks are new. */
+/* Gives the added tasks embeddings of their own (own_dim) if the run starts from imported vectors. A usual hot start
+ * does so by comparing the tasks with the checkpoint's. Imported vectors have no tasks, so only the command line
+ * shows which are new. */
 static enum status settle_own_dims(struct settling *x, struct error *err)
 {
     struct settings *s = NULL;
@@ -383,8 +387,8 @@ void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels
     struct buffer names = {0};
     for (size_t i = 0; i < found->unlabelled.n; i++)
         buffer_printf(&names, "%s%s", i ? ", " : "", found->unlabelled.v[i]);
-    /* Rows with only the new labels are a deliberate way to freeze the old weights. If only some old labels are
-     * absent, that may be a mistake, and gets a warning. */
+    /* If the rows lack the labels of all old tasks, the user probably means to freeze the old weights, and gets only
+     * a note. If they lack just some, that may be a mistake, and gets a warning. */
     const bool is_meant = found->is_frozen && !found->keeps_some;
     if (names.n && !(is_meant && spec->typed->verbosity < 0))
         log_line(is_meant ? LOG_INFO : LOG_WARN, "hot", "the rows have no labels of %s, so %s", names.text,

@@ -88,8 +88,8 @@ static const char *common_format(const struct next_run *next)
     return first;
 }
 
-/* Gives a source the new files, and keeps its other keys. The format of a stored data frame says nothing about the
- * new files. */
+/* Points a data source at the new files, and keeps its other keys. Its format follows the new files' names. If those
+ * show none, the old format stays, unless it was that of a data frame stored by Python. */
 static void replace_files(const struct next_run *next, const char *source, const struct list_cfg *old,
                           struct key_changes *keys)
 {
@@ -120,7 +120,8 @@ void next_run_start(const struct next_run *next, const struct settings *old, con
     if (!next->n_files) return;
     const struct data_cfg *d = &old->data;
     replace_files(next, "data.train", &d->train.files, keys);
-    /* Test rows that were a part of the old files become a part of the new ones. */
+    /* If the old run took its test or validation rows from its training files, by a filter, the new run takes them
+     * from its new files. */
     if (are_same_files(&d->eval.files, &d->train.files) && !key_changes_typed(later, "data.eval.files"))
         replace_files(next, "data.eval", &d->eval.files, keys);
     if (are_same_files(&d->valid.source.files, &d->train.files) && !key_changes_typed(later, "data.valid.files"))
@@ -331,14 +332,15 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     return ST_OK;
 }
 
-/* Starts from the configuration file that the user has given. The command line may have keys for tasks that are yet
- * to be added, so its keys are left out unless the file does not load without them. */
+/* Uses the configuration file that the user has given, in place of the old run's. It is loaded without the command
+ * line's keys, which may refer to tasks that are not added yet. They are included only if it does not load without
+ * them. */
 static enum status take_own_config(struct opening *o, struct error *err)
 {
     struct key_changes keys = {.arena = o->keys.arena};
     o->config = o->typed->config;
     key_changes_put_text(&keys, "hot_start.from", o->next.source);
-    if (!o->next.n_files && !o->next.n_tasks) return ST_OK; /* the file may be a pipe */
+    if (!o->next.n_files && !o->next.n_tasks) return ST_OK; /* nothing needs the file yet, and it may be a pipe */
     if (key_changes_load(&keys, o->config, &o->old, err) == ST_OK) return ST_OK;
     if (o->next.n_files) key_changes_put_texts(&keys, "data.train.files", o->next.files, o->next.n_files);
     key_changes_add(&keys, o->typed->sets, o->typed->n_sets);

@@ -40,8 +40,9 @@ size_t next_run_stem(const char *name);
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err) MUST_USE;
 
-/* Appends the keys that name the old model, what is loaded of it, and the new rows. A data source whose files the
- * command line `later` sets is left to that. `old` is read only if there are new rows. */
+/* Appends the configuration keys that name the old model (hot_start.from), what is loaded of it (hot_start.mode),
+ * and the new data files. A data source keeps its files if the command line `later` sets them itself. `old`, the old
+ * run's settings, is read only if there are new files. */
 void next_run_start(const struct next_run *next, const struct settings *old, const struct common_args *later,
                     struct key_changes *keys);
 

@@ -7,7 +7,8 @@
 #include "cli/job/stored/new_labels.h"
 #include "common/config/tree/flow.h"
 
-/* Python trains with all files in one argument. No more than MAX_FILES fit into its 128 KiB. */
+/* Limits of the command's lists. Python later passes all training files in one command-line argument, which Linux
+ * limits to 128 KiB, so there can be no more than MAX_FILES. */
 enum { MAX_KNOWN = 4096, MAX_FILES = 32768 };
 enum part { PART_ALL, PART_INHERITED, PART_START };
 
@@ -52,7 +53,7 @@ static const struct cli_syntax command_line = {.options = options,
 struct answer {
     struct key_changes keys;
     struct new_labels found;
-    const char *unpublished; /* the old run's folder of versions, or NULL */
+    const char *unpublished; /* the old run's folder of versions, if publishing there was switched off; or NULL */
 };
 
 static enum status derive(const struct args *a, const struct settings *old, struct answer *out, struct error *err)

@@ -17,7 +17,7 @@
 /* The run from which a hot start begins. */
 struct source_run {
     const char *folder, *config;
-    struct settings *settings; /* settings_destroy; NULL if the source has no readable configuration */
+    struct settings *settings; /* its stored settings, for settings_destroy(); NULL if unreadable */
 };
 
 static struct source_run open_source(const struct settings *now, struct arena *arena)

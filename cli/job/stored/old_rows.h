@@ -13,7 +13,7 @@ struct old_rows {
     struct list_cfg old;  /* the patterns of the old files, as seen from the current folder */
     struct list_cfg both; /* the patterns of the old and the new files */
     const char *where;    /* chooses the old and the new rows in `both`; NULL for all rows */
-    bool is_loose;        /* the runs differ in both files and filter, so `where` may choose further rows */
+    bool is_loose;        /* `where` may also select rows of neither run, as their files and filters both differ */
     const char *labelled; /* an added task that has positive labels in the old rows, or NULL */
 };
 

@@ -28,8 +28,8 @@ struct search {
 
 typedef bool folder_test(const struct search *x, const char *folder);
 
-/* Whether the stored run_dir leads from `folder` to the run. A path with ".." would do so from many folders, so it
- * counts only for the likely one. */
+/* Whether the run may have been started in `folder`, because its stored relative run_dir leads from there to the
+ * run. A run_dir with ".." would do so from many folders, so it is tested only for x->likely. */
 static bool has_run(const struct search *x, const char *folder)
 {
     char path[2 * PATH_MAX];
@@ -89,9 +89,9 @@ static bool try_near_run(const struct search *x, folder_test *test)
     return try_folder(x, x->likely, test) || try_above(x, x->run, test) || try_above(x, x->real_run, test);
 }
 
-/* Opens a checkpoint that records the training files, if their paths are relative: only then can they identify the
- * folder that the run was started in. Until a run has a checkpoint, that of the first training of data.holdout
- * serves. */
+/* Opens the run's checkpoint, whose record of the training files can show in which folder the run was started. That
+ * works only if their paths are relative, so it returns false otherwise. If the run has no checkpoint yet, it opens
+ * that of data.holdout's first training. */
 static bool open_checkpoint(struct search *x)
 {
     char first[PATH_MAX];
@@ -122,7 +122,9 @@ static bool find(struct search *x)
     read_recorded(x->run, recorded);
     if (try_near_run(x, has_run)) memcpy(by_run, x->found, sizeof by_run);
     const bool agree = file_is_same(recorded, *by_run ? by_run : x->likely);
-    /* A run that has been copied together with its data files uses the copies. */
+    /* If the recorded folder is not the one that the run's location suggests, the run may have been copied. A folder
+     * that has the run's training files wins, and the one near the run is tried first, so copied data files are
+     * preferred. */
     if (!agree && open_checkpoint(x) &&
         (try_folder(x, by_run, has_same_rows) || try_folder(x, recorded, has_same_rows) ||
          try_near_run(x, has_same_rows)))

@@ -24,7 +24,8 @@ enum status run_home_find(const struct run_home_spec *spec, struct run_home *out
 /* Gives the folder in which a run, or the run that has this checkpoint, was started. For any other path it is the
  * current folder. */
 enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err) MUST_USE;
-/* Records the folder in which the checkpoint's run was started, if it is known, in the folder of a merged copy. */
+/* For a merged copy of a checkpoint, which has no run directory: records in the folder `copy` where the checkpoint's
+ * run was started, if that is known. Its relative paths start there. */
 enum status run_home_pass_on(const char *checkpoint, const char *copy, struct error *err) MUST_USE;
 /* Makes the relative paths of a checkpoint's settings start at the folder in which its run was started. */
 enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err) MUST_USE;

@@ -6,7 +6,8 @@
 
 /* Makes the relative patterns of all sources start at `folder`, and likewise the scripts of their commands. */
 void stored_keys_anchor_sources(const struct settings *s, const char *folder, struct key_changes *out);
-/* Makes the relative paths that the command line has given start at `folder`. */
+/* Appends keys that resolve the relative paths from the command line against `folder`, so that they keep their
+ * meaning after a change of the working folder. */
 void stored_keys_anchor_typed(const struct settings *s, const char *folder, struct key_changes *out);
 
 /* Lets each condition with newest() find its cutoff again, in place of the one that the run has found. */

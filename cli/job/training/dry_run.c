@@ -86,7 +86,8 @@ static enum status decide(struct trial *t, struct error *err)
     return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
 }
 
-/* Decides the first training of data.holdout. A run that resumes already has it, unless it now holds out other rows. */
+/* Makes the decisions of data.holdout's first training, if that training would run, which *is_decided tells. It
+ * would not if the run resumes and has already begun it, unless other rows are now held out. */
 static enum status decide_first(struct trial *run, bool *is_decided, struct error *err)
 {
     const struct settings *s = run->job.settings;

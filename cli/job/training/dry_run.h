@@ -1,5 +1,5 @@
-/* Decides all trainings of a command (decide.h), and runs none. Both functions are collective, and the
- * leader has locked the run directory. */
+/* Makes the decisions (decide.h) of all trainings of a command, with its pretraining and data.holdout's first
+ * training, but trains nothing. Both functions are collective, and the leader has locked the run directory. */
 #ifndef MTPS_CLI_JOB_TRAINING_DRY_RUN_H
 #define MTPS_CLI_JOB_TRAINING_DRY_RUN_H
 

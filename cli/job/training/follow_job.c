@@ -33,11 +33,11 @@ struct shared_plan {
     bool configures;
     uint64_t lanes;
 };
-/* What all ranks know of a stage (worker/follow/stage.h) once the leader has waited for the data that the model is
- * built from. */
+/* What the leader tells all ranks when a stage (worker/follow/stage.h), a period with one configuration, can begin.
+ * It has then waited for the first data, from which the model is built. */
 struct shared_start {
     bool ready, postponed, over; /* if none is set, the leader is still waiting */
-    bool settles;                /* the stage is postponed because the log's first file changes the settings */
+    bool settles;                /* the stage ends early, to infer settings from the log's first file */
     struct text_list columns;
     uint64_t pass;
     const char *hot;
@@ -74,9 +74,9 @@ struct following {
     struct postponed_change change;
     struct journal *journal;
     struct prometheus *prometheus;
-    struct hot_start_cfg wanted_hot_start; /* a copy of wanted->hot_start, which a stage may adapt */
+    struct hot_start_cfg wanted_hot_start; /* the configured hot_start settings, saved since a stage may change them */
     struct stage stage;
-    char first_file[PATH_MAX]; /* the log's first file if it changes the settings; set before INTAKE_END */
+    char first_file[PATH_MAX]; /* the log's first file, if settings must be inferred from it; set before INTAKE_END */
 };
 
 /* Gives every rank the leader's value, as codec_parse() does, or the leader's failure. */
@@ -342,13 +342,14 @@ static void close_stage(struct following *g)
 static bool changes_settings(void *following, const char *path)
 {
     struct following *g = following;
-    /* A model that was pretrained keeps its features. */
+    /* A pretraining has already fixed how the features are read, so the log's first file changes nothing then. */
     if (g->wanted->pretrain.settings || !from_rows_has_own_vectors(g->wanted, path)) return false;
     snprintf(g->first_file, sizeof g->first_file, "%s", path);
     return true;
 }
 
-/* Gives all ranks the settings that they would have if the log's first file had been there at the job's start. */
+/* Infers the open settings of vector features from the log's first file, which has arrived after the job began, and
+ * gives them to all ranks. They are then the same as if the file had been there from the start. */
 static enum status settle_by_first_file(struct following *g, struct error *err)
 {
     struct job *j = g->j;
@@ -377,11 +378,12 @@ static enum status open_journal(struct following *g, struct error *err)
     TRY(train_check_job(g->wanted, err));
     TRY(stage_open_journal(&g->request, &g->journal, err));
     TRY(prometheus_open(g->wanted, g->f->run.publisher, &g->prometheus, err));
-    /* Lanes may grow only after an orderly stop, so that a kill never changes the bits. */
+    /* Lets the job raise its lanes for more workers only if it was last stopped in order. Other lanes change the
+     * bits, and a job that was killed must give the same model as one that was not. */
     const struct journal_record *stop = journal_last(g->journal, RECORD_STOP),
                                 *pass = journal_last(g->journal, RECORD_PASS);
     if (stop && (!pass || stop->n > pass->n)) g->request.n_workers = j->crew.n_workers;
-    char directory[PATH_MAX]; /* for `mtps passes`, which may start the job again */
+    char directory[PATH_MAX]; /* the working folder, recorded so that `mtps passes` can start the job there */
     const char *publish = g->wanted->follow.publish;
     if (!publish && g->request.replay) publish = "";
     const struct journal_record start = {.kind = RECORD_START,
@@ -392,7 +394,8 @@ static enum status open_journal(struct following *g, struct error *err)
     return journal_add(g->journal, &start, err);
 }
 
-/* Records an orderly stop in the journal. A failure only means that the next start cannot raise the number of lanes. */
+/* Records in the journal that the job has stopped in order, which allows the next start to use more lanes. So a
+ * failure to write it is only a warning. */
 static void record_stop(struct journal *journal)
 {
     struct error why;
@@ -424,8 +427,8 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     enum status st = job_agree(j, j->leader ? open_journal(&g, err) : ST_OK, "opening the journal", err);
     for (bool again = true; st == ST_OK && again;) {
         st = run_stage(&g, &again, result, err);
-        /* Writes the metrics first: closing a stage ends its reported waits, which the next start may have to go on
-         * with. */
+        /* Writes the Prometheus metrics before the stage is closed, since that clears the waits that they report,
+         * and the job may still be waiting for the same things when it starts again. */
         if (g.prometheus) prometheus_write(g.prometheus);
         const bool settles = st == ST_OK && g.start->settles;
         close_stage(&g);
@@ -437,8 +440,8 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     journal_close(g.journal);
     text_set_close(&g.change.files);
     TRY(st);
-    /* If no file of the log has had the needed columns, the job fails, so that a mistake in their names does not
-     * look like a success. */
+    /* If the job still awaits a file with the columns that its configuration needs, it fails. Otherwise a misspelt
+     * column name would look like a success. */
     bool fits_no_file = g.change.active && g.change.why.text[0];
     if (fits_no_file) *err = g.change.why;
     return job_agree(j, fits_no_file ? ST_USAGE : ST_OK, "the new configuration", err);

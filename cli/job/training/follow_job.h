@@ -10,14 +10,14 @@
 struct follow_job {
     struct job *job; /* the leader has locked its run directory */
     const char *replay;
-    bool follows;        /* the job follows the log after the journal's end */
+    bool follows;        /* after repeating the journal's passes, the job waits for new files */
     bool requests_only;  /* the job ends once it has carried out the requests of `mtps passes` */
     struct run_spec run; /* the run's options that all stages share */
     /* The report and the hot start, which each stage (worker/follow/stage.h) opens anew. The caller closes the last
      * ones. */
     struct report **report;
     struct hot_start *hot;
-    struct settings **settings; /* gets a stage's own settings, if any; they outlive the job */
+    struct settings **settings; /* gets the journal's settings if a stage trains with those; the caller destroys them */
     /* Runs the pretraining of job->settings, and opens *hot at the leader. */
     enum status (*pretrain)(void *arg, struct error *err);
     void *arg;

@@ -17,7 +17,7 @@
 #include "worker/vectors/fill.h"
 
 struct measuring {
-    struct job job;            /* the run's ranks, with the old model's settings */
+    struct job job;            /* a copy of the run's job, with the same ranks and the old model's settings */
     const struct session *run; /* the new run's session; NULL at a server */
     struct ckpt *ckpt;
     bool is_on_eval;       /* the model is measured on data.eval, not on data.valid */
@@ -33,8 +33,8 @@ static bool can_be_read_again(const struct source_cfg *source)
     return source->command.n == 0;
 }
 
-/* Whether the run has test or validation rows that can be read again. With data.holdout, the first training has them
- * instead. */
+/* Whether the run has test or validation rows on which the old model can be measured: they must be readable twice,
+ * unlike a stream. It is false with data.holdout, whose first training measures the old model instead. */
 static bool has_rows(const struct settings *s)
 {
     const struct data_cfg *d = &s->data;
@@ -59,23 +59,25 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
 {
     then->cache = now->cache;
     then->one_pass = false;
-    if (!then->group.text) then->group = now->group; /* for the metrics of groups */
+    if (!then->group.text) then->group = now->group; /* so that the old model gets metrics such as GAUC too */
     then->eval = as_read_by(&then->eval, now->eval);
     if (!is_on_eval) {
-        then->holdout = now->holdout; /* the cache's key has the columns that data.holdout reads */
+        then->holdout = now->holdout; /* lets the cached rows be reused: their key depends on data.holdout */
         then->valid = now->valid;
         then->valid.source = as_read_by(&then->train, now->valid.source);
         then->train = as_read_by(&then->train, now->train);
     }
-    /* The labels and the items of new rows are in today's event logs and side tables. */
+    /* Points the old model's joins at the new run's event logs and side tables, since only those have the labels and
+     * the items of the new rows. */
     if (now->n_joins != then->n_joins) return;
     for (size_t i = 0; i < now->n_joins; i++)
         if (!strcmp(now->joins[i].key.text, then->joins[i].key.text))
             then->joins[i].source.files = now->joins[i].source.files;
 }
 
-/* Lets the old model's counters continue from its stored states, as in a hot start of the unchanged model, since the
- * new training files follow the old run's. If the new run is such a hot start, the cache already has these rows. */
+/* Lets the old model's counters continue from the states in its checkpoint, since the new files come after the old
+ * run's. It does so exactly as a hot start with unchanged settings would, so that such a run's cached rows are
+ * reused. */
 static enum status continue_counters(struct measuring *m, struct error *err)
 {
     struct settings *then = m->job.settings, unchanged = *then;
@@ -122,8 +124,8 @@ static enum status load(struct measuring *m, struct dataset *data, struct error 
     if (st == ST_OK) st = saver_load_keys(j->session, j->client, m->ckpt, keys, err);
     arena_close(&arena);
     TRY(st);
-    /* Loads the present files of vectors. A mismatch is no error: they are meant for the new model, which checks
-     * them, and may have another length than the old model's. */
+    /* Reloads the tables of pretrained vectors from today's files. If they do not fit, that is no error: they are
+     * meant for the new model, which checks them itself, and may have another length than the old model's. */
     st = vectors_refresh(j->session, j->client, m->ckpt, err);
     return st == ST_DATA ? ST_OK : st;
 }

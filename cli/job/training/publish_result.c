@@ -43,7 +43,8 @@ static const char *failed_metric(const struct task_cfg *t, const json_t *metrics
     const char *order = is_binary ? "auc" : "xauc", *loss = is_binary ? "logloss" : "rmse";
     const double error_of_guessing = sqrt(rows / (12 * positives * (rows - positives)));
     if (number_in(metrics, order) < 0.5 - CERTAIN_ALWAYS * error_of_guessing) return order;
-    /* Other losses do not aim at the mean label, so a good model may lose to that constant. */
+    /* Compares the loss with a constant's only for log loss and squared error, without a listwise loss. Other losses
+     * do not aim at the mean label, so even a good model may lose to a constant there. */
     if (t->list_weight > 0 || !(is_binary || (loss_outputs_label(t->loss) && loss_entries[t->loss]->is_squared)))
         return NULL;
     const double constant = number_in(statistics, is_binary ? "constant_logloss" : "constant_rmse");
@@ -120,7 +121,7 @@ static enum status compare_with_served(struct publication *p, bool *is_compared,
 {
     json_t *findings = NULL;
     struct error why = {.text = "no test rows are known to be new to both"};
-    /* The evaluation has given its warnings about these rows. */
+    /* Silences warnings while the rows are scored again, since the run's own evaluation has already given them. */
     job_log_level(p->place->job, LOG_ERROR);
     const enum status st = score_both(p, &findings, &why);
     job_log_level(p->place->job, (enum log_level)p->run->settings->log.level);

@@ -203,7 +203,7 @@ static bool has_few_steps(const struct job *j)
     enum { FEW_STEPS = 50 };
     const struct settings *s = j->settings;
     return session_total_steps(j->session) < FEW_STEPS && !s->hot_start.from && !s->retrieve &&
-           s->train.batch_size == SHAPE_BASE_BATCH && /* a resumed run may have been given another batch */
+           s->train.batch_size == SHAPE_BASE_BATCH && /* a resumed run may have inherited another batch size */
            !config_given(s, "train.batch_size") && !config_given(s, "train.max_steps");
 }
 
@@ -220,8 +220,9 @@ static void describe(const struct job *j)
              has_few_steps(j) ? ", which may be too few; try --set train.batch_size=128" : "");
 }
 
-/* Returns the step at which --until stops. A user who sets no batch size may have counted in steps of the base
- * batch. So `until` is read in that way if the actual steps end before it, and those of the base batch do not. */
+/* Returns the step at which --until stops. If the batch was raised automatically, the user may have counted steps of
+ * the base batch. So `until` is converted, with a warning, if it lies beyond the run's last step and the converted
+ * step lies within the run. */
 static uint64_t step_to_stop(const struct job *j, uint64_t until, uint64_t first_step)
 {
     const struct train_cfg *t = &j->settings->train;
@@ -236,8 +237,9 @@ static uint64_t step_to_stop(const struct job *j, uint64_t until, uint64_t first
     return step;
 }
 
-/* Warns that publish.max_age counts steps of the automatic batch, because an embedding row stores the number of its
- * last step. */
+/* Warns that publish.max_age counts steps of the automatically raised batch, and so covers more rows than the user
+ * may think. It cannot be converted like other intervals, since it is compared with the step number that each
+ * embedding row stores. */
 static void warn_of_age(const struct settings *s)
 {
     if (!s->follow.publish || !s->publish.max_age || !shape_is_raised_unasked(s)) return;
@@ -261,8 +263,8 @@ static enum status commit(const struct job *j, struct place *p, struct error *er
     return report_settings(p->report, err);
 }
 
-/* Writes the run's decisions again, at the leader: the first training of data.holdout may have been skipped, and a
- * damaged checkpoint of the hot start may have been replaced by an older one. */
+/* Rewrites the file of the run's decisions, at the leader, since two of them are final only now: data.holdout's
+ * first training may have been skipped, and the hot start may have replaced a damaged checkpoint by an older one. */
 static void complete_decisions(const struct job *j, const struct run_start *start)
 {
     if (start->then.keeps_settings || (!start->hot.plan && !j->settings->holdout)) return;
@@ -280,7 +282,7 @@ static enum status work(const struct training_options *a, struct job *j, struct 
     if (origin.shares_damage && saver_may_be_damage(loaded)) {
         p->loading = loaded;
         p->loading_error = *err;
-        return ST_OK; /* a failure would abort the servers */
+        return ST_OK; /* reported through p->loading, since a failure here would abort the servers */
     }
     TRY(loaded);
     if (j->leader) complete_decisions(j, &p->start);
@@ -352,8 +354,9 @@ static enum status train(const struct training_options *a, struct job *j, struct
     return j->is_server ? ST_OK : work(a, j, p, err);
 }
 
-/* Trains, and tells all ranks if the hot start could not be loaded. Damage in a large checkpoint shows only when its
- * rows are read. The caller may then try another checkpoint. */
+/* Trains, and tells all ranks if the hot start's checkpoint is damaged, which in a large one shows only while its
+ * rows are loaded. It gives ST_MISMATCH if the caller has found another checkpoint to start from, and should so try
+ * again. */
 static enum status train_or_give_way(const struct training_options *a, struct job *j, struct place *p,
                                      struct error *err)
 {

@@ -5,8 +5,8 @@
 
 #include "cli/job/place.h"
 
-/* Runs a whole training. Collective. `p` is zeroed, and place_leave() follows with job_outcome() of the result.
- * After a refusal, the job can run another training. */
+/* Runs a whole training. Collective. The caller passes a zeroed `p`, and afterwards calls place_leave() with
+ * job_outcome() of the result. If the training is refused before it begins, the same job can run another one. */
 enum status training_run(const struct training_options *a, struct job *j, struct place *p, struct error *err) MUST_USE;
 
 #endif

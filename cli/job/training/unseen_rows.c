@@ -72,8 +72,9 @@ enum status unseen_rows_survey(struct session *s, const struct mtps_model *serve
     return st;
 }
 
-/* Returns the time up to which the model may have learnt or counted the test rows. It is INFINITY if their times
- * cannot tell. */
+/* Returns the time up to which test rows may be known to the model, because it has trained on them or its counters
+ * include them. Only later rows make a fair test. It is INFINITY if that may hold for any row, as when the rows have
+ * no dates. */
 static double known_until(const struct mtps_model *m, bool has_learnt_none, bool has_dates)
 {
     double until = -INFINITY;
@@ -93,6 +94,7 @@ bool unseen_rows_find(const struct unseen_rows *u, const struct session *s, cons
     *old_until = NAN;
     if (has_dates ? until < u->times.first : until < 0) return true;
     *old_until = until;
-    /* A retrieval task can only be measured on all test rows, and not on the newer ones alone. */
+    /* Some test rows are known to a model, so only the newer ones can be used. That needs dates, and does not work
+     * for a retrieval task, which is always measured on all test rows. */
     return has_dates && until < u->times.last && !s->spec.settings->retrieve;
 }

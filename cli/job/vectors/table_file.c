@@ -33,7 +33,8 @@ struct reading {
     struct bad_rows bad;
     struct raw_reader *reader;
     const struct raw_field *fields; /* the fields of the current row; NULL at the end */
-    struct keyed_place *respelt;    /* [n_respelt] without a model: extra keys, as of 1005 for the id 1005.0 */
+    struct keyed_place
+        *respelt; /* [n_respelt] keys of normalized ids, as 1005 for 1005.0, added if no model is known */
     size_t n_respelt, max_respelt;
     struct arena arena;
     struct error *err;
@@ -135,7 +136,8 @@ static void want_others(struct reading *r)
     if (r->is_list) r->uses[r->weights] = COLUMN_VECTOR;
 }
 
-/* A column beside w0, w1 and so on may be a title, but also a bias that was meant as a weight. */
+/* Logs the columns that are ignored beside the weights w0, w1 and so on. Such a column may be a harmless title, but
+ * also a bias that was meant as a weight. */
 static void tell_of_unread(const struct reading *r)
 {
     const char *first = NULL;
@@ -268,7 +270,8 @@ static double number_in(const struct raw_field *f)
     return x == 0 && t.s && *t.s == '-' ? -0.0 : x;
 }
 
-/* Reads a whole number, or 0 if it is missing, as the count of a row that was appended to a dump is. */
+/* Reads a column with a whole number, such as `count`. A missing value gives 0, since a row that a user has appended
+ * to a dumped table may lack it. */
 static enum status read_whole(const struct reading *r, size_t column, uint64_t *out)
 {
     *out = 0;

@@ -35,7 +35,8 @@ const struct table_file *table_folder_find(const struct table_folder *f, const c
 enum status table_folder_read(struct table_folder *f, const struct schema *schema, struct error *err) MUST_USE;
 void table_folder_close(struct table_folder *f);
 
-/* A hash of the tables' names, and of samples of their files. */
+/* table_folder_digest() identifies the folder's contents by a hash of the tables' names and of samples of their
+ * files. This is the size of its text. */
 enum { TABLE_FOLDER_DIGEST = 17 };
 void table_folder_digest(const struct table_folder *f, char out[TABLE_FOLDER_DIGEST]);
 

@@ -19,8 +19,8 @@
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/hot_source.h"
 
-/* The model as the first training file shows it. Its schema is NULL if there is no such file yet, or if the
- * configuration has a fault, which the training will report. */
+/* The model's schema, built from the columns of the first training file before training begins. `schema` is NULL if
+ * there is no such file yet, or if the configuration has a fault, which the training will report. */
 struct preview {
     struct raw_columns columns;
     struct schema *schema;
@@ -244,7 +244,7 @@ static enum status take_dims(struct settings *s, const struct schema *schema, st
                              struct table_dim *dims, struct error *err)
 {
     size_t n = 0;
-    size_t others = schema->n_tables; /* tables without vectors whose dim may follow fill `dims` from its end */
+    size_t others = schema->n_tables; /* dims[others..] lists the tables without vectors that may need a new dim too */
     for (size_t t = 0; t < schema->n_tables; t++) {
         const struct table_dim d = {schema->table_names[t], wanted_dim(s, schema, source, t)};
         if (d.dim)
