@@ -90,8 +90,7 @@ static bool keeps_test_files(struct planner *p, const struct settings *s)
     const struct data_cfg *d = &s->data;
     const bool is_inherited = !p->c->args->files[0] && !types(p, "data.eval");
     if (!is_inherited || old_rows_share_files(&d->train, &d->eval) || old_rows_can_test(s, &d->eval)) return true;
-    if (!old_rows_can_test(s, &d->train))
-        return true; /* the training rows lack the label too, which training reports */
+    if (!old_rows_can_test(s, &d->train)) return true; /* the training rows lack the label too */
     log_line(LOG_WARN, "compare",
              "the old test rows in %s are gone or lack the added labels, so they are not used; "
              "--set data.eval.files=FILE names others",
@@ -195,9 +194,8 @@ static enum status list_usual(struct planner *p)
 struct both_rows {
     struct old_rows old;
     struct key_changes keys;
-    struct key_changes
-        without_holdout;  /* fallback keys that replace data.holdout, if that would also select old rows */
-    const char *obstacle; /* why such a start is impossible, or NULL */
+    struct key_changes without_holdout; /* keys that replace data.holdout, if that selects old rows too */
+    const char *obstacle;               /* why such a start is impossible, or NULL */
 };
 
 static const char *without(struct arena *arena, const char *where, const char *tested)

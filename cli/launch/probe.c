@@ -62,8 +62,7 @@ static int check_writable(const char *marker)
 {
     char folder[MARKER_SIZE];
     const char *slash = strrchr(marker, '/');
-    if (!slash || slash == marker)
-        return 0; /* launch itself could not write to the run directory; the job reports that */
+    if (!slash || slash == marker) return 0; /* launch could not create its test file either */
     snprintf(folder, sizeof folder, "%.*s", (int)(slash - marker), marker);
     if (access(folder, W_OK) == 0) return 0;
     fprintf(stderr, "it cannot write to %.200s: %s\n", folder, strerror(errno));

@@ -128,8 +128,7 @@ static struct step_time overlap_all(struct step_time t, const struct round *r, s
                              r->there.server + t.serve + r->back.server, /* of the server */
                              r->there.server_link + r->back.worker_link, /* the link into a host */
                              r->there.worker_link + r->back.server_link, /* the link out of a host */
-                             (t.step + r->beside) /
-                                 overlap}; /* a whole step's latency, with `overlap` steps in flight */
+                             (t.step + r->beside) / overlap};            /* a step's latency, overlapped */
     t.step = 0;
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) t.step = fmax(t.step, limits[i]);
     return t;

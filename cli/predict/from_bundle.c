@@ -281,8 +281,7 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
     evaluator_drop_meaningless(s, results);
-    if (spec->source->files.v !=
-        s->data.train.files.v) /* no note for the training files, which are plainly not held out */
+    if (spec->source->files.v != s->data.train.files.v) /* training files are plainly not held out */
         log_line(LOG_INFO, "data",
                  "a bundle does not list its training files, so it is unknown whether these "
                  "rows are held out; `mtps eval RUN FILE` checks that");

@@ -44,11 +44,10 @@ struct run_series {
     char source[PATH_MAX];
     uint64_t version; /* the newest version at --publish */
 
-    const struct retrain_options *options; /* borrowed */
-    struct retrain_config *config;         /* borrowed */
-    uint64_t number;                       /* the current run's number */
-    char settings[PATH_MAX + 80], train_bytes[48],
-        test_name[24];      /* today's contents for a run's files of these names */
+    const struct retrain_options *options;                        /* borrowed */
+    struct retrain_config *config;                                /* borrowed */
+    uint64_t number;                                              /* the current run's number */
+    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's text of these files of a run */
     char damaged[PATH_MAX]; /* a damaged run that would have been `source`, or empty */
     bool is_unverified;     /* `source` may be damaged: its embedding rows are checked only when loaded */
     bool has_lost_source;   /* the hot start has found the embedding rows of `source` damaged */

@@ -30,10 +30,9 @@ struct step {
      * must be first, because a row takes the event log's other columns from the first join that has them. */
     struct step_join *joins;
     size_t n_joins;
-    const char *displayed; /* the flag of displayed items; NULL: all recommended items count as shown */
-    const char *row_filter,
-        *event_filter;    /* data.train.where, as a filter of recommended items or of events; or NULL */
-    const char **labels;  /* [feed->n_tasks] */
+    const char *displayed;                 /* the flag of displayed items; NULL: all recommended items count as shown */
+    const char *row_filter, *event_filter; /* data.train.where, for recommended items or for events; or NULL */
+    const char **labels;                   /* [feed->n_tasks] */
     const char **counted; /* [feed->data.n_counters] each old counter's `where`, rewritten for the new rows */
 };
 

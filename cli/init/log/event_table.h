@@ -22,14 +22,13 @@ struct event_value {
 
 struct event_column {
     struct guess_column *column;
-    bool is_clock; /* the values can be read as real times, though they may be ids */
-    bool is_idle;  /* later passes over the files do not load this column */
-    bool is_position,
-        is_numbered;            /* it counts rows per user or the like; another column counts the rows of its values */
-    uint32_t *codes;            /* [n_rows] index in `values`, or NO_VALUE */
-    struct event_value *values; /* [keys.n] */
-    struct key_set keys;        /* hashes of the values */
-    size_t present;             /* rows with a value */
+    bool is_clock;                 /* the values can be read as real times, though they may be ids */
+    bool is_idle;                  /* later passes over the files do not load this column */
+    bool is_position, is_numbered; /* it numbers the rows of each user or the like; it is such a user */
+    uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
+    struct event_value *values;    /* [keys.n] */
+    struct key_set keys;           /* hashes of the values */
+    size_t present;                /* rows with a value */
     /* The texts of the column's first distinct values, and whether some id has a second spelling, as 4 has in 4.0.
      * event_table_skip() needs both to remove rows without reading the files again. */
     const char **first_texts;

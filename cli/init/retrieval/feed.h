@@ -29,10 +29,9 @@ struct feed_plan {
     /* The behaviours that are tasks of their own, with the goal first. */
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
-    bool keeps_seen; /* the feed repeats seen items, unless a request forbids that */
-    bool
-        offers_some_again; /* an item is still recommended after some behaviours, such as a view (without keeps_seen) */
-    const char *seen;      /* a filter for the rows after which the feed leaves their item out; NULL: all rows */
+    bool keeps_seen;        /* the feed repeats seen items, unless a request forbids that */
+    bool offers_some_again; /* without keeps_seen: an item is still recommended after a view or the like */
+    const char *seen;       /* a filter for the rows after which the feed leaves their item out; NULL: all rows */
     struct feed_blend blend;
     struct feed_weights weights;
     size_t negatives;   /* sampled negative items; 0: the default */

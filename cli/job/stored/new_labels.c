@@ -305,8 +305,7 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     for (size_t i = 0; i < typed->n_sets; i++)
         if (strstr(typed->sets[i], "each_epoch")) return false;
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
-    const struct settings *begun =
-        x->spec->begun; /* a resumed run keeps its first decision, even if its epochs change */
+    const struct settings *begun = x->spec->begun; /* a resumed run keeps its first decision */
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
     /* The embeddings are reset before each epoch only if the last epoch is whole, since they would otherwise end up
      * trained on a part of the rows. Nor are they in a linear model, which has no other weights to keep what earlier

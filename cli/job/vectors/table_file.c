@@ -33,8 +33,7 @@ struct reading {
     struct bad_rows bad;
     struct raw_reader *reader;
     const struct raw_field *fields; /* the fields of the current row; NULL at the end */
-    struct keyed_place
-        *respelt; /* [n_respelt] keys of normalized ids, as 1005 for 1005.0, added if no model is known */
+    struct keyed_place *respelt;    /* [n_respelt] keys of normalized ids (1005 for 1005.0), if no model is known */
     size_t n_respelt, max_respelt;
     struct arena arena;
     struct error *err;
