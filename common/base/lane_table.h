@@ -1,6 +1,6 @@
-/* The table that says which worker has which lanes. Workers have adjacent ranges in their own
- * order, and a range may be empty. The model does not depend on the table, because servers
- * join any subtrees of lanes with the same bits (ps/join.h). */
+/* The table that says which worker computes which lanes. Each worker has a range of lanes, which may be empty, and
+ * the ranges are in the order of the workers. The model does not depend on the table: servers add the lanes'
+ * gradients along one fixed binary tree, whichever workers have computed them (ps/join.h). */
 #ifndef MTPS_BASE_LANE_TABLE_H
 #define MTPS_BASE_LANE_TABLE_H
 

@@ -15,8 +15,8 @@ enum {
     PACES_IN_REACH = 3,
     PACES_REMEMBERED = 8,
     WITNESSES = 3, /* deliveries whose times must agree before they are trusted */
-    /* The clock follows a jump in time once the new times have gone on for 1 / PARTS_OF_JUMP of the jump's length,
-     * within the next two limits. */
+    /* When the times in a log jump, the clock follows only after the new times have advanced by 1 / PARTS_OF_JUMP of
+     * the jump's length. That wait is at least LEAST_PROOF_S and at most MOST_PROOF_S. */
     PARTS_OF_JUMP = 8,
     LEAST_PROOF_S = 90 * 60,
     MOST_PROOF_S = 6 * HOUR_S,
@@ -49,14 +49,15 @@ struct time_span times_span(const double *sorted, size_t n, double slack)
     return (struct time_span){sorted[low], sorted[high]};
 }
 
-/* Cuts the tails off a span by the quartiles. Evenly spread times end twice as far from their median as the
- * quartiles lie. A tail pulls one quartile away, so the nearer one counts. */
+/* Cuts the tails of outlying times off a span. Evenly spread times end twice as far from their median as their
+ * quartiles lie, so an end that lies much further out is cut back to there. The quartile nearer to the median is
+ * used, because a tail pulls the other one outwards. */
 struct time_span times_bulk(const double *sorted, size_t n, struct time_span span)
 {
     if (n < LEAST_FOR_BULK) return span;
     double median = sorted[n / 2];
     double quarter = fmin(median - sorted[n / 4], sorted[n - 1 - n / 4] - median);
-    if (!(quarter > 0)) return span; /* the times are coarse, such as dates */
+    if (!(quarter > 0)) return span; /* a quartile equals the median, as with mere dates */
     if (span.first < median - 3 * quarter) span.first = median - 2 * quarter;
     if (span.last > median + 3 * quarter) span.last = median + 2 * quarter;
     return span;
@@ -94,8 +95,9 @@ static double jump_to(const struct log_clock *c, const struct time_track *rival)
     return fabs(rival->first - c->believed.now);
 }
 
-/* Whether a time continues `rival`, a series of deliveries far from the clock. Deliveries may have become rarer, so
- * it may advance by about its distance from the clock. It cannot cross the clock's time. */
+/* Whether a delivery's time continues `rival`, a series of earlier deliveries whose times are far from the clock's.
+ * The time must lie on the same side of the clock as the series. It may be ahead of the series by up to twice the
+ * series' distance from the clock, because deliveries may have become rarer. */
 static bool continues(const struct log_clock *c, const struct time_track *rival, double time)
 {
     bool same_side = (time > c->believed.now) == (rival->now > c->believed.now);
@@ -116,16 +118,18 @@ static struct time_track *find_rival(struct log_clock *c, double time)
         nearest = distance;
         found = c->rivals[i = k];
     }
-    /* A long advance may be another wrong time, so it begins a new series, and the old series is kept. */
+    /* A time far ahead of the series that it continues may itself be wrong. So it continues a copy, and the original
+     * series stays in the list. */
     if (nearest > reach_of(&found)) i = LOG_CLOCK_RIVALS - 1;
     memmove(c->rivals + 1, c->rivals, i * sizeof *c->rivals);
     c->rivals[0] = found;
     return c->rivals;
 }
 
-/* Whether a jump in time is real: several deliveries must have advanced from it, over some hours. Many files of one
- * hour do not prove it, nor does a constant time such as 0. A clock that too few deliveries have confirmed may go
- * back without waiting for hours, because going back expires nothing. */
+/* Whether a jump in the log's times is real, so that the clock should follow `rival`, the deliveries since the jump.
+ * That takes several deliveries whose times advance over some hours: many files of one hour do not prove it, nor
+ * does a constant time such as 0. As an exception, a clock that rests on only a few deliveries may go back without
+ * waiting for hours, because going back makes nothing expire. */
 static bool has_lasted(const struct log_clock *c, const struct time_track *rival)
 {
     double proof = fmin(jump_to(c, rival) / PARTS_OF_JUMP, MOST_PROOF_S);
@@ -163,7 +167,8 @@ enum time_verdict log_clock_judge(const struct log_clock *c, double time)
     return ahead < -reach ? TIME_BEHIND : TIME_NEAR;
 }
 
-/* Sets the clock to this track's time, and forgets its rivals. `passed` is the seconds to add to c->steady. */
+/* Makes the clock follow `track`, a series of deliveries, and forgets all series with other times. `passed` is the
+ * seconds to add to c->steady. */
 static void believe(struct log_clock *c, struct time_track track, double passed)
 {
     c->believed = track;
@@ -184,7 +189,8 @@ static enum time_verdict advance(struct log_clock *c, double time, double most_p
     if (verdict == TIME_NEAR) {
         if (time <= track.now) return TIME_NEAR;
         step_to(&track, time);
-        /* A gap of a few missing deliveries must not make the clock accept the next wrong time as near. */
+        /* Limits how fast the usual interval between deliveries may grow. Otherwise one gap of a few missing
+         * deliveries would widen the clock's tolerance so much that the next wrong time would be accepted. */
         track.pace = fmin(track.pace, fmax(HOUR_S, 1.5 * c->believed.pace));
         believe(c, track, time - c->believed.now);
         return TIME_NEAR;
@@ -193,7 +199,8 @@ static enum time_verdict advance(struct log_clock *c, double time, double most_p
     bool is_usual_step = time > rival->now && time - rival->now <= reach_of(rival);
     if (time > rival->now) step_to(rival, time);
     if (!is_usual_step || !has_lasted(c, rival)) return verdict;
-    /* Only time beyond the highest so far counts as passed, so the end of a backfill adds none. */
+    /* Only the part of the jump beyond the latest time that the clock has ever shown counts as elapsed. So jumping
+     * back to the present after a backfill of old data ages nothing. */
     double passed = fmax(time - fmax(track.now, c->highest), 0);
     believe(c, *rival, fmin(passed, most_passed + (time - rival->first)));
     c->unbroken = time;

@@ -35,12 +35,13 @@ struct time_span times_span(const double *sorted, size_t n, double slack);
  * end. It is the whole span if the times are few, or evenly spread. */
 struct time_span times_bulk(const double *sorted, size_t n, struct time_span span);
 
-/* A part of an event log between two long gaps without events (data/raw/join/stretches.h). */
+/* A period in which an event log has events without a long gap. Outside such periods, the log is taken to have been
+ * down (data/raw/join/stretches.h). */
 struct time_stretch {
     double first, last;
-    double reached; /* the time up to which the stretch shows the log to have come; NaN if it shows nothing */
-    uint64_t n;     /* the number of its times */
-    bool heartbeat; /* the stretch begins with a heartbeat, which vouches for the silence before it */
+    double reached; /* the time that the log has reached, judging by this period; NaN if it cannot tell */
+    uint64_t n;     /* the number of the log's rows in this period */
+    bool heartbeat; /* its first row is a heartbeat (a time without a key), so the gap before it was no outage */
 };
 struct time_stretches {
     struct time_stretch *v;
@@ -72,7 +73,7 @@ struct log_clock {
     /* A time for measuring ages. It advances with the clock, but never goes back, and does not count a period again
      * after the clock has gone back. */
     double steady;
-    double unbroken; /* the time up to which deliveries have left no gap; only for log_clock_follows_on() */
+    double unbroken; /* the time up to which deliveries have come without a gap; for log_clock_follows_on() */
 };
 
 enum time_verdict {
@@ -89,7 +90,7 @@ double log_clock_now(const struct log_clock *c);
 double log_clock_reach(const struct log_clock *c);
 /* Whether several deliveries have agreed with the clock. */
 bool log_clock_is_confirmed(const struct log_clock *c);
-/* Whether a time far from the clock has come since the clock last advanced. */
+/* Whether the clock may be wrong: since it last advanced, a delivery has come with a time far from it. */
 bool log_clock_is_doubted(const struct log_clock *c);
 
 /* Tells whether a time is near the clock, ahead of it or behind it; never TIME_JUMPED. Every time is near a clock
@@ -97,16 +98,18 @@ bool log_clock_is_doubted(const struct log_clock *c);
 enum time_verdict log_clock_judge(const struct log_clock *c, double time);
 /* Tells the clock the time of a delivery that is accepted. NaN changes nothing. */
 enum time_verdict log_clock_advance(struct log_clock *c, double time);
-/* Advances the clock over the time span of an accepted delivery. A span that begins near the clock is TIME_NEAR,
- * even if it lasts much longer than earlier ones, up to a day and a half. */
+/* Advances the clock to the end of an accepted delivery's time span. If the span begins near the clock, its end is
+ * not taken for a jump in time (the result is TIME_NEAR), even if the span is much longer than earlier ones, up to a
+ * day and a half. */
 enum time_verdict log_clock_advance_over(struct log_clock *c, struct time_span period);
-/* Advances the clock of a log without times, by the host's time of day. Nothing can tell a job that was stopped from
- * a host whose clock was set. So a jump adds at most a day, or log_clock_reach(), to c->steady, by which ages are
- * measured. */
+/* Advances the clock by the host's time of day, for a log whose rows have no times. A jump in that time may mean
+ * that the job was stopped for so long, or only that the host's clock was set. So a jump adds at most a day, or
+ * log_clock_reach() if that is longer, to c->steady, by which ages are measured. */
 enum time_verdict log_clock_advance_by_host(struct log_clock *c, double time);
 
-/* Whether a delivery's times follow those of the earlier deliveries without a jump, even counting deliveries that
- * were not accepted. Call it for every delivery, before advancing the clock. It changes no other function's result. */
+/* Whether a delivery's time span continues those of the earlier deliveries, accepted or not, without a jump in time.
+ * Call it for every delivery, before advancing the clock. It updates only c->unbroken, and so changes no other
+ * function's result. */
 bool log_clock_follows_on(struct log_clock *c, struct time_span period);
 
 #endif

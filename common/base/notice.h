@@ -38,7 +38,7 @@ enum notice_kind {
 
     /* Notices about published versions. */
     NOTICE_MODEL_HELD,
-    NOTICE_VERSION_HELD,     /* a version is held back for its side tables, or as an unsound rollback */
+    NOTICE_VERSION_HELD,     /* a version is not published: new side tables or a rollback made it worse */
     NOTICE_OTHER_JOB_SERVED, /* another job's version is served, and this job's model does not match it yet */
     NOTICE_NOT_COMPARED,     /* a model was not compared with the served version, although it should have been */
     NOTICE_PUBLISH_FAILED,

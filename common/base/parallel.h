@@ -16,8 +16,9 @@ typedef enum status parallel_work(void *arg, size_t thread, size_t i, struct err
  * a failure no further iteration starts, and the failure with the lowest i is returned. */
 enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg, struct error *err) MUST_USE;
 
-/* Threads that a caller lends to the scoring library, which must not be able to start a thread and so does not link
- * parallel_for(). If the struct is all zero, loops run on the caller. */
+/* A parallel loop and its number of threads, which a caller passes to the scoring library. That library must never
+ * start threads by itself, so it does not link parallel_for(). If the struct is all zero, loops run on the calling
+ * thread. */
 struct lent_threads {
     size_t n;
     enum status (*loop)(size_t, size_t, parallel_work *, void *, struct error *);

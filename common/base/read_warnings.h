@@ -13,8 +13,9 @@
 
 #include "common/base/compiler.h"
 
-/* Placeholders in a format for the warning's path and count. They are filled in when it is logged, because files may
- * move and counts grow until then. */
+/* Placeholders that the printf format of a warning may contain for the file's path and for the number of
+ * occurrences. They are replaced only when the warning is logged, because until then files may move and the number
+ * may grow. */
 #define WARNED_PATH "\001"
 #define WARNED_COUNT "\002"
 

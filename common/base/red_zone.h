@@ -44,7 +44,8 @@ static inline void red_zone_clear(UNUSED void *first, UNUSED size_t bytes)
 #endif
 }
 
-/* Shows the sanitizer the end of a masked load or store, which it does not check by itself. */
+/* Makes AddressSanitizer check the end of the bytes that a masked SIMD load or store accesses. It does not check
+ * such instructions by itself. */
 ALWAYS_INLINE void red_zone_check(UNUSED const void *first, UNUSED size_t bytes)
 {
 #if HAS_RED_ZONES

@@ -14,7 +14,7 @@
 #include "common/base/partition.h"
 
 struct share {
-    uint64_t at;         /* the total cost of the jobs that were passed so far */
+    uint64_t at;         /* the total cost of the jobs that this thread has walked past so far */
     uint64_t first, end; /* the interval of the cumulative cost whose work this thread does */
 };
 
@@ -27,7 +27,8 @@ static inline struct share share_of(const struct share *counted, size_t thread, 
 /* Gives the cost of the first i units of work of a job. It must rise with i, from 0. */
 typedef uint64_t share_cost(const void *job, size_t i);
 
-/* Returns how many of a job's units of work have their middle before `point`, if their costs are laid end to end. */
+/* Returns how many of a job's units of work belong before the cumulative cost `point`. A unit does if the cost of
+ * all earlier units, plus half of its own, is below that point. */
 static inline size_t share_units_before(uint64_t point, size_t units, share_cost *cost, const void *job)
 {
     size_t low = 0, high = units;

@@ -10,13 +10,14 @@
 
 struct step_shape {
     uint64_t first_step;
-    /* The *cut*: the rows of a batch, its lanes, and the rows that are shuffled together. The lanes divide the
-     * batch, and none of the three is 0. */
+    /* The three settings that decide which rows a step gets, together called the *cut*: the rows of a batch, its
+     * lanes, and the rows of a shuffle window. The lanes divide the batch size, and none of the three is 0. */
     uint64_t batch_size, lanes, window_rows;
     uint64_t staleness, network_staleness;
     bool bf16; /* messages are in bf16 */
-    /* How often an epoch sweeps the log to mix its rows (data/prepared/stream/mixing.h): a power of two, or 0. It is
-     * chosen when the batch size, lanes or window_rows change, and only the value of that first shape counts. */
+    /* How many times an epoch goes through the log, reading another part of each block of rows each time, to shuffle
+     * better (data/prepared/stream/mixing.h). It is a power of two, or 0. It is chosen when the batch size, lanes or
+     * window_rows change, and is ignored in later entries that keep those three. */
     uint16_t sweeps;
 };
 
@@ -55,8 +56,9 @@ static inline uint64_t epoch_part_left(const struct epoch_part *p, uint64_t step
     return p->rows - (step - p->first_step) * p->cut.batch_size;
 }
 
-/* Returns what to add to a step to get the step at which a run that always had the present batch settings would be
- * as far in the data. Epochs and schedules count such steps. An epoch has n rows. */
+/* Returns the offset from the run's step numbers to those of a run that had today's batch settings from the start,
+ * at the same position in the data. For example, it is negative after a resume has doubled the batch. Epochs and
+ * learning rate schedules count in the shifted steps. An epoch has n rows. */
 int64_t step_shapes_shift(const struct step_shapes *s, uint64_t n);
 
 /* Returns step + shift, or 0 if that is negative. */

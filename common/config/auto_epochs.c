@@ -4,7 +4,8 @@
 
 #include "common/config/config.h"
 
-/* The help text of train.epochs states these numbers. */
+/* The limits of `train.epochs: auto` for retrieval: the epochs for a log with times and for one without, and the
+ * rows of all epochs together. The help text of train.epochs repeats these numbers. */
 enum { EPOCHS_OF_EVENTS = 5, EPOCHS_OF_PAIRS = 12, MOST_EXAMPLES = 50000000 };
 
 bool auto_epochs_is_set(const struct settings *s)
@@ -12,8 +13,8 @@ bool auto_epochs_is_set(const struct settings *s)
     return strcmp(config_node(s, "train.epochs")->text, "auto") == 0;
 }
 
-/* Only retrieval gains from many epochs: a ranking task overfits in its second, while a softmax meets new negatives
- * in each. */
+/* Gives more than one epoch only to a model that has nothing but retrieval tasks. A ranking task overfits in its
+ * second epoch, whereas retrieval's softmax samples new negatives in each. */
 double auto_epochs_most(const struct settings *s)
 {
     if (s->n_ranking_tasks > 0 || s->data.one_pass || s->follow.enabled) return 1;

@@ -59,8 +59,8 @@ static void check_optimizers(const struct settings *s, struct large_batch *b)
                     shape_has_sgd(s) ? "sgd cannot be rescaled safely" : "an optimiser is untested with large batches");
 }
 
-/* Reports a weight decay that is too strong for a large batch on so many rows. It suggests the value that `mtps
- * init` would write: a third of the limit. */
+/* Adds weight decay to the causes that prevent a large batch, if it is too strong for a run of so many rows. It
+ * suggests a third of the strongest decay that is allowed, as `mtps init` would write. */
 static void check_decay(const struct settings *s, double rows, struct large_batch *b)
 {
     const struct optimizer_cfg *o = &s->train.optimizer;
@@ -98,8 +98,8 @@ static void keep_lengths(const struct train_cfg *t, double epochs, struct large_
                       ceil((double)t->eval_every.steps * (double)t->batch_size / (double)b->batch));
 }
 
-/* Whether the run is long enough for a large batch, but does not have one. The many steps of a small
- * train.batch_size do not count as long. */
+/* Whether the run has enough rows for a raised batch, but uses a smaller one. The rows are measured against the base
+ * batch, so a run does not qualify just because a small train.batch_size gives it many steps. */
 static bool may_miss_batch(const struct settings *s, double rows)
 {
     const struct train_cfg *t = &s->train;

@@ -18,10 +18,11 @@ static inline struct event_window late_event_window(const struct events_cfg *cfg
     return (struct event_window){row_time - cfg->early - tolerance, row_time + cfg->wait + tolerance};
 }
 
-/* Returns the time after which rows may see an event in their counters. The event can be the label of rows up to
- * cfg->early after it, and these must not count their own label. The margin of about two microseconds covers the
- * tolerance of late_event_window() and its rounding. As a power of two, it is added exactly, and so keeps the
- * distances between events. */
+/* Returns the time after which rows may count a late event, such as a purchase, in their counters. It is cfg->early
+ * after the event, because the event can be the label of rows up to then, and a row must not count its own label.
+ *
+ * A margin of about two microseconds is added, to cover the tolerance and rounding of late_event_window(). It is a
+ * power of two, so it is added exactly and keeps the distances between events. */
 static inline double late_event_known(const struct events_cfg *cfg, double happened)
 {
     const double margin = 0x1p-19;

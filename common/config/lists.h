@@ -13,8 +13,9 @@ static inline bool lists_are_learnt(const struct settings *s)
     return false;
 }
 
-/* Returns how many times larger a task's gradients are with its listwise loss. That loss has about the derivative of
- * the task's main loss, unless few lists have different labels. */
+/* Returns the factor by which a task's listwise loss (`list_weight`) enlarges its gradients. The estimate assumes
+ * that this loss has about the same derivative as the task's main loss, which holds unless the labels within most
+ * lists are all equal. */
 static inline double lists_gain(const struct task_cfg *t)
 {
     return 1 + t->list_weight;

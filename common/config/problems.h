@@ -27,9 +27,9 @@ void problems_spoil(struct problems *p, const char *key);
 /* Whether the key, a key inside it or a mapping around it has a recorded error. `p` may be NULL. */
 bool problems_touch(const struct problems *p, const char *key);
 
-/* Loads a file as settings_load() does, but records its errors in `p` and goes on. The arguments are borrowed. In
- * *out, only the keys for which problems_touch() is false have a meaning, and fields that checking fills in may be
- * empty. */
+/* Loads a configuration file as settings_load() does, but collects its errors in `p` instead of stopping at the
+ * first. The arguments are borrowed. In *out, trust only the keys that no error affects (problems_touch() is false).
+ * Fields that the checks would derive may be empty. */
 enum status settings_load_with_problems(const char *file, const char *const *sets, size_t n_sets, struct problems *p,
                                         struct settings **out, struct error *err) MUST_USE;
 

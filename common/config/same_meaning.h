@@ -1,30 +1,33 @@
-/* An entry of hot_start.rename that maps a name to itself, such as {task/click: task/click}, declares
- * that a changed expression means the same as before. The name may be a pattern.
+/* Applies hot_start.rename, which tells a hot start which tasks, features and counters continue those of the
+ * checkpoint. An entry that maps a name to itself, such as {task/click: task/click}, declares that a changed
+ * expression means the same as before. The name may be a pattern.
  *
- * Such an entry tends to stay in the configuration, but it speaks only of the change that it came
- * with. So it is *spent* once the checkpoint's own configuration has it. */
+ * Users tend to leave such an entry in the configuration, but it should not excuse later changes too. So it is
+ * *spent*, and ignored, once the checkpoint's own configuration has it. */
 #ifndef MTPS_COMMON_CONFIG_SAME_MEANING_H
 #define MTPS_COMMON_CONFIG_SAME_MEANING_H
 
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
-/* Whether hot_start.rename has the entry {key: value}. Any entry no longer applies once the checkpoint's
- * configuration has it too. */
+/* Whether hot_start.rename has the entry {key: value}. Callers ignore an entry that the checkpoint's configuration
+ * has too, because an earlier hot start has applied it already. */
 bool rename_has_entry(const struct hot_start_cfg *h, const char *key, const char *value);
 
-/* Whether hot_start.rename in `now` maps this name to itself, and the checkpoint's `then` has no such entry yet.
- * `kind` is "counter/", "feature/" or "task/". */
+/* Whether the user declares that a changed counter, feature or task means the same as in the checkpoint, by mapping
+ * its name to itself in hot_start.rename of `now`. An entry that the checkpoint's settings `then` have too was meant
+ * for an earlier change, and does not count. `kind` is "counter/", "feature/" or "task/". */
 bool same_meaning_is_declared(const struct hot_start_cfg *now, const struct hot_start_cfg *then, const char *kind,
                               const char *name);
 
-/* Returns the old name that hot_start.rename gives to this name, or NULL. An entry that the checkpoint has too does
- * not count. */
+/* Returns the name that `name` had in the checkpoint according to hot_start.rename in `now`, or NULL. An entry that
+ * the checkpoint's settings `then` have too is ignored, because an earlier hot start has applied it already. */
 const char *rename_old_name(const struct hot_start_cfg *now, const struct hot_start_cfg *then, const char *kind,
                             const char *name);
 
-/* Returns the task of the checkpoint's settings `then` that this task of `now` continues under another name, or
- * NULL. If several tasks load one old task, those with another label only borrow its weights, and get NULL. */
+/* Returns the task in the checkpoint's settings `then` that this task of `now` is a renaming of, or NULL. Several
+ * new tasks may load their weights from one old task. Those among them whose label differs from the old one's only
+ * start from its weights, are not the same task, and get NULL. */
 const struct task_cfg *rename_old_task(const struct settings *now, const struct task_cfg *task,
                                        const struct settings *then);
 /* Like rename_old_task(), but returns NULL unless the old and the renamed task have the same `label`. Another label
@@ -35,17 +38,18 @@ const struct task_cfg *rename_old_task_with_label(const struct settings *now, co
 /* Returns the name that this task of `now` has in the checkpoint's settings `then`. It is the task's own name unless
  * the task is renamed. */
 const char *rename_old_task_name(const struct settings *now, const struct task_cfg *task, const struct settings *then);
-/* Returns the name in `now` of a task of the checkpoint's settings `then`. NULL if the task is gone, and a renamed
- * one has taken its name. */
+/* Returns the name that a task of the checkpoint's settings `then` has in the settings `now`. A task that was
+ * removed keeps its old name, unless another task was renamed to that name; the result is then NULL. */
 const char *rename_new_task_name(const struct settings *now, const struct settings *then, const struct task_cfg *old);
 
-/* Returns the checkpoint's name for the feature or table `name` of item biases, if its retrieval task is renamed,
- * and otherwise NULL. A retrieval task after the first has such a feature and table, which are named after it. */
+/* Each retrieval task after the first has a feature and a table of item biases that are named after it, so renaming
+ * the task renames them too. Returns the checkpoint's name for such a feature or table `name`, or NULL if its task
+ * was not renamed. */
 const char *rename_old_biases(const struct settings *now, const struct settings *then, const char *name);
 
-/* Returns the end of a hint, "set hot_start.rename={...}", which declares that `name` means the same as before. It
- * chooses an entry that the checkpoint's `then` lacks, since only such an entry applies. A failed allocation shows
- * in the arena. */
+/* Returns the end of a hint, "set hot_start.rename={...}", with which the user can declare that the changed `name`
+ * means the same as before. It spells the entry in a way that the checkpoint's settings `then` do not have, since an
+ * entry that they have is ignored. A failed allocation shows in the arena. */
 const char *same_meaning_hint(struct arena *arena, const struct hot_start_cfg *then, const char *kind,
                               const char *name);
 

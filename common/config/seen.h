@@ -1,6 +1,6 @@
-/* Which items a user has *seen*. Unless retrieve.seen names a list, the settings get one more
- * counter, the *seen items*. It has every item of every row of a user, whatever training selects
- * and whatever the features read. */
+/* Keeps track of the items that each user has seen, which retrieval leaves out. Unless retrieve.seen names a list
+ * counter for that, one more counter, the *seen items*, is added to the settings. It has the item of every row of a
+ * user, including rows that training does not select, and whether or not a feature reads it. */
 #ifndef MTPS_COMMON_CONFIG_SEEN_H
 #define MTPS_COMMON_CONFIG_SEEN_H
 
@@ -8,7 +8,8 @@
 
 #define SEEN_ITEMS_NAME "seen_items"
 
-/* The `last`, or list length, of the counter of seen items. No configuration can have it, and no user reaches it. */
+/* The list length (`last`) of the counter of seen items, which is in effect unlimited: no user has so many items. A
+ * configuration cannot set this value, so it also identifies that counter. */
 enum { SEEN_ITEMS_LAST = INT32_MAX };
 
 static inline bool counter_is_seen_items(const struct counter_cfg *c)
@@ -19,8 +20,8 @@ static inline bool counter_is_seen_items(const struct counter_cfg *c)
 /* Returns the counter of the seen items, or NULL. */
 const struct counter_cfg *seen_items(const struct data_cfg *data);
 
-/* Whether the source's `where` is just the flag of an event log, such as `displayed`. A row that it
- * drops was never shown, and so does not make its item seen. */
+/* Whether the source's `where` is just the flag of a joined event log, such as `displayed`. A row that it drops was
+ * then never shown to the user, so its item must not count as seen. */
 bool seen_needs_event(const struct data_cfg *data, const struct source_cfg *source);
 
 /* The time that orders the rows of the log: data.time, or else that of the first counter with
@@ -38,11 +39,12 @@ bool counter_lists_own_items(const struct settings *s, const struct counter_cfg 
 
 /* ---- older models, which have no counter of the seen items (common/upgrade/config.h) ---- */
 
-/* Returns the longest list counter of the user's items, or NULL. It is also NULL if the settings have no counter of
- * seen items. */
+/* Returns the longest of the configuration's own list counters of the user's items, such as a click history. NULL if
+ * there is none, or if mtps has added no counter of seen items to the settings. */
 const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
-/* Whether an older model, which stores no seen items, would not have had this counter. The hashes that must match
- * for a run to resume leave such a counter out. */
+/* Whether `c` is left out of the hashes that must match for a run to resume. That holds for the added counter of
+ * seen items if the settings have another list of the user's items. Older models used that list instead and had no
+ * added counter, and they must still resume. */
 bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
 /* Makes an older model, which stores no seen items, use its longest list counter of the user's items instead. */
 void seen_use_longest_list(struct settings *s);

@@ -13,7 +13,7 @@ enum {
     LEAST_EPOCH_STEPS = 8,       /* steps that an epoch needs, since its last batch is not full */
     MOST_BATCH = 1 << 24,        /* the limit of train.batch_size in the option table */
     DEFAULT_WINDOW = 65536,      /* the default shuffle window in the option table */
-    MOST_INPUT_BYTES = 256 << 20 /* limits the inputs of a batch, which one process holds whole */
+    MOST_INPUT_BYTES = 256 << 20 /* the most bytes of a batch's inputs, since one process may hold them all */
 };
 
 static const struct origin nowhere = {"default", 0, 0};
@@ -36,7 +36,8 @@ bool shape_batch_is_auto(const struct settings *s)
     return is_auto(s, "train.batch_size");
 }
 
-/* Asks where the key, and not its value, was written, because shape_set() replaces a written `auto` by a number. */
+/* Tests where the key was written, and not where its value was: shape_set() replaces a written `auto` by a number,
+ * which then comes from no file. */
 bool shape_batch_is_named(const struct settings *s)
 {
     const struct node *train = config_node(s, "train");
@@ -48,8 +49,9 @@ static bool names_auto(const struct settings *s)
     return shape_batch_is_auto(s) && config_given(s, "train.batch_size");
 }
 
-/* Sets a key in the effective configuration. If the file left it out or had auto, shape_is_open() still says so. A
- * new key goes behind the one that precedes it in the option table. */
+/* Sets a batch setting in the effective configuration. If the user left it out or wrote `auto`, the new value gets
+ * no place in a file, so shape_is_open() still knows that mtps chose it. A new key is inserted in the order of the
+ * option table. */
 static enum status put_text(struct settings *s, const char *section, const char *key, const char *text,
                             struct error *err)
 {
@@ -121,9 +123,9 @@ size_t shape_shared_window(const struct settings *s)
     return (rows * SHAPE_LEAST_FACTOR + t->lanes - 1) / t->lanes;
 }
 
-/* Sets the rows of a lane's shuffle window. Only the default of data.shuffle_window shrinks when there are many
- * lanes. It is recognised by its value, because a run's config.yaml lists the defaults too, and must give the same
- * model. */
+/* Sets the rows of a lane's shuffle window. With many lanes, the default of data.shuffle_window is reduced, but a
+ * size that the user chose is not. The default is recognised by its value and not by a missing key, because a run's
+ * config.yaml spells out the defaults, and must give the same model. */
 static void fill_window(struct settings *s)
 {
     const size_t rows = s->data.shuffle_window;
@@ -179,8 +181,8 @@ enum status shape_reopen(struct settings *s, struct error *err)
     return shape_reopen_lanes(s, err);
 }
 
-/* Tests only the batch's ratio to the base batch. Releases have raised the batch at other run lengths, but by the
- * same factors. */
+/* Tests only the batch's ratio to the base batch, and not the length of the run. Earlier releases raised the batch
+ * by the same factors, but from other run lengths on. */
 bool shape_may_be_automatic(struct run_shape shape)
 {
     const size_t k = shape.batch / shape.base;
@@ -198,8 +200,9 @@ bool shape_asks_for_auto(const struct settings *s, const struct settings *then, 
 
 /* ---- loading ---- */
 
-/* A user who writes a number of steps has a batch size in mind. The intervals of logs and checkpoints do not count,
- * because they must not change the model. */
+/* Such a key keeps the batch from being raised, because a user who writes a number of steps has a batch size in
+ * mind. Intervals of logs and checkpoints that are given in steps do not count, because they must never change the
+ * model. */
 const char *shape_key_in_steps(const struct settings *s)
 {
     static const char *const if_written[] = {"hot_start.new_task.open", "train.fresh_steps",
@@ -295,8 +298,9 @@ double shape_counted_epochs(const struct settings *s, bool continues_model)
     return counts_one ? fmin(epochs, 1) : epochs;
 }
 
-/* A larger batch learns a little later, so it needs enough steps. The delay costs most in a shorter run, whose model
- * still improves quickly at its end, and with the largest batch (tests/bench/studies.md). */
+/* A run with a larger batch lags a little behind one with the base batch, so it needs enough steps to catch up. The
+ * lag costs most in short runs, whose model still improves quickly at the end, and with the largest batch. So those
+ * two cases need the most steps (tests/bench/studies.md). */
 size_t shape_least_steps(size_t factor)
 {
     if (factor <= 8 || factor > 64) return 4000;
@@ -321,8 +325,9 @@ static size_t factor_for(const struct settings *s, struct shape_facts facts)
     return shape_factor(s->train.base_batch_size, facts, shape_counted_epochs(s, facts.continues_model));
 }
 
-/* Returns the lanes of a batch of `factor` base batches. Many lanes divide evenly among workers, but merging their
- * embedding keys takes a notable part of a small model's step. */
+/* Returns the number of lanes for a batch of `factor` base batches. More lanes can be divided more evenly among
+ * workers. But a small model gets fewer, because merging the lanes' embedding keys would take a notable part of its
+ * step. */
 static size_t lanes_for(size_t factor, size_t params)
 {
     enum { FEW_PARAMS = 1 << 15 };
@@ -346,14 +351,15 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
     if (k == 1) return shape;
     if (is_auto(s, "cluster.wire")) shape.wire = WIRE_FORMAT_BF16;
     if (!is_auto(s, "train.staleness")) return shape;
-    /* Only the embeddings are stale: a stale network oscillates at Adam's raised rate. */
+    /* Lets only the embeddings lag by a step. A network with stale gradients would oscillate at the higher learning
+     * rate that Adam has for a raised batch. */
     shape.staleness = 1;
     if (shape_is_open(s, "train.network_staleness")) shape.network_staleness = 0;
     return shape;
 }
 
-/* Returns the lanes after a change of the batch size. A smaller batch keeps them all, so that no worker falls idle,
- * unless they would get very small. A larger batch gets more of them. */
+/* Returns the number of lanes after a resume has changed the batch size. A larger batch gets more lanes. A smaller
+ * one keeps their number, so that no worker falls idle, unless each lane would get very few rows. */
 static size_t lanes_after(struct run_shape then, size_t batch)
 {
     enum { LEAST_LANE_ROWS = 64 };
@@ -382,7 +388,7 @@ struct run_shape shape_resumed(const struct settings *s, struct run_shape then)
     return shape;
 }
 
-/* The figures are from tests/bench/studies.md. */
+/* The losses of AUC that these warnings quote were measured in tests/bench/studies.md. */
 const char *shape_quality_cost(struct run_shape shape, double rows)
 {
     if (shape.batch <= shape.base || shape.batch <= SHAPE_BASE_BATCH) return NULL;
@@ -411,7 +417,7 @@ uint64_t shape_steps(const struct train_cfg *t, uint64_t base_steps)
 
 uint64_t shape_fresh_steps(const struct train_cfg *t)
 {
-    enum { LEAST = 10 }; /* the fewest synchronous steps: Adam's first updates are its least steady */
+    enum { LEAST = 10 }; /* the fewest steps without staleness, since Adam's first updates are erratic */
     uint64_t steps = shape_steps(t, t->fresh_steps);
     if (steps < LEAST) steps = LEAST;
     return steps < t->fresh_steps ? steps : t->fresh_steps;

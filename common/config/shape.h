@@ -1,20 +1,21 @@
-/* The shape of a training: its batch, lanes, staleness and wire format, each of which may be auto.
+/* Chooses the batch settings of a training, called its *shape*: batch size, lanes, staleness and message precision.
+ * Each may be `auto`.
  *
- * The settings of the optimisers, their state and the steps of schedules refer to the *base batch*.
- * A step of k times as many rows stands for k steps of that size (common/math/optim.h), so another
- * batch needs neither other settings nor a converted state.
+ * The settings of the optimisers, their state and the steps of schedules refer to the *base batch*. A step of k
+ * times as many rows stands for k steps of that size (common/math/optim.h), so another batch size needs neither
+ * other settings nor a converted state.
  *
- * Loaded settings have the base batch and one lane in place of auto. A training settles the shape
- * before it makes its model, so stored configurations have no auto. */
+ * Right after loading, `auto` stands as the base batch and one lane. A training chooses the real values before it
+ * makes its model, so stored configurations have no `auto`. */
 #ifndef MTPS_CONFIG_SHAPE_H
 #define MTPS_CONFIG_SHAPE_H
 
 #include "common/config/settings.h"
 
-/* The help text of train.batch_size states these numbers. */
+/* The batch sizes among which `train.batch_size: auto` chooses. The help text of that key repeats these numbers. */
 enum {
     SHAPE_BASE_BATCH = 1024,
-    SHAPE_LEAST_FACTOR = 8, /* the fewest base batches, and lanes, in a raised batch */
+    SHAPE_LEAST_FACTOR = 8, /* a raised batch has at least so many base batches, and so many lanes */
     SHAPE_MOST_FACTOR = 128,
     SHAPE_LEAST_BATCH = 128, /* the smallest batch that auto chooses for a small log */
     SHAPE_SMALL_STEPS = 300  /* the steps that `batch_size: auto` wants an epoch of a small log to have */
@@ -52,8 +53,9 @@ struct shape_words {
 };
 struct shape_words shape_words(struct run_shape shape);
 
-/* The first tells whether the configuration has train.batch_size, as a number or as auto. The second tells whether
- * it has not, and the batch has been raised. Both hold after shape_set() too. */
+/* shape_batch_is_named() tells whether the user has written train.batch_size, as a number or as `auto`.
+ * shape_is_raised_unasked() tells whether mtps has raised the batch although the user has not written that key. Both
+ * can still be asked after shape_set(). */
 bool shape_batch_is_named(const struct settings *s);
 bool shape_is_raised_unasked(const struct settings *s);
 /* Returns why `batch_size: auto` never raises the batch with these settings, as a clause; or NULL. */
@@ -67,31 +69,37 @@ const char *shape_key_in_steps(const struct settings *s);
 
 /* Chooses the batch settings of a new run. `workers` matters only for the lanes of a batch that is not raised. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers);
-/* Gives a new run the default of train.rescale_beta2, as shape_for() does. Loading cannot, because a stored
- * configuration without that key was trained without it. */
+/* Gives a new run the default of train.rescale_beta2, which is true for a raised batch, as shape_for() does. That
+ * default cannot be applied when a configuration is loaded, because a stored one that lacks the key was trained
+ * without rescaling. */
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape);
-/* Chooses the batch settings of a run that resumes from the settings `then`. What its file leaves out or has as auto
- * stays as it was, but a changed batch size gets lanes that fit it. */
+/* Chooses the batch settings of a resumed run, which had the settings `then`. A setting that the file leaves out or
+ * has as `auto` keeps its value from `then`, except that the lanes are adapted if the batch size changes. */
 struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 
-/* Returns the rows of each lane's shuffle window, if all lanes share the memory of a few windows: a long run has
- * many lanes even in one process. A checkpoint that stores no list of its batch settings was trained with this
- * window. */
+/* Returns the rows of each lane's shuffle window. With a raised batch of over SHAPE_LEAST_FACTOR lanes, the windows
+ * shrink so that together they take the memory of that many, because one process may hold all lanes. A checkpoint
+ * that stores no list of its batch settings was trained with this window. */
 size_t shape_shared_window(const struct settings *s);
 /* Puts batch settings into `s` and its effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
 
 /* Sets only the base batch. The batch settings that are auto stay so. */
 enum status shape_set_base(struct settings *s, size_t base, struct error *err) MUST_USE;
-/* Undoes shape_set() for the lanes, or for all batch settings, where the file leaves them out or has auto. */
+/* Make batch settings `auto` again after shape_set() has put numbers in, so that they can be chosen anew: the first
+ * only the lanes, the second all of them. Numbers that the user has written stay. */
 enum status shape_reopen_lanes(struct settings *s, struct error *err) MUST_USE;
 enum status shape_reopen(struct settings *s, struct error *err) MUST_USE;
 /* Whether `batch_size: auto` of some release could have chosen this batch. */
 bool shape_may_be_automatic(struct run_shape shape);
-/* Whether a resume asks for a newly chosen batch in place of the run's. `batch_size: auto` in the file does so only
- * if the run has neither had auto nor changed its batch, so that a later resume keeps the batch. On the command
- * line, it does so unless auto may have chosen the run's batch for as many epochs: a repeated command must keep the
- * batch, even if a release now chooses another. */
+/* Whether `batch_size: auto` on a resume should choose the batch anew, instead of keeping the run's.
+ *
+ * Written in the file, it does so only if the run has so far neither had `auto` nor changed its batch. So it acts
+ * once, and later resumes keep the batch.
+ *
+ * On the command line it also does so if the run's batch was lowered, cannot have come from `auto`, or was chosen
+ * for fewer epochs. Otherwise the command is probably just being repeated, and must keep the batch even if this
+ * release would choose another. */
 bool shape_asks_for_auto(const struct settings *s, const struct settings *then, bool was_lowered);
 
 /* Returns a sentence on what these batch settings may cost in quality, with the remedy; or NULL. `rows` are those of
@@ -109,8 +117,9 @@ uint64_t shape_steps(const struct train_cfg *t, uint64_t base_steps);
 /* The synchronous steps at the start of a run with staleness. */
 uint64_t shape_fresh_steps(const struct train_cfg *t);
 
-/* Two steps of check_settings(). shape_fill() fills in numbers for the batch settings that are auto. shape_check()
- * comes after the other checks, and makes them final if the batch cannot depend on the data. */
+/* check_settings() calls both. shape_fill() comes first, and puts provisional numbers into the batch settings that
+ * are `auto`. shape_check() comes after the other checks, and makes those numbers final unless the batch size may
+ * still depend on the data. */
 void shape_fill(struct settings *s);
 enum status shape_check(struct settings *s, struct error *err) MUST_USE;
 

@@ -63,16 +63,17 @@ static const char *obstacle_of_hot_start(const struct settings *s, uint64_t rows
     const uint64_t usual_steps = steps_of_run(s, rows, usual_batch);
     const struct hot_start_cfg *h = &s->hot_start;
     const struct new_task_cfg *n = &h->new_task;
-    /* rows.max_age is in steps, which the next hot start counts back through all earlier runs. Smaller batches would
-     * so shorten it. */
+    /* hot_start.rows.max_age counts steps, back through all earlier runs. With smaller batches the same data takes
+     * more steps, so the next hot start would drop embeddings sooner than the user meant. */
     if (h->rows.max_age && h->rows.max_age < RUNS_OF_A_YEAR * steps)
         return "hot_start.rows.max_age would leave out more ids";
     if (!h->from && !s->pretrain.given) return NULL;
     for (size_t i = 0; i < h->n_freeze; i++)
         if (h->freeze[i].until < steps) return "hot_start.freeze would cover fewer rows";
-    if (n->only_new >= steps) return NULL; /* only_new lasts the whole run, so `ramp` and `open` never begin */
+    if (n->only_new >= steps) return NULL; /* later phases, `ramp` and `open`, never begin */
     if (n->only_new) return "hot_start.new_task.only_new would cover fewer rows";
-    /* A ramp that ends within the run at either batch size is only a warm-up, and no obstacle. */
+    /* The ramp of a new task's loss weight prevents a smaller batch only if it was meant to last the whole run, and
+     * would now end within it. One that ends within the run at both batch sizes is only a warm-up. */
     if (n->ramp >= usual_steps && n->ramp < steps) return "hot_start.new_task.ramp would cover fewer rows";
     if (config_given(s, "hot_start.new_task.open") && n->open >= usual_steps && n->open < steps)
         return "hot_start.new_task.open would cover fewer rows";

@@ -1,7 +1,8 @@
-/* The batch that train.batch_size: auto gives a small log, so that its epoch has enough steps.
+/* Chooses the smaller batch that `train.batch_size: auto` gives a small log, so that an epoch has enough steps.
  *
- * It is also the run's base batch (shape.h), because rescaled optimisers would learn no more than
- * before. It never depends on when the run pauses, logs, evaluates or saves. */
+ * That size also becomes the run's base batch (shape.h). Otherwise the optimisers would scale each update down with
+ * the batch, and the extra steps would gain nothing. The choice never depends on when the run pauses, logs,
+ * evaluates or saves. */
 #ifndef MTPS_CONFIG_SMALL_BATCH_H
 #define MTPS_CONFIG_SMALL_BATCH_H
 
@@ -24,8 +25,9 @@ struct small_batch small_batch_choose(const struct settings *s, uint64_t rows, s
 bool small_batch_is_allowed(const struct settings *s);
 
 /* Returns the factor on the network's learning rate after the first epoch. It is 1, unless a resume adds epochs to a
- * run that got a small batch because it had only one. In the many steps of small batches, the network would learn to
- * trust what the embeddings have memorised. `then` is the checkpoint's configuration. */
+ * run that got a small batch because it had only one. The rate is then lowered in proportion to the batch.
+ * Otherwise, in the many steps of later epochs, the network would overfit by relying on the labels that the
+ * embeddings have memorised. `then` is the checkpoint's configuration. */
 double small_batch_later_rate(const struct settings *s, const struct settings *then);
 
 #endif

@@ -8,9 +8,9 @@
  * a configured source must keep its `values`, or else drop its `key`. */
 const struct settings *source_settings(const struct source_cfg *source);
 
-/* While `mtps init` writes a configuration, returns the partial `settings` that a source of rows may have; otherwise
- * NULL. Their data.train.columns are the names that the configuration will use, and data.train.delimiter is NULL if
- * it will set none. */
+/* For a source that `mtps init` is still writing a configuration for, returns the incomplete settings drafted so
+ * far; otherwise NULL. Their data.train.columns are the column names that the configuration will use, and their
+ * data.train.delimiter is NULL if it will set none. */
 const struct settings *source_draft(const struct source_cfg *source);
 
 /* Whether a configuration leaves the delimiter of these files to be detected. `format: csv` does not fix it, because

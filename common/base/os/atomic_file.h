@@ -48,7 +48,8 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes, 
 /* Removes the temporary files in a folder whose writers are gone. A writer on another
  * host counts as gone when it holds no lock and has not written for a day. */
 void atomic_file_sweep(const char *dir);
-/* Removes only the temporary files of this path, for folders that belong to the user. */
+/* Like atomic_file_sweep(), but removes only the abandoned temporary files of this one path. Use it in the user's
+ * own folders, whose other files are not ours to remove. */
 void atomic_file_sweep_beside(const char *path);
 
 #endif

@@ -32,7 +32,7 @@ struct child_spec {
     int death_signal;     /* sent to the child when the thread that started it ends */
     unsigned cpu_seconds; /* the child is killed after so much processor time */
     const sigset_t *mask; /* the child's blocked signals; NULL: the caller's (see background.h) */
-    int ignored[2];       /* signals that the child ignores until it sets its own handlers */
+    int ignored[2];       /* signals that the child begins by ignoring, until it installs its handlers */
     int restored;         /* a signal that the parent ignores and the child must not */
 };
 

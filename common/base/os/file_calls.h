@@ -22,8 +22,9 @@ void file_calls_end(struct file_call *call);
 
 /* Turns the recording of calls on or off. It is off at first. */
 void file_calls_record(bool on);
-/* Adds one tick to the age of every running call of a file system. Returns the age of the oldest, or 0 if there is
- * none, and gives its file. Reads of pipes and sockets do not count. */
+/* Ages every running file system call, such as open() or read(), by one tick of the caller's timer. Returns the age
+ * of the oldest in ticks, or 0 if none is running, and writes the path of its file. Reads of pipes and sockets do
+ * not count. */
 unsigned file_calls_tick(char path[PATH_MAX]);
 
 #endif

@@ -148,6 +148,7 @@ enum holder_state holder_state(const char *name, enum file_lock_result lock)
     if (is_in_sight && !is_running(&h)) return HOLDER_GONE;
     if (h.host != self.host) return HOLDER_OUT_OF_SIGHT;
     if (is_in_sight) return HOLDER_LIVES;
-    /* The file's process ran in another container of this host, so this kernel would know its lock. */
+    /* The holder ran in another container of this host, so its pid cannot be looked up. But it shares this kernel's
+     * locks, so if we could take the lock, it has ended. */
     return lock == FILE_LOCK_TAKEN ? HOLDER_GONE : HOLDER_OUT_OF_SIGHT;
 }

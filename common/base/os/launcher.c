@@ -77,8 +77,8 @@ static enum slurm_place find_slurm_place(void)
 {
     if (!getenv("SLURM_STEP_NUM_TASKS")) return SLURM_OUTSIDE_OF_STEP;
     if (is_in_batch_script() || launcher_ancestors().daemon) return SLURM_OUTSIDE_OF_STEP;
-    /* Steps started from `srun --pty` inherit Slurm's variable with the terminal's port, but their tasks have no
-     * terminal. */
+    /* Tests whether the task has the terminal of `srun --pty`. SLURM_PTY_PORT alone does not show that, because
+     * steps that are started from that terminal inherit the variable, although their tasks have no terminal. */
     const long task = number_of("SLURM_TASK_PID");
     if (!getenv("SLURM_PTY_PORT") || number_of("SLURM_PROCID") != 0 || task == getpid() || !has_terminal(task))
         return SLURM_IN_TASK;
@@ -92,7 +92,8 @@ const struct launcher_start *launcher_start(void)
     if (is_decided) return &start;
     struct launcher_facts facts = {(const char *const *)environ, find_slurm_place(), false};
     start = launcher_table_decide(&facts);
-    /* Most processes have no launcher, and then need not examine their parent scripts' environments. */
+    /* Looks for a parent script that has unset the job's size only if a launcher has started several processes. That
+     * reads the parents' environments, which most processes, having no launcher, can skip. */
     facts.size_was_removed = start.role == LAUNCHER_COPY && size_was_removed();
     if (facts.size_was_removed) start = launcher_table_decide(&facts);
     is_decided = true;
@@ -227,7 +228,8 @@ bool launcher_bound_unasked(void)
         getenv("PRTE_MCA_rmaps_default_mapping_policy"))
         return false;
     if (launcher_kind() != LAUNCHER_OPEN_MPI_5) return getenv("OMPI_MCA_orte_bound_at_launch") != NULL;
-    /* Open MPI 5 does not tell ranks its options, and only ranks on mpirun's host can look them up. So this detects
-     * only the worst binding: in a job of up to two ranks, each gets one core. */
+    /* Guesses for Open MPI 5, which does not tell ranks its options: only ranks on mpirun's host can read them from
+     * its command line. The guess finds only the most harmful default, by which each rank of a job of up to two
+     * ranks is bound to one core. */
     return launcher_size() <= 2 && !parent_places_ranks();
 }

@@ -33,8 +33,8 @@ struct launcher_start {
 /* Says who has started this process (launcher_table.h). The first call decides, and must precede all threads. */
 const struct launcher_start *launcher_start(void);
 
-/* Makes the mtps processes that this one starts count as alone. It must precede all threads, and MPI cannot start
- * after it. */
+/* Keeps the mtps processes that this one starts from taking themselves for ranks of the launcher's job. Call it
+ * before any thread starts. MPI cannot be initialised afterwards. */
 void launcher_hide_from_children(void);
 
 /* These three functions return parts of launcher_start(). The size counts only the ranks of an MPI job, so it is 1
@@ -46,9 +46,9 @@ long launcher_size(void);
 /* Returns a launcher's name for messages, such as "Open MPI 5". */
 const char *launcher_name(enum launcher_kind kind);
 
-/* Lets only one of a launcher's processes report an error that all have. It returns `st` in the first process that
- * can tell that it is not alone. The rest wait a moment for its message, and exit. Under PyTorch's launchers each
- * host has a log of its own, so it returns in all. */
+/* Reports an error that all processes of a launcher have, without printing it many times. It returns `st` only in
+ * rank 0, and also in rank 1 if the launcher does not tell the number of ranks. The other processes wait a moment
+ * for that message, and exit. Under PyTorch's launchers each host has a log of its own, so it returns in all. */
 enum status launcher_refuse_once(enum status st) MUST_USE;
 
 /* Whether the launcher is known to have bound this process to some cores although the

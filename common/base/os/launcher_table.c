@@ -9,10 +9,10 @@
 /* The condition under which a launcher's environment variables describe this process, and are not just inherited. */
 enum condition {
     ALWAYS,
-    AFTER_FIRST,      /* the rank is above 0: batch scripts also export these variables, for programs that they start */
-    IN_STEP,          /* the process is a task of the Slurm step */
+    AFTER_FIRST,      /* only if the rank is above 0, since batch scripts export these variables too */
+    IN_STEP,          /* only if the process is a task of the Slurm job step that they describe */
     PMI_OF_STEP,      /* the process is a task of the Slurm step, and srun's PMI has set the variables */
-    PMI_NOT_OF_SLURM, /* another launcher than srun has set the variables */
+    PMI_NOT_OF_SLURM, /* only if the PMI (process manager) variables come from a launcher other than srun */
 };
 
 struct launcher {
@@ -61,8 +61,8 @@ static long number_of(const struct launcher_facts *f, const char *name)
     return text ? strtol(text, NULL, 10) : 0;
 }
 
-/* Returns the Slurm JOB.STEP that the launcher's process manager (PMI) has as its job's name. It is empty if the job
- * has no name, and NULL if a launcher other than srun has named it. */
+/* Returns the Slurm step, as JOB.STEP, that the environment variables of MPI's process manager (PMI or PMIx) name as
+ * their job. It is empty if they name no job, and NULL if they come from a launcher other than srun. */
 static const char *step_of_pmi(const struct launcher_facts *f, const struct launcher *l)
 {
     static const char prefix[] = "slurm.pmix.";
@@ -86,8 +86,8 @@ static bool fits(const struct launcher_facts *f, const struct launcher *l)
     if (!text_of(f, l->mark) || (l->size && !text_of(f, l->size))) return false;
     if (l->condition == ALWAYS) return true;
     if (l->condition == AFTER_FIRST) return number_of(f, l->rank) > 0;
-    /* A script in the terminal of `srun --pty` counts as a rank only with MPI, where other ranks wait for it.
-     * Without MPI, it is the only process that the user sees. */
+    /* For a launcher without MPI, a process that a script starts in the terminal of `srun --pty` is no rank, since
+     * it is the only one that the user sees. With MPI (below) it is one, because the other ranks wait for it. */
     if (l->condition == IN_STEP) return f->place == SLURM_IN_TASK;
     const char *step = step_of_pmi(f, l);
     if (l->condition == PMI_NOT_OF_SLURM) return !step;

@@ -1,7 +1,9 @@
-/* The one decision on who has started a process, and the table of launchers that it reads.
+/* Decides which launcher, such as mpirun or srun, has started a process, by a table of the environment variables
+ * that each launcher sets.
  *
- * A launcher's variables are inherited by all that its processes start, even by batch jobs. So a variable counts only
- * if it is about this process. launcher.h gathers the facts that tell, and is what commands call. */
+ * Those variables are inherited by everything that a launched process starts, even by batch jobs that it submits. So
+ * a variable counts only if it describes this very process. launcher.h gathers the facts for that decision, and is
+ * the interface that commands use. */
 #ifndef MTPS_BASE_OS_LAUNCHER_TABLE_H
 #define MTPS_BASE_OS_LAUNCHER_TABLE_H
 
@@ -12,9 +14,9 @@
 /* How a process relates to the Slurm step that its variables describe. */
 enum slurm_place {
     SLURM_IN_TASK,         /* the process is a task of the step, or a task's script has started it */
-    SLURM_IN_TERMINAL,     /* a script has started the process, in the task that `srun --pty` has given the terminal */
+    SLURM_IN_TERMINAL,     /* the process was started by a script that runs in the terminal of `srun --pty` */
     SLURM_IN_SHELL,        /* the command was typed into the terminal of `srun --pty` */
-    SLURM_OUTSIDE_OF_STEP, /* the process belongs to a batch job that the step has submitted, or to an mpirun in the step */
+    SLURM_OUTSIDE_OF_STEP, /* the process only inherited the step's variables, as in a batch job or under mpirun */
 };
 
 struct launcher_facts {

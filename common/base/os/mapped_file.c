@@ -35,7 +35,7 @@ static bool replace_by_zeros(uintptr_t address)
         const size_t bytes = f->bytes, offset = address - (uintptr_t)data;
         /* Another thread may have reused `f` for another file since `guarded` was first read. */
         if (!data || offset >= bytes || data != f->guarded) continue;
-        f->lost = offset + 1; /* set before any thread can see the zeros that replace the mapping */
+        f->lost = offset + 1; /* marks the fault first, so a thread that reads the zeros also sees the mark */
         return mmap(data, bytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED;
     }
     return false;

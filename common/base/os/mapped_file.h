@@ -32,8 +32,9 @@ bool mapped_file_is_lost(const struct mapped_file *f, uint64_t *offset);
 /* A hash of the file's size and modification time. It costs one system call, which does not wait
  * for a file server. It is 0 if the system cannot tell. */
 uint64_t mapped_file_stamp(const struct mapped_file *f);
-/* Lets a fault in the mapping end the process, for a reader that will ask neither mapped_file_is_lost() nor
- * mapped_file_stamp(). That is better than a result made of zeros. */
+/* Makes an unreadable page of this mapping end the process with SIGBUS, instead of reading as zeros. Call it for a
+ * reader that checks neither mapped_file_is_lost() nor mapped_file_stamp(), and so would silently compute with the
+ * zeros. */
 void mapped_file_unguard(struct mapped_file *f);
 
 #endif

@@ -38,8 +38,9 @@ void memory_use_give_back(uint64_t freed);
 typedef void memory_listener(uint64_t bytes, const char *what, const char *path);
 /* Sets the callback that is told of large allocations. A process has none at first. */
 void memory_use_listen(memory_listener *listener);
-/* memory_use_expect() announces an allocation to the listener, unless the bytes are few. Call it before work that
- * takes much memory in many small blocks, or that can name it. mem.h calls it for each block. */
+/* memory_use_expect() tells the callback of memory_use_listen() that so many bytes are about to be allocated, unless
+ * they are below MEMORY_USE_FEW_BYTES. mem.h calls it for each block. Call it yourself before work that takes much
+ * memory in many small blocks, or to say what the memory is for. */
 enum { MEMORY_USE_FEW_BYTES = 8 << 20 };
 void memory_use_expect(uint64_t bytes, const char *what, const char *path);
 

@@ -17,8 +17,9 @@ struct readers {
     gid_t group;
 };
 
-/* Notes who may read each file, which includes the folders that lead to it from the working directory.
- * Addresses, streams and missing files impose nothing. `into` is NULL for the inputs of the whole process. */
+/* Records who may read these input files, so that outputs can be made as private. The permissions of the folders
+ * between the working directory and each file count too. Addresses, streams and missing files restrict nothing. With
+ * `into` NULL, they are recorded as inputs of the whole process. */
 void privacy_note_files(const char *const *paths, size_t n, struct readers *into);
 /* Notes who may enter a folder. */
 void privacy_note_folder(const char *path);

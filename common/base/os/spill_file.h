@@ -22,7 +22,7 @@ struct spill_part {
 struct spill_file {
     struct spill_part local, fallback; /* the file's start on the host's disk, and its rest elsewhere */
     bool has_left_local;
-    uint64_t allowed; /* the size of `local` at which the disk's free space is checked again */
+    uint64_t allowed; /* `local` may grow to this size before the disk's free space is checked again */
     pthread_mutex_t lock;
 };
 

@@ -95,8 +95,9 @@ bool counters_read_earlier_rows(const struct data_cfg *data)
     return false;
 }
 
-/* Warns of a feature whose max_len drops the newest values of a list counter. `keep` cannot simply default to `last`
- * for such features: an unchanged file must go on resuming the runs that it has started. */
+/* Warns of a feature that reads a list counter, such as a history, and whose max_len keeps the oldest values and
+ * drops the newest. Making `keep: last` the default for such features would be better, but existing runs could then
+ * not be resumed with their unchanged configuration files. */
 static enum status warn_of_cut_history(struct settings *s, size_t feature, struct error *err)
 {
     const struct feature_cfg *f = &s->features[feature];

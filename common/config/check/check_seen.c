@@ -6,8 +6,8 @@
 #include "common/config/seen.h"
 #include "common/upgrade/config.h"
 
-/* The least `gap` that the list counter of retrieve.seen may have. Evaluation does not restart that list after a
- * gap, so `gap` may only serve to forget users who have left. */
+/* The least `gap`, the pause after which a list starts anew, for the list counter of retrieve.seen. Evaluation
+ * ignores the gap of that list, so it must be long enough to affect only users who have left. */
 static const double LEAST_GAP_S = 30 * 86400;
 
 const struct counter_cfg *seen_items(const struct data_cfg *data)

@@ -24,8 +24,8 @@ static bool block_reads(const struct block_cfg *b, const char *name)
 
 /* ---- the lists of a sequence ---- */
 
-/* Marks in a->is_read a `sequence` block and the blocks that hand their items on to it. A block without `of` reads
- * the one before it. */
+/* Marks in a->is_read a `sequence` block, and the `sequence` and `self_attention` blocks from which it gets its
+ * input, directly or through others. A block without `of` reads the one before it. */
 static void mark_sources(struct alignment *a, size_t sequence)
 {
     const struct block_cfg *blocks = a->s->model.blocks;
@@ -130,8 +130,9 @@ static enum status align_pair(struct alignment *a, const struct block_cfg *seque
     return ST_OK;
 }
 
-/* Aligns the list counters of one sequence block. Each is aligned with the first that counts the same rows. If there
- * is none, its difference from the block's first list is reported. */
+/* Aligns the list counters that one `sequence` block reads, so that element k of each comes from the same row. Each
+ * list is paired with the first one whose settings count the same rows. A list without such a partner is compared
+ * with the block's first list, and the differing setting is reported. */
 static enum status align_sequence(struct alignment *a, size_t block, size_t *lists, struct error *err)
 {
     const struct data_cfg *data = &a->s->data;
@@ -165,8 +166,9 @@ static void insert_once(struct list_cfg *sorted, const char *text)
     sorted->v[at] = text;
 }
 
-/* For a list counter that is aligned with others, records the `value` of each in `beside`, and in `filler` the id
- * for a row that has only the others' values. Lists that all have one `value` need neither. */
+/* Fills in `beside` and `filler` of a list counter that is aligned with others, such as a user's items with their
+ * categories. `beside` gets the `value` expressions of all those lists. `filler` is the id that pads this list when
+ * a row has a value only for the others. If all have the same `value`, no padding is needed, and both stay empty. */
 static enum status fill_beside(struct alignment *a, size_t counter, struct error *err)
 {
     struct data_cfg *data = &a->s->data;

@@ -27,8 +27,8 @@ static void link_source(struct source_cfg *source, const struct settings *s)
     source->n_features = s->n_features;
 }
 
-/* Finds the settings that a source belongs to. Only a source that was read from a configuration has a key, and
- * link_source() has pointed it into the settings. */
+/* Finds the settings that a source belongs to, from its pointer to their member data.values, which link_source() has
+ * set. A source without a `key` does not come from a configuration, and gives NULL. */
 const struct settings *source_settings(const struct source_cfg *source)
 {
     if (!source->key || !source->values) return NULL;

@@ -5,8 +5,8 @@
 
 #include "common/config/config.h"
 
-/* Separates a `where` as it was written from its text with newest() resolved. No expression has these signs outside
- * a string. */
+/* A `where` that calls newest() is stored as "WRITTEN #= RESOLVED": as the user wrote it, and with newest() replaced
+ * by what it found in the data. This separator cannot occur in an expression, except inside a string. */
 static const char MARK[] = " #= ";
 
 static const char *find_mark(const char *text)

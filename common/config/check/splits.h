@@ -17,7 +17,8 @@ struct text splits_written(const struct settings *s, const struct text_cfg *expr
 enum status splits_resolve(struct settings *s, struct text_cfg *where, const char *resolved,
                            struct error *err) MUST_USE;
 
-/* Makes each `where` use the text with newest() resolved that a stored configuration has. */
+/* For settings read from a stored configuration: makes each `where` that calls newest() select rows by the condition
+ * that it was resolved to in that run, which is stored beside it. */
 void splits_adopt(struct settings *s);
 
 #endif

@@ -8,8 +8,8 @@
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 
-/* What replaced keys of train.early_stop have as their origin, in place of a file's name. The hot start's checkpoint
- * may still change a task whose origin is CHOSEN. */
+/* The origins that mark a key of train.early_stop as replaced by mtps. They stand where a written key has the name
+ * of its file. A task marked CHOSEN may be chosen again once the hot start's checkpoint is known. */
 static const char CHOSEN[] = "the hot start", RENAMED[] = "hot_start.rename";
 
 const char *stop_rule_metric(bool is_binary)
@@ -113,8 +113,8 @@ static const struct score_cfg *score_once_named(const struct settings *s, const 
     return NULL;
 }
 
-/* Whether an unknown task name was just typed or resembles a known one. Otherwise it is taken for that of a removed
- * task. */
+/* Whether an unknown task name in train.early_stop is probably a typo: it resembles a known name, or was given with
+ * --set. Otherwise it is taken for the name of a task that has been removed. */
 static bool is_mistyped(const struct settings *s, const char *name)
 {
     bool is_near = nearest_word(name, (const char *[]){"mean"}, 1);
@@ -123,7 +123,8 @@ static bool is_mistyped(const struct settings *s, const char *name)
     return is_near || has_origin(s, STOP_TASK_KEY, "--set");
 }
 
-/* Whether the run may hot-start. A job that follows a log does so from its own checkpoint, without hot_start.from. */
+/* Whether the run may begin with a hot start. A followed job needs no hot_start.from for that, since it hot-starts
+ * from its own checkpoint. */
 static bool starts_hot(const struct settings *s)
 {
     return s->hot_start.given && (s->hot_start.from || s->follow.enabled);

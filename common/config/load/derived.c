@@ -1,6 +1,6 @@
-/* What the trainings that come before a run's own have in common (pretrain.c, holdout.c). A copy
- * of the user's tree is rewritten and then bound and checked like any other, so errors point at the
- * lines that the user wrote. */
+/* Helpers that derive the settings of a preliminary training, which comes before the run's own (pretrain.c,
+ * holdout.c). A copy of the user's YAML tree is rewritten, and then turned into settings and checked like any other,
+ * so errors point at the lines that the user wrote. */
 #include <string.h>
 
 #include "common/config/config.h"

@@ -54,8 +54,9 @@ static enum status enter_tables(struct dims *d, struct node *tables)
     return ST_OK;
 }
 
-/* Records the dim of features[*at], an element that may name several features. A feature whose dim is overridden
- * gets an element of its own; *at is then its index, and the next element has the remaining names. */
+/* Records the `dim` that the entry features[*at] gives to its tables. The entry may name several features. If the
+ * dim of one of them is overridden elsewhere, as by --set, that feature is split off into an entry of its own. *at
+ * is then the index of that entry, and the next entry has the remaining names. */
 static enum status enter_feature(struct dims *d, struct node *features, size_t *at)
 {
     const struct node *element = features->items[*at];
@@ -88,8 +89,8 @@ static enum status enter_all(struct dims *d, struct node *root)
 enum status dims_override(struct arena *a, struct node *root, struct error *err)
 {
     struct dims d = {.arena = a, .err = err};
-    /* The first call finds the winning dim of each table, and the second removes the overridden dims that come
-     * before it. */
+    /* Goes through all dims twice. The first pass finds each table's dim of the highest precedence. The second
+     * removes the overridden dims that the first had passed before it found that one. */
     enum status st = enter_all(&d, root);
     if (st == ST_OK) st = enter_all(&d, root);
     text_set_close(&d.tables);
@@ -162,7 +163,7 @@ bool dims_is_written(const struct settings *s, const char *table)
 
 enum status dims_write(struct settings *s, const struct table_dim *dims, size_t n, struct error *err)
 {
-    struct node *written = node_copy(s->arena, s->tree->written); /* copies of the settings share the tree */
+    struct node *written = node_copy(s->arena, s->tree->written); /* a copy, as other settings may share the tree */
     if (!written) return config_no_memory(err);
     for (size_t i = 0; i < n; i++)
         TRY(put_dim(s->arena, written, dims[i].table, arena_printf(s->arena, "%zu", dims[i].dim), err));

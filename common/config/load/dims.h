@@ -1,5 +1,5 @@
-/* The dims that a hot start takes from imported vectors. They are not in the file, so the run's stored configuration
- * brings them back. */
+/* The embedding widths (`dim`) that a hot start takes from vectors imported with `mtps ckpt import`. The user's file
+ * does not have those widths, so later commands take them from the run's stored configuration. */
 #ifndef MTPS_CONFIG_LOAD_DIMS_H
 #define MTPS_CONFIG_LOAD_DIMS_H
 
@@ -10,8 +10,8 @@ struct table_dim {
     size_t dim;
 };
 
-/* Whether a hot start may take the tables' dims from imported vectors: the settings come from a file, which does not
- * set hot_start.resize. */
+/* Whether a hot start may adopt the widths of imported vectors as its tables' dims. It may if the settings were
+ * loaded from a file that does not set hot_start.resize. */
 bool dims_may_follow_source(const struct settings *s);
 /* Whether the configuration file gives this very table a dim, itself or through one of its features. */
 bool dims_is_written(const struct settings *s, const char *table);
@@ -21,8 +21,9 @@ enum status dims_write(struct settings *s, const struct table_dim *dims, size_t 
 /* ---- inside common/config ---- */
 
 struct node;
-/* Gives each table without a dim in `root` its dim in `earlier`, the stored configuration of the same run, if that
- * run was a hot start. */
+/* Keeps the dims that a hot start has adopted, when its run is opened again: each table without a dim in the user's
+ * tree `root` gets the one in `earlier`, the run's stored configuration. It does nothing if the run was no hot
+ * start. */
 enum status dims_keep(struct arena *a, struct node *root, const struct node *earlier, struct error *err) MUST_USE;
 
 #endif

@@ -4,8 +4,8 @@
 #include "common/config/decisions.h"
 #include "common/store/run_dir.h"
 
-/* The outputs to turn off in the first training of data.holdout. It only gives test metrics, and is repeated if they
- * are lost. */
+/* Assignments that turn off `follow` and the mirror for the first training of data.holdout. That training only
+ * serves to give test metrics, so it needs no backup: it is simply repeated if they are lost. */
 static const char *const no_outputs[] = {"follow=", "checkpoint.mirror="};
 
 /* Gives the source a `where` that holds if both its own and `condition` do. */
@@ -30,8 +30,8 @@ enum status holdout_split(struct arena *a, struct node *data, const struct text_
     return narrow(a, train, others, chosen->at, err);
 }
 
-/* Whether data.holdout applies. With data.eval, training refuses the key, and other commands set data.eval to name
- * their input. */
+/* Whether data.holdout applies, so that a first training is needed. It does not with data.eval: training refuses
+ * that combination, and other commands set data.eval only to name the files that they read. */
 static bool holds_out(const struct settings *s)
 {
     const struct data_cfg *d = &s->data;

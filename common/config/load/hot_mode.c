@@ -14,7 +14,8 @@ static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode
     return hot_mode_set(s, mode, err);
 }
 
-/* An unreadable `config` is no error here, because the hot start reports it later. */
+/* If `config` cannot be parsed, the network counts as not fitting. That is no error here, because the hot start
+ * reports it later. */
 enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err)
 {
     struct settings *then = NULL;
@@ -43,9 +44,9 @@ static bool share_a_file(const struct list_cfg *a, const struct list_cfg *b)
     return false;
 }
 
-/* Whether the run adds a task, and trains for several epochs on new files. On top of a loaded network, an added task
- * memorises its rows in the second epoch. A fresh network memorises more slowly, but only if the files are new to
- * the loaded embeddings. */
+/* Whether the run adds a task, and trains for several epochs on other files than the checkpoint did. The network
+ * should then not be loaded: on top of a loaded network, the added task overfits in the second epoch. A fresh
+ * network overfits more slowly, but only on files that the loaded embeddings have not learnt. */
 static bool repeats_added_task(const struct settings *s, const char *config)
 {
     struct settings *then = NULL;

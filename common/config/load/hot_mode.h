@@ -1,5 +1,7 @@
-/* The default of hot_start.mode. With hot_start.from it is `all`, unless the checkpoint's network does not fit the
- * model, or a task is added on other files in several epochs that nothing keeps from overfitting. `config` is the checkpoint's configuration. */
+/* Chooses the default of hot_start.mode. With hot_start.from it is `all`, which loads the whole model. It is
+ * `sparse`, which loads only the embeddings, in two cases: the checkpoint's network does not fit the model, or a
+ * task is added and trained on other files for several epochs, with nothing to keep it from overfitting. In each
+ * function, `config` is the checkpoint's configuration. */
 #ifndef MTPS_CONFIG_LOAD_HOT_MODE_H
 #define MTPS_CONFIG_LOAD_HOT_MODE_H
 

@@ -27,7 +27,8 @@ static const struct task_cfg *first_new_task(const struct settings *s, const str
     return NULL;
 }
 
-/* Whether the checkpoint's early stopping suits the run, which must also have the keys that its metric reads. */
+/* Whether the run can go on with the task and metric of the checkpoint's early stopping. They must suit its tasks,
+ * and it must have the settings that the metric needs: data.group, or the same metrics.top_k. */
 static bool old_rule_suits(const struct settings *s, const struct settings *then)
 {
     if (!then->train.early_stop) return false;
@@ -36,8 +37,9 @@ static bool old_rule_suits(const struct settings *s, const struct settings *then
            (!has_k || node_equal(config_node(s, "metrics.top_k"), config_node(then, "metrics.top_k")));
 }
 
-/* Chooses the task and metric of early stopping. Without a new task, those of the checkpoint go on. So a resume
- * keeps them, and the daily runs after an added task stop like the run that added it. */
+/* Chooses the task and metric of early stopping. It follows the first task that the hot start adds. If none is
+ * added, it keeps the checkpoint's rule, or else follows the first task. So a resume keeps its rule, and so do the
+ * daily runs after the one that added a task. */
 static struct stop_rule choose(const struct settings *s, const struct settings *then, enum inheritance how)
 {
     if (!then) return stop_rule_for_task(s, s->tasks);
@@ -46,8 +48,8 @@ static struct stop_rule choose(const struct settings *s, const struct settings *
     return stop_rule_for_task(s, added ? added : s->tasks);
 }
 
-/* Parses a checkpoint's configuration. *then stays NULL if the text is NULL or invalid. Whatever loads the
- * checkpoint reports the latter. */
+/* Parses a checkpoint's configuration. *then stays NULL if the text is NULL or invalid. An invalid text is no error
+ * here, because the code that loads the checkpoint reports it. */
 static enum status parse(const char *config, struct settings **then, struct error *err)
 {
     const bool lacks_memory =

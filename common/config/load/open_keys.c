@@ -300,8 +300,9 @@ static const char *loss_of(const struct node *task)
     return loss ? loss : "bce";
 }
 
-/* Records a feature's kind or a task's loss, which the file left out, as a decision. `found` is the entry that was
- * inferred from the data, and `used` is that or the checkpoint's entry. Each may be NULL. */
+/* Records among the run's decisions which kind a feature has got, or which loss a task, where the file left that
+ * out. `found` is the feature's or task's entry as inferred from the data. `used` is the entry that was taken: that
+ * one, or the checkpoint's. Each may be NULL. */
 static void record(const struct filling *f, struct decision d, const char *(*value_of)(const struct node *),
                    const struct node *used, const struct node *found)
 {
@@ -388,8 +389,9 @@ static enum status index_features(const struct filling *f, const struct node *ro
     return ST_OK;
 }
 
-/* Expands an element of `features` that is only a pattern: appends to `list` an entry for each `known` feature that
- * matches and is not `taken` yet. Any other element is appended as it is. */
+/* Expands an entry of `features` that is only a pattern, such as "user_*". It appends to `list` one entry for each
+ * matching feature of `known`, unless `taken` shows that it has an entry already. Any other entry is appended as it
+ * is. */
 static enum status expand_pattern(const struct filling *f, struct node *entry, const struct node *known,
                                   struct node *taken, struct node *list)
 {
@@ -409,8 +411,9 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
     return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
 }
 
-/* Appends the feature NAME_as_number to `list` if `source` has it. `source` has the features, of the checkpoint or
- * inferred from the data, from which `name` got its kind. */
+/* Appends the feature NAME_as_number, which reads the column of feature `name` as a quantity, to `list` if `source`
+ * has it. `source` maps names to features, either the checkpoint's or those inferred from the data, whichever gave
+ * `name` its kind. */
 static enum status add_number(const struct filling *f, const char *name, const struct node *source,
                               const struct node *taken, struct node *list)
 {
@@ -466,7 +469,8 @@ static enum status fill_losses(const struct filling *f, struct node *tasks)
         const char *name = tasks->keys[k]->text, *old = earlier_task_name(f->s->tree->written, f->earlier, name);
         const struct node *from = child(child(f->earlier, "tasks"), old),
                           *found = child(child(f->found, "tasks"), name);
-        /* A task that replaces an old one by hot_start.rename may also spell its label differently. */
+        /* The task inherits the loss of the checkpoint's task if both have the same label. If hot_start.rename makes
+         * it replace that task, the label may differ, provided that both are binary or both are not. */
         const bool is_same_task = (from && !node_get(tasks, old) && !differ_in_kind(from, found)) ||
                                   node_equal(node_get(task, "label"), child(from, "label"));
         if (!is_same_task || child(from, "retrieve")) from = found;
@@ -493,7 +497,8 @@ static struct text find_hash(const struct node *root)
     const char *text = text_of(child(data, "holdout"));
     if (!text) text = text_of(child(child(data, "eval"), "where"));
     const char *end = text ? strstr(text, HASH_END) : NULL;
-    /* Searches backwards, because the user's own `where` comes first in the condition, and may have a hash too. */
+    /* Searches backwards for the hash that mtps has appended to the condition. The user's own `where` comes before
+     * it, and may call a hash too. */
     for (size_t i = end ? (size_t)(end - text) : 0; i-- > 0;)
         if (!strncmp(text + i, HASH_BEGIN, strlen(HASH_BEGIN)))
             return (struct text){text + i, (size_t)(end - text) - i + strlen(HASH_END)};
@@ -513,8 +518,9 @@ static enum status share_condition(const struct filling *f, double share, const 
     return *out ? ST_OK : config_no_memory(f->err);
 }
 
-/* Copies the checkpoint's data.eval or data.holdout. Scoring reads no training rows, so it cannot find the cutoff of
- * a split by time itself. */
+/* Copies data.eval or data.holdout from the checkpoint's configuration, to get the same test rows. A command that
+ * only scores could not work them out again: the cutoff of a split by time comes from the training rows, which it
+ * does not read. */
 static enum status take_earlier_rows(const struct filling *f, struct node *data)
 {
     const char *const keys[] = {node_get(data, "eval") ? "eval" : "holdout", NULL};

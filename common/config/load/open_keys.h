@@ -16,19 +16,21 @@
 
 /* ---- for commands ---- */
 
-/* Whether the file of these settings leaves any keys for the rows to settle, filled in or not. */
+/* Whether the configuration file leaves any key to be inferred from the data, such as a feature's kind. It stays
+ * true after those keys have been filled in. */
 bool open_keys_exist(const struct settings *s);
 /* Whether the configuration file leaves a feature's kind, or a task's loss, to be inferred from the data. The
  * answers are valid only until those keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
-/* Whether a retrieval model with data.user leaves out both retrieve.keep_seen and retrieve.seen, so that the data
- * decides keep_seen. */
+/* Whether retrieve.keep_seen, which lets users be shown items that they have seen, is to be inferred from the data.
+ * It is for a retrieval model with data.user that sets neither that key nor retrieve.seen. */
 bool open_keys_has_repeats(const struct settings *s);
 /* Whether some feature's kind or task's loss has been inferred from the data already. */
 bool open_keys_are_noted(const struct settings *s);
-/* Whether the feature NAME_as_number may be added beside this one. The model must not list its inputs or name this
- * feature, so that it reads the added one too. */
+/* Whether a second feature, NAME_as_number, may be added to read the column of feature `name` as a quantity. That is
+ * so only if the section `model` neither lists its inputs nor mentions the feature, since the model then reads all
+ * features, and so the added one too. */
 bool open_keys_may_add_number(const struct settings *s, const char *name);
 /* Whether data.decimal is left to be inferred from the data: the file leaves it out, and the model does not read
  * values by their spelling. */
@@ -61,10 +63,12 @@ enum status open_keys_note_hash(struct settings *s, const char *values, struct e
 /* Notes that the newest rows are the test rows. `time` and `list`, which may be NULL, are the arguments of newest(). */
 enum status open_keys_note_newest(struct settings *s, const char *time, const char *list, struct error *err) MUST_USE;
 
-/* Logs the stored messages about the losses that were inferred from the data. Without `knows_checkpoint`, the
- * messages of a hot start say that its checkpoint's losses take precedence. */
+/* Logs the messages that open_keys_note_message() has stored about the losses inferred from the data. In a hot start
+ * whose checkpoint has not been read yet (`knows_checkpoint` is false), they add that the checkpoint's losses take
+ * precedence. */
 void open_keys_tell_losses(const struct settings *s, bool knows_checkpoint);
-/* Logs the stored message about the inferred loss of one task, which no checkpoint has. */
+/* Logs the message that open_keys_note_message() has stored about one task's inferred loss. It is for a newly added
+ * task, whose loss no checkpoint can override. */
 void open_keys_tell_loss(const struct settings *s, const char *task);
 /* Warns where a feature's kind or a task's loss is taken from the checkpoint, although the new data suggests
  * another. */

@@ -26,7 +26,8 @@ static size_t dim_after(const struct settings *s, const char *task, const struct
     const char *renamed = is_hot_start ? rename_old_name(&s->hot_start, &then->hot_start, "task/", task) : NULL;
     for (size_t k = 0; k < then->n_tasks; k++)
         if (!strcmp(then->tasks[k].name, renamed ? renamed : task)) return then->tasks[k].own_dim;
-    /* After pretraining, a new task gets no embeddings of its own, since the pretrained ones are made for it. */
+    /* A new task gets no embeddings of its own if the checkpoint is the run's pretraining, because the shared
+     * embeddings were pretrained for that very task. */
     const bool is_pretrained = s->pretrain.given && !then->pretrain.given;
     return is_hot_start && !is_pretrained ? OWN_DIM_ADDED : 0;
 }

@@ -1,14 +1,16 @@
-/* What tasks.TASK.own_dim: auto stands for when a run continues from a checkpoint.
+/* Settles `tasks.TASK.own_dim: auto`, the width of a task's own embeddings, for a run that continues from a
+ * checkpoint.
  *
- * The effective configuration gets each number above 0. So in a stored configuration auto means 0,
- * as in a cold start. A `config` that cannot be parsed is left for its other readers to report. */
+ * A width above 0 replaces `auto` in the effective configuration. So where a stored configuration still has `auto`,
+ * it means 0, as in a run from scratch. If `config`, the checkpoint's configuration, cannot be parsed, other code
+ * reports that. */
 #ifndef MTPS_CONFIG_LOAD_OWN_DIM_H
 #define MTPS_CONFIG_LOAD_OWN_DIM_H
 
 #include "common/config/settings.h"
 
-/* The own_dim of a task that a hot start adds. A hidden layer soon learns from such embeddings which ids matter to
- * the task. A mere bias for each id does not. */
+/* The width of the own embeddings that a task gets when a hot start adds it. With a few dimensions, a hidden layer
+ * soon learns which ids matter to the task; a single bias for each id is not enough for that. */
 enum { OWN_DIM_ADDED = 4 };
 
 /* Gives each task with `own_dim: auto` the value of the task of its name in the stored settings `then`. Without such

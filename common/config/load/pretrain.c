@@ -15,7 +15,8 @@ struct rewrite {
     struct error *err;
 };
 
-/* These assignments remove the main run's data, tasks and schedule, and replace its network. */
+/* Assignments, as for --set, that turn the main run's configuration into that of the pretraining. They remove its
+ * data, tasks and schedule, and replace its network. */
 static const char *const fixed_changes[] = {"pretrain=",
                                             "hot_start=",
                                             "follow=",

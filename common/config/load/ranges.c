@@ -7,7 +7,7 @@
 struct expansion {
     struct arena *arena;
     const struct node *root;
-    const char *stored; /* a stored configuration's file, whose names are not expanded; or NULL */
+    const char *stored; /* the file of a stored configuration, whose column names are never ranges; or NULL */
     struct error *err;
 };
 
@@ -19,7 +19,8 @@ static bool is_backquoted(const char *text, const char *name)
     return false;
 }
 
-/* Whether a key that takes one column or an expression reads a column of this very name. */
+/* Whether any key at or below `node` that takes one column or an expression, such as `label`, consists of just this
+ * column name. A name such as C1..26 is then a real column, and no range. */
 static bool is_read(const struct node *node, const char *name)
 {
     static const char *const keys[] = {"column", "expr", "label", "present", "row_weight", "duration",

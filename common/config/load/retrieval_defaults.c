@@ -19,13 +19,18 @@ enum {
     KIND_OF_JOB = RETRIEVES_FINISHED | RETRIEVES_FOLLOWED,
 };
 
-/* The defaults of retrieval. A cosine does not depend on the length of a vector, so what counts is the ratio of the
- * rate to the initial values. The general defaults make the first gradients a thousand times too large, and AdaGrad
- * never recovers from those. SGD does not slow down, so with it the biases of a followed job stay with the present.
- * Beside ranking tasks the embeddings must keep their small initial values, and a plain dot product leaves their
- * gradients small.
+/* The defaults of retrieval, as rows of key, value and conditions. Of two rows with one key, the first whose
+ * conditions hold gives the value.
  *
- * Of two rows with one key, the first that holds gives the value. */
+ * Retrieval alone scores by a cosine, which ignores a vector's length, so what counts is the ratio of the learning
+ * rate to the initial values. The general defaults would make the first gradients a thousand times too large, and
+ * AdaGrad, which sums their squares, would never recover.
+ *
+ * In a followed job the item biases use SGD, whose steps do not shrink over time, so that the biases keep tracking
+ * what is popular now.
+ *
+ * Beside ranking tasks, the embeddings must keep their small initial values. The score is then a plain dot product,
+ * which leaves their gradients small. */
 const struct retrieval_default retrieval_defaults[] = {
     {"tables.default.dim", "128", ALONE | RETRIEVES_WITH_FREE_WIDTH},
     {"tables.default.init", "{normal: 0.1}", RATES},
@@ -173,8 +178,9 @@ static unsigned traits_of_rates(const struct filling *f)
     return init ? RETRIEVES_UNTUNED : RETRIEVES_UNTUNED | RETRIEVES_AT_USUAL_RATES;
 }
 
-/* Whether the default width of embeddings may change. The user's and the item's vectors must be equally wide, and a
- * file may rely on the general default dim for that. */
+/* Whether the embeddings may get retrieval's larger default dim. They may not if the file sets any width, or has
+ * features, blocks or layers that affect a tower's width. The user's and the item's vectors must be equally wide,
+ * and such a file may rely on the general default dim for that. */
 static bool has_free_width(const struct filling *f)
 {
     const struct node *features = child(f->root, "features");
@@ -272,8 +278,9 @@ static enum status add_keys(const struct filling *f, struct node *to, const stru
     return ST_OK;
 }
 
-/* Adds a default unless the key is written. A written choice, such as an optimiser, gets the keys that it lacks if
- * `value` has chosen the same. */
+/* Puts a default `value` under `key`, unless the user has written that key. If the user has chosen the same
+ * alternative as the default does, such as the optimiser `adagrad`, its missing settings are filled in from the
+ * default. */
 static enum status put_value(const struct filling *f, struct node *map, const char *key, struct node *value)
 {
     const struct node *written = child(map, key);
@@ -313,8 +320,9 @@ static const char *earlier_task(const struct filling *f, size_t task)
     return first < count(tasks, NODE_MAP) ? tasks->keys[first]->text : NULL;
 }
 
-/* Whether a key takes the checkpoint's value instead of the default. Trained weights need their settings, even if a
- * hot start changes the kind of model or job. */
+/* Whether the key of this default takes the checkpoint's value instead. Most keys do, even if a hot start changes
+ * the kind of model or job, because the loaded weights were trained with them. Keys that depend on the kind of job,
+ * such as the epochs, do so only within the same run or from one followed job to another. */
 static bool is_inherited(const struct filling *f, const struct retrieval_default *row, size_t task)
 {
     if (!f->earlier) return false;
@@ -351,8 +359,9 @@ static enum status add_row(const struct filling *f, const struct retrieval_defau
     return put_at(f, &place, value);
 }
 
-/* Copies the keys of the item's table into the entries of `tables` that were added for item biases. Without an
- * entry, biases are admitted and evicted as the item's embeddings are, and adding one must not end that. */
+/* Copies the keys of the item's embedding table into each entry of `tables` that the defaults have added for item
+ * biases. A table of biases without an entry follows the item's table in admission and eviction, and it would lose
+ * that by getting an entry. */
 static enum status complete_bias_tables(const struct filling *f, size_t n_written)
 {
     const struct node *tables = child(f->root, "tables");

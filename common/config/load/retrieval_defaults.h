@@ -1,10 +1,10 @@
 /* The defaults of a model with a retrieval task, for keys that a configuration file leaves out.
  *
- * They are added to the written tree before it is bound. The effective configuration therefore has
- * every value, and a stored one, which settings_parse() reads, never depends on them.
+ * They are added to the user's YAML tree before it becomes settings. So the effective configuration spells out every
+ * value, and a stored one, which settings_parse() reads, never depends on these defaults.
  *
- * A run that continues from a checkpoint takes these keys from the checkpoint instead. So it keeps
- * the settings with which it began, whichever release began it. */
+ * A run that continues from a checkpoint takes these keys from the checkpoint instead. So it keeps the settings with
+ * which it began, even if a later release has other defaults. */
 #ifndef MTPS_CONFIG_LOAD_RETRIEVAL_DEFAULTS_H
 #define MTPS_CONFIG_LOAD_RETRIEVAL_DEFAULTS_H
 
@@ -17,19 +17,20 @@ enum inheritance {
     INHERIT_WEIGHTS /* inherits for a hot start, which has its own epochs and schedule */
 };
 
-/* Makes the settings anew, taking from the stored configuration `config` some keys that the file leaves out: those
- * of retrieval_defaults[], those that the data would settle (open_keys.h), and those whose default has changed
- * (common/upgrade/config.h). A NULL `config` gives the defaults back.
+/* Loads the settings again, and fills some keys that the user's file leaves out from `config`, a checkpoint's stored
+ * configuration. They are the keys of retrieval_defaults[], those that would be inferred from the data
+ * (open_keys.h), and those whose default has changed between releases (common/upgrade/config.h). With a NULL
+ * `config` they get their defaults again.
  *
- * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier settings stay valid.
- * Nothing happens after a failure, without such keys, or to settings that were not loaded from a file. INHERIT_RUN
- * includes own_dim_keep(), for any settings. */
+ * The caller's own changes to `s` are lost, except for s->log. Texts and arrays of the earlier settings stay valid.
+ * `s` is unchanged after a failure, if the file leaves out no such key, or if it was not loaded from a file. But
+ * INHERIT_RUN applies own_dim_keep() to any settings. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
 /* The stored configurations from which a run takes the keys that its file leaves out, one for each kind of key. Each
  * may be NULL. */
 struct inherited {
-    const char *open_keys; /* for open_keys.h; with former_defaults, for retrieval's defaults too */
+    const char *open_keys; /* gives the keys of open_keys.h; if former_defaults is set, retrieval's too */
     const char *former_defaults;
 };
 enum status settings_inherit_apart(struct settings *s, struct inherited from, enum inheritance how,
@@ -44,8 +45,8 @@ enum retrieval_trait {
     RETRIEVES_BESIDE_RANKING = 1 << 1,
     RETRIEVES_FINISHED = 1 << 2,
     RETRIEVES_FOLLOWED = 1 << 3,
-    /* The traits from here on describe what the configuration file writes. A value from a checkpoint is inherited
-     * without them. */
+    /* The conditions from here on are about what the configuration file sets. They decide only whether a default
+     * applies, and are ignored when a key inherits a checkpoint's value. */
     RETRIEVES_UNTUNED = 1 << 4,
     RETRIEVES_AT_USUAL_RATES = 1 << 5,
     RETRIEVES_WITH_OTHER_OPTIMIZER = 1 << 6,
@@ -56,16 +57,16 @@ enum retrieval_trait {
 };
 
 struct retrieval_default {
-    /* The key's path. TASK stands for each retrieval task, ITEM_bias for the table of the first retrieval task's
-     * item biases, and ITEM_bias_TASK for that of each later one's. */
+    /* The key's path, with placeholders. TASK stands for each retrieval task. ITEM_bias stands for the table of the
+     * first retrieval task's item biases, and ITEM_bias_TASK for that table of each later retrieval task. */
     const char *key;
     const char *value; /* as flow-style YAML */
     unsigned traits;
 };
 extern const struct retrieval_default retrieval_defaults[]; /* ends with a NULL key */
 
-/* The name and meaning of a trait, for the manual. retrieval_traits[] is indexed by the number of a trait's bit, and
- * ends with a NULL name. */
+/* The name and meaning, for the manual, of one condition under which a default of retrieval applies (enum
+ * retrieval_trait). retrieval_traits[] is indexed by the number of the condition's bit, and ends with a NULL name. */
 struct retrieval_trait_text {
     const char *name, *meaning;
 };

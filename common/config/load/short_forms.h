@@ -20,8 +20,8 @@ enum status short_forms_complete(struct arena *a, struct node *root, struct erro
 /* presets/model_sizes.c: adds the sizes that the model's type needs and the file leaves out. */
 enum status model_sizes_add(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
-/* constants.c: refuses constants that are valid in an expression but cannot be meant. Nodes from
- * the file `stored`, which may be NULL, are exempt. */
+/* Refuses an expression with a constant that is valid, but that no user can have meant (constants.c). Values from
+ * `stored`, the file of a stored configuration or NULL, are not checked. */
 enum status constants_check(const struct settings *s, const struct node *root, const char *stored,
                             struct error *err) MUST_USE;
 

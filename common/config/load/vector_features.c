@@ -115,8 +115,8 @@ static struct node *input_block(const struct node *model)
     return find_entry(child(model, "blocks"), "name", text_at(child(model, "bottom"), "of"));
 }
 
-/* Whether model.blocks is as `mtps init` writes it: the network reads all features, some through a layer of their
- * own. */
+/* Whether model.blocks has just the form that `mtps init` writes to shorten vector features: an mlp block for each
+ * of them, and one block that concatenates their outputs with all other features. */
 static bool only_shortens(const struct node *model)
 {
     const struct node *blocks = child(model, "blocks"), *input = input_block(model);
@@ -254,8 +254,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
         return copy_preparation(s->arena, then, feature, err);
     }
     if (!found) return ST_OK;
-    /* If only the test files have the vectors as a column, the feature keeps the checkpoint's lookup by id, and so
-     * its trained weights. */
+    /* The checkpoint looks the vectors up by id, and only the test files have them as a column. Then the feature
+     * stays a lookup, since a dense one would lose its trained weights. */
     if (then && !is_in_log) {
         kind.text = "id";
         decisions_put(s, kind, "the checkpoint looks the vectors up by id");
@@ -265,8 +265,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
     return make_dense(s, root, t, !is_in_log, err);
 }
 
-/* Removes the blocks in front of dense vector features that the checkpoint's network has read directly. Behind a new
- * block, the network would lose its weights for them. */
+/* Removes the blocks that shorten dense vector features, if the checkpoint's network has read those features
+ * directly. With such a block in between, the network's loaded weights for these inputs would no longer fit. */
 static void keep_direct_inputs(const struct settings *s, struct node *root, const struct node *earlier)
 {
     struct node *model = child(root, "model");

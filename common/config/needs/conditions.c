@@ -32,9 +32,9 @@ static bool is_in(const struct need_site *site, const char *section)
     return !strcmp(site->section, section);
 }
 
-/* Returns whose values are warned of if the key `cause` leaves them without effect: only typed ones if `cause` is
- * typed, and else those of files too. Whoever types --set hot_start.mode=cold means to turn off the file's keys that
- * depend on it. */
+/* Returns which values draw a warning when the key `cause` leaves them without effect. Usually values from files do.
+ * But if `cause` is given on the command line, only other values from there do: whoever types --set
+ * hot_start.mode=cold means to turn off the file's keys that depend on it. */
 static enum writer unless_typed(const struct node *cause)
 {
     return value_is_typed(cause) ? WRITER_TYPED : WRITER_IN_FILE;
@@ -72,9 +72,9 @@ static bool reads_only_jsonl(const struct need_site *site)
     return true;
 }
 
-/* Returns whose values are warned of if the data's format leaves them without effect: only typed ones if a format is
- * typed, and else those of files too. Python and `train --from` type the format of the data that replaces the
- * file's. */
+/* Returns which values draw a warning when the data's format leaves them without effect. Usually values from files
+ * do. But if a format is given on the command line, only other values from there do. Python and `train --from` give
+ * one when they replace the data, and the file's keys were meant for the old format. */
 static enum writer unless_format_is_typed(const struct need_site *site)
 {
     static const char *const formats[] = {"data.format", "data.train.format", "data.eval.format", "data.valid.format"};
@@ -137,8 +137,9 @@ static bool may_read_training_rows(const struct need_site *site)
            may_share_files(test, &d->train.files);
 }
 
-/* Whether a key may affect scoring. Of the keys that shape only training, some also reach the reported losses, the
- * reading of rows, the loading of tables or `eval --against`. */
+/* Whether a key may have an effect on a command that only scores. Keys that are marked as affecting only training
+ * have none, with the exceptions listed here. Those also affect the reported losses, the reading of rows, the
+ * loading of tables or `eval --against`. */
 static bool may_shape_scoring(const struct need_site *site)
 {
     static const char *const sections[] = {"data", "data.joins.events", "tasks", "calibration", "cluster"};
@@ -222,8 +223,8 @@ static bool has_tower(const struct need_site *site)
     return false;
 }
 
-/* Whether the key lies in a copy of the first retrieval task's user_side. A later retrieval task without its own
- * gets such a copy. */
+/* Whether the key lies in a later retrieval task's `user_side` that equals the first retrieval task's. A later task
+ * that has no `user_side` of its own is given such a copy. */
 static bool is_copied_side(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -274,8 +275,9 @@ static bool has_other_embeddings(const struct settings *s)
     return s->model.n_blocks || s->retrieve || s->pretrain.given;
 }
 
-/* Whether the table that the key belongs to, itself or through a feature, may have embeddings. False if only the
- * wide part of wide_deep reads it. */
+/* Whether the key's table may hold embedding vectors. The key belongs to an entry of `tables`, or to a feature,
+ * whose table is meant then. False if only the wide part of wide_deep reads the table, since that needs one weight
+ * for each id. */
 static bool may_be_embedded(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -303,8 +305,8 @@ static bool has_id_feature(const struct settings *s)
     return open_keys_exist(s);
 }
 
-/* Whether the model may have matrix products. The types that ignore model.cross have no dense layers, except for
- * `blocks`. */
+/* Whether the model may have matrix products. A model type that ignores model.cross has no dense layers of its own,
+ * except for the type `blocks`. It may still get some through a bias tower, attention or the like. */
 static bool may_multiply_matrices(const struct settings *s)
 {
     if (!preset_lacks_cross(&s->model) || has_other_embeddings(s) || has_bias_tower(s)) return true;
@@ -345,9 +347,9 @@ static bool has_schedule(const struct settings *s)
     return s->train.schedule.warmup_steps || s->train.schedule.decay != DECAY_NONE;
 }
 
-/* Returns whose values are warned of if the number of epochs leaves them without effect: only typed ones if the
- * epochs, the schedule, `hot_start` or `follow` is typed, and else those of files too. The file may be written for a
- * hot start or a followed job that the command line has turned off. */
+/* Returns which values draw a warning when the number of epochs leaves them without effect. Usually values from
+ * files do. But if the command line sets the epochs, the schedule, `hot_start` or `follow`, only other values from
+ * there do: the file may be written for a hot start or a followed job that the command line has turned off. */
 static enum writer unless_epochs_are_typed(const struct need_site *site)
 {
     static const char *const causes[] = {"train.epochs", "train.schedule", "hot_start", "follow"};
@@ -356,7 +358,8 @@ static enum writer unless_epochs_are_typed(const struct need_site *site)
     return WRITER_IN_FILE;
 }
 
-/* Whether a hot start may load any weights. A followed job may later load its own checkpoint, whatever the mode. */
+/* Whether the settings of `hot_start` may ever load weights. In a followed job they may even with `mode: cold`,
+ * because the job may later hot-start from its own checkpoint. */
 static bool loads_parts(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;

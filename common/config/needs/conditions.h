@@ -24,14 +24,15 @@ struct need_site {
     const char *key;
     const struct node *map, *value; /* the mapping around the key, and the key's value */
     size_t element;                 /* the number of the feature, table, task or side table around the key */
-    unsigned shapes;                /* the key's enum option_shapes; 0 for a mapping of keys */
+    unsigned shapes;                /* what the key affects, as bits of enum option_shapes; 0 for a mapping of keys */
 };
 
 /* Whether a condition holds under which the key has an effect (need.h). For a command that only scores, all
  * conditions count as met, except those about the command itself. */
 bool need_holds(enum need need, const struct need_site *site);
-/* Returns whose values are warned of if the key has no effect for lack of `need`: those of this enum writer
- * (writers.h) and of higher ones. */
+/* A key without effect draws a warning only if its value was set deliberately enough. Returns that threshold for a
+ * key whose condition `need` is not met: for example, WRITER_TYPED warns only of values from the command line
+ * (writers.h). */
 enum writer need_least_writer(enum need need, const struct need_site *site);
 
 #endif

@@ -1,7 +1,8 @@
-/* What must hold for a key to have an effect.
+/* The conditions that must hold for a key to have an effect. For example, hot_start.rows has none in a cold start.
  *
- * A row of the option table lists its *needs* in `.needs`, and needs.def defines them. A need of a mapping holds for
- * all keys inside. unmet.h finds the values that lack one, and the reference prints them. */
+ * Such a condition is a *need*. Each key lists its needs in `.needs` of the option table, and needs.def defines
+ * them. A need of a mapping applies to all keys inside it. unmet.h finds the values whose needs are not met, and the
+ * reference of the keys prints the needs. */
 #ifndef MTPS_CONFIG_NEEDS_NEED_H
 #define MTPS_CONFIG_NEEDS_NEED_H
 

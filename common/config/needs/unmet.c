@@ -19,7 +19,7 @@ struct search {
 struct place {
     const char *owner;   /* the task, feature or table around the key, such as "tasks.click"; or "" */
     const char *path;    /* the key's path below `owner` */
-    const char *section; /* the mapping's path without names of tasks or features, as in struct need_site */
+    const char *section; /* the path without the name of a task or feature, such as "tasks.tower" */
     size_t element;
     struct option_effect effect;
 };
@@ -30,7 +30,7 @@ struct key {
     const struct node *map, *value;
     const char *section; /* the path of the mapping around the key, as in struct need_site */
     struct place place;
-    enum need shared_need; /* a condition without which no key of its mapping has an effect; see struct option_group */
+    enum need shared_need; /* for a key that several mappings share: a need that it has only in this one */
 };
 
 static const char *joined(const struct search *x, const char *outer, const char *inner)
@@ -42,8 +42,8 @@ static const char *joined(const struct search *x, const char *outer, const char 
 
 /* ---- messages ---- */
 
-/* Narrows a mapping to the innermost key that holds all its values whose enum writer is at least `least`, such as
- * all typed ones. */
+/* Returns the most specific key to name in a warning about a mapping. While just one key inside it was set at least
+ * as deliberately as `least` says, such as on the command line, it descends into that key. */
 static struct key narrowed(const struct search *x, struct key k, enum writer least)
 {
     if (k.value->kind != NODE_MAP || !k.o->group) return k;
@@ -119,8 +119,9 @@ static bool is_in_same_file(const struct node *a, const struct node *b)
     return a && a->at.file && b->at.file && !strcmp(a->at.file, b->at.file);
 }
 
-/* Whether a file names a model type, but gives sizes only for the parts of other types. The user has then mistaken
- * the key. If the file also has sizes for its own type, those of others are no mistake. */
+/* Whether a file names a model type, but gives layer sizes only under keys that other types read, such as `experts`
+ * for a dnn. The user has then probably used the wrong key. If the file has sizes for its own type too, it is meant
+ * for several types. */
 static bool sizes_only_other_types(const struct search *x, const struct key *k)
 {
     const struct node *model = config_node(x->s, "model");

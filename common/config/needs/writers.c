@@ -57,7 +57,7 @@ static bool is_default(const struct writers *w, const struct option *o, const st
     return def && (is_number(o) ? is_same_number(w->arena, o, value, def) : node_equal(value, def));
 }
 
-/* The file that spells out the key's default, or NULL. */
+/* Returns the name of the configuration file that sets this key explicitly to its default value, or NULL. */
 static const char *file_with_default(const struct writers *w, const struct settings *s, const char *path)
 {
     const struct option_group *group;
@@ -67,9 +67,10 @@ static const char *file_with_default(const struct writers *w, const struct setti
     return is_default(w, option_path(path, &group, bad, sizeof bad), value) ? value->at.file : NULL;
 }
 
-/* Finds the configuration file that mtps itself has printed, such as a run's config.yaml, if any. It has no mark of
- * its own, but it lists even defaults that people seldom write. Every release prints at least six of the keys below.
- * Some may have other values, or come from another file. */
+/* Finds which of the configuration files, if any, was printed by mtps itself, such as a run's config.yaml. Such a
+ * file has no marker, so it is recognised by spelling out defaults that people seldom write. Every release prints at
+ * least six of the keys below. Four are enough here, because some may have other values, or be overridden by another
+ * file. */
 static const char *find_printed_file(const struct writers *w, const struct settings *s)
 {
     static const char *const rare_keys[] = {
@@ -110,8 +111,8 @@ enum writer writers_of(const struct writers *w, const struct option *o, const st
     enum writer latest = WRITER_NOBODY;
     /* Choosing an alternative other than the default counts as writing a value, even without keys, as in {sgd: {}}. */
     if (o->type == OPTION_CHOICE && !strstr(o->def, value->keys[0]->text)) latest = writer_by_place(w, value);
-    /* A user who writes model.bias_tower asks for that tower, even with its defaults. A file that mtps has printed
-     * always has the key, and does not count. */
+    /* model.bias_tower counts as written even if it has only default values, because a user who writes it asks for
+     * that tower. That does not hold in a file that mtps has printed, which always has the key. */
     if (o->needs[0] == NEED_TRAINING_ONLY && writer_by_place(w, value) != WRITER_PRINTED)
         latest = writer_by_place(w, value);
     const struct option element = {.type = OPTION_GROUP, .group = o->group};

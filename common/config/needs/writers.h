@@ -6,7 +6,7 @@
 
 /* Who has written a value. A later writer in this list is more likely to expect an effect in this very run. */
 enum writer {
-    WRITER_NOBODY,  /* the value is a default, or equals one */
+    WRITER_NOBODY,  /* nobody has set the value, or it was set to its default */
     WRITER_PRINTED, /* mtps wrote the value, in a file such as a run's config.yaml */
     WRITER_IN_FILE, /* the user wrote the value in a file */
     WRITER_TYPED    /* the user typed the value on the command line */
@@ -25,10 +25,11 @@ struct writers {
 
 struct writers writers_open(struct arena *a, const struct settings *s);
 
-/* Returns who has written a value of the effective configuration. For a mapping, it is the highest enum writer among
- * the keys inside. */
+/* Returns where a value of the effective configuration comes from, such as a file or the command line. For a
+ * mapping, it is the most deliberate source (the highest enum writer) of any key inside. */
 enum writer writers_of(const struct writers *w, const struct option *o, const struct node *value);
-/* Returns who has written the key at this path. For a mapping, it is the highest enum writer among the keys inside. */
+/* Returns where the value of the key at this path comes from, such as a file or the command line. For a mapping, it
+ * is the most deliberate source (the highest enum writer) of any key inside. */
 enum writer writers_of_key(const struct settings *s, const char *path);
 
 #endif

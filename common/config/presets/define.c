@@ -134,8 +134,8 @@ static bool is_same(const struct entry *a, const struct entry *b)
     return strcmp(a->options, b->options) == 0;
 }
 
-/* Adds a block for each task, from each[n_tasks]. If all are equal, they become a single entry of model.blocks that
- * is for all tasks. */
+/* Adds the block each[k] for each task k. If all n_tasks blocks are equal, they are written as one entry of
+ * model.blocks that applies to every task. */
 static enum status add_each(const struct writer *w, struct entry *each)
 {
     bool agree = true;
@@ -412,8 +412,8 @@ static enum status add_side(const struct writer *w, const char *name, const stru
     return add(w, (struct entry){name, "mlp", TEXT(w, "out: %zu", width), NAMES(w, x), .for_tasks = true});
 }
 
-/* Two towers (Huang et al. 2013, DSSM). The inputs of both are added first, because the block `user` would hide a
- * feature of that name. */
+/* Two towers (Huang et al. 2013, DSSM). The input blocks of both towers are added before either tower. Once the
+ * tower named `user` exists, that name means the block, and a feature called `user` could no longer be read. */
 static enum status define_two_tower(const struct writer *w)
 {
     const struct model_cfg *m = w->model;

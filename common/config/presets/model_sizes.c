@@ -1,6 +1,6 @@
-/* The sizes of a model that a file leaves out. They are no defaults of the option table, because
- * for other types a missing size has a meaning: esmm then has no bottom, and blocks no towers. The
- * rows of that table repeat these values for the manual. */
+/* Fills in the default layer sizes that a model's type needs, if the file leaves them out. They cannot be ordinary
+ * defaults in the option table, because for some types a missing size means that the part is absent: `esmm` then has
+ * no bottom network, and `blocks` no towers. The option table repeats these values only for the manual. */
 #include <string.h>
 
 #include "common/config/load/short_forms.h"
@@ -32,7 +32,7 @@ static const struct model_size sizes[] = {
     {FOR(MODEL_PLE), "experts", "levels", "2", NULL},
 };
 
-/* Returns the model's type as a bit of FOR(), or 0. */
+/* Returns the model's type as the one-bit mask FOR(type), or 0 if the type is missing or unknown. */
 static unsigned type_of(const struct node *model)
 {
     const struct node *type = node_get(model, "type");

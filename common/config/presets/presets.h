@@ -20,8 +20,8 @@ struct preset_features {
 struct definition {
     struct block_cfg *blocks;
     size_t n_blocks, capacity;
-    size_t n_needed;          /* so many blocks, from the first on, must lead to an output */
-    struct range retrieval;   /* the blocks that the retrieval task's keys stand for */
+    size_t n_needed;          /* it is an error if one of the first n_needed blocks leads to no output */
+    struct range retrieval;   /* the indices of the blocks that were generated for retrieval */
     struct list_cfg *outputs; /* [n_tasks] */
 };
 
@@ -58,8 +58,8 @@ bool preset_lacks_interactions(const struct model_cfg *model);
 /* only[i]: nothing but the wide part of wide_deep reads feature i. */
 enum status preset_wide_only(struct arena *a, const struct model_cfg *model, const struct preset_features *features,
                              bool **only, struct error *err) MUST_USE;
-/* Whether every logit will be just the match of a user's and an item's vector. It predicts graph_has_vectors(), for
- * checks that run before the graph of blocks is built. */
+/* Whether every logit of the model is just the similarity of a user's vector and an item's vector, as in two_tower.
+ * It gives the answer of graph_has_vectors() for checks that run before the graph of blocks is built. */
 bool preset_has_vectors(const struct settings *s);
 
 /* Checks that the model type has the keys that it needs, and that they fit together. check_settings() calls it. */

@@ -7,14 +7,15 @@
 enum model_change {
     CHANGE_NONE,
     CHANGE_ADDS_FEATURES,
-    /* No weight starts anew, as with a removed feature or a declared rename. */
+    /* The model differs, but all of its weights can be loaded. Examples are a removed feature, and a rename that
+     * hot_start.rename declares. */
     CHANGE_KEEPS_WEIGHTS,
     /* A model without retrieval gets more experts, wider layers or a larger dim, and otherwise keeps its weights. */
     CHANGE_GROWS,
     CHANGE_OTHER
 };
-/* How the model differs from the checkpoint's, apart from data.one_pass, the seed and the tasks that only one of them
- * has. A task that hot_start.rename gives another name is still the same task. */
+/* Classifies how the model of the settings `now` differs from the checkpoint's. It ignores data.one_pass, the seed,
+ * and tasks that only one of them has. A task that hot_start.rename gives another name counts as the same task. */
 enum status settings_model_change(const struct settings *checkpoint, const struct settings *now, enum model_change *out,
                                   struct error *err) MUST_USE;
 
@@ -22,16 +23,18 @@ enum status settings_model_change(const struct settings *checkpoint, const struc
 bool settings_may_share_tables(const struct settings *checkpoint, const struct settings *now);
 
 struct needed_resize {
-    const char *option; /* " --set hot_start.resize=VALUE" for a hint, or "" */
-    bool is_mixed;      /* one shape grows and another shrinks, so no value fits */
+    const char *option; /* the option to suggest in a hint, " --set hot_start.resize=VALUE"; "" if none */
+    bool is_mixed;      /* one size grows and another shrinks, so no value of hot_start.resize fits */
 };
-/* What a hot start needs to load the checkpoint's tables, and with `loads_layers` its dense layers too. */
+/* Finds the value of hot_start.resize with which a hot start can load the checkpoint's embedding tables although
+ * sizes have changed. With `loads_layers`, the dense layers must load too. */
 enum status settings_needed_resize(const struct settings *checkpoint, const struct settings *now, bool loads_layers,
                                    struct needed_resize *out, struct error *err) MUST_USE;
 
 enum diff_part {
-    /* The lists of data files. With DIFF_BESIDE_FILES, they are the keys that settings_diff_resume() compares. A
-     * resume accepts other lists of files if their data has the same hash as before. */
+    /* Only the keys that list data files. They are compared apart, because a resume accepts other lists of files if
+     * the data has the same hash as before. Together with DIFF_BESIDE_FILES, these are all keys that
+     * settings_diff_resume() compares. */
     DIFF_FILES,
     DIFF_BESIDE_FILES,
     DIFF_HOT_START,

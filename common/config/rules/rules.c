@@ -92,7 +92,8 @@ enum { MOST_TRAITS = 15 };
 struct rule {
     enum rule_stage stage;
     enum { EXCLUDES, NEEDS, SKIPPED_WITH } effect;
-    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* the rule's two sides; end with TRAIT_NONE */
+    int subjects[MOST_TRAITS + 1],
+        objects[MOST_TRAITS + 1]; /* the traits before and after `effect`; each ends with TRAIT_NONE */
     const char *reason, *hint;
 };
 
@@ -112,7 +113,7 @@ struct check {
     const struct settings *s;
     const struct rule_facts *facts;
     struct error *err;
-    skipped_key_fn *found; /* if set, the search is for ignored keys; otherwise for settings that are refused */
+    skipped_key_fn *found; /* is called for each key that training ignores; NULL: refusals are checked instead */
     void *arg;
 };
 

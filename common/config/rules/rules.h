@@ -26,7 +26,7 @@ struct rule_facts {
     bool has[N_TRAITS];
     const char *feature; /* the feature that `has` describes, or NULL */
     struct origin at;    /* where the setting that a rule may refuse is written, if that is known */
-    bool is_published;   /* messages name publish.rows in place of --rows */
+    bool is_published;   /* the export is a published version: messages name publish.rows, not --rows */
 };
 
 /* Checks the rules of one stage for settings that do not go together (rules.def). If `s` is NULL, only `facts`

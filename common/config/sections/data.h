@@ -21,7 +21,8 @@ static inline bool source_names_values(enum source_format f)
     return f != SOURCE_CSV && f != SOURCE_TSV;
 }
 
-/* Whether the format is sparse, so that a name that no row has is no mistake. */
+/* Whether rows of this format list only the values that they have, as in libsvm. It is then no error if a configured
+ * column occurs in no row. */
 static inline bool source_is_sparse(enum source_format f)
 {
     return f != SOURCE_JSONL && source_names_values(f);
@@ -49,21 +50,21 @@ struct feature_cfg;
 struct items_cfg {
     bool given;
     const char *of, *split;        /* the column with the list, and the separator of its items */
-    const char *name;              /* the name of the column that gets the item */
-    struct pairs_cfg in;           /* each new column's name, and the list in which it looks for the item */
+    const char *name;              /* the name of the new column that holds each row's item */
+    struct pairs_cfg in;           /* {NEW: LIST}: adds a column NEW, which is 1 if the column LIST has the item too */
     const char *count;             /* side tables: the column with the number of rows, or NULL */
     double smooth;                 /* side tables: the pseudo-rows with the overall rate that each key gets */
-    const struct source_cfg *rows; /* while the items are read as rows: the files that hold the lists */
+    const struct source_cfg *rows; /* the underlying source with the lists, while its items are read as rows */
 };
 
-/* What is known of the files that a command line names for a trained model, whose settings were written for other
- * files. */
+/* How to read the files that a command line gives to a trained model. They may be spelt differently from the
+ * training files, for which the model's settings were written. */
 struct named_files {
     bool given;
-    enum decimal_sign decimal; /* as the command line states; DECIMAL_OPEN: the files' values decide */
+    enum decimal_sign decimal; /* the command line's decimal sign; DECIMAL_OPEN: inferred from the files */
     enum date_order dates;
     bool doubts_decimal; /* the files' delimiter suggests another decimal sign than the model's */
-    bool mixes_markers;  /* only some of the files belong to data.eval, which has its own `missing` */
+    bool mixes_markers;  /* only some of the files are data.eval's, whose `missing` markers differ */
 };
 
 /* A source of rows: data.train, data.eval, data.valid or a side table. Keys that it does not write are inherited
@@ -91,7 +92,7 @@ struct source_cfg {
     struct named_files named;
     const struct values_cfg *values;    /* how cells are read as values; filled in */
     const char *cache;                  /* filled in: data.cache; NULL = none */
-    const struct feature_cfg *features; /* [n_features] set by loading, for the `split` of list columns */
+    const struct feature_cfg *features; /* [n_features] all features, whose `split` tells how list columns are cut */
     size_t n_features;
     const struct settings *settings; /* filled in: the settings whose tasks read the rows; NULL in a side table */
     struct origin at;
@@ -123,7 +124,7 @@ struct join_cfg {
     struct text_cfg key;            /* filled in: the names of the key columns, with ", " between them */
     struct text_cfg as_of;          /* the time from which a row of the side table holds */
     bool replaces;                  /* of several files with one key, the last gives the row */
-    bool never_hides, always_hides; /* a stored model's rule for `where` (data/raw/join/replace_rule.h) */
+    bool never_hides, always_hides; /* older models: whether a row that fails `where` hides its key's earlier rows */
     struct events_cfg events;
     const char *kept; /* [n_kept] list statistics stored with a model, in place of the files; or NULL */
     size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */
@@ -132,8 +133,11 @@ struct join_cfg {
 /* Whether the column is one of those that the side table is joined on. */
 bool join_has_key(const struct join_cfg *join, const char *column);
 
-/* A column made of the rows before a row (data/counters/arithmetic/state.h). Durations are in
- * seconds, and 0 where they are not given. */
+/* What a count gives: the number of the group's earlier rows, the seconds since its previous row, a session id, or
+ * the seconds since its first row.
+ *
+ * struct counter_cfg describes a counter, a column that is computed from earlier rows
+ * (data/counters/arithmetic/state.h). Its durations are in seconds, and 0 where they are not given. */
 enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS, COUNTER_SESSION, COUNTER_AGE };
 enum counter_kind { COUNTER_COUNT, COUNTER_SUM, COUNTER_MEAN, COUNTER_LIST };
 struct counter_cfg {
@@ -145,15 +149,16 @@ struct counter_cfg {
     struct text_cfg where, sum, mean, value;
     struct text_cfg once_per; /* repeats of this value count once */
     size_t last;              /* length of a list */
-    size_t others;            /* for a list without times: how many of its values a training row gets */
+    size_t others;            /* list without times: a training row gets so many of its group's values at random */
     double smooth, prior;     /* the smoothing and the prior of a mean */
     bool prior_from_log;
     double window, half_life, delay;
-    /* The next fields are derived by loading, and have no keys. */
+    /* The fields from here on are not set by the user: loading derives them from the others. */
     enum counter_kind kind;
     double settles; /* so many seconds after a row, all its outcomes are known */
-    /* For list counters that one `sequence` block aligns: `beside` has the `value` expression of each, sorted, and
-     * `filler` is the id that this list gets from a row that has values only for the others. */
+    /* For a list counter that one `sequence` block aligns with others, such as a user's items with their categories.
+     * `beside` has the `value` expressions of all those lists, sorted. `filler` is the id that pads this list when a
+     * row has a value only for the others. */
     struct list_cfg beside;
     const char *filler;
     struct origin at;
@@ -187,7 +192,7 @@ struct valid_cfg {
 struct slot_cfg {
     enum slot_order order;
     const char *separator; /* between items of a row */
-    struct list_cfg fixed; /* names of leading plain columns */
+    struct list_cfg fixed; /* the names of the positional values that precede a row's slots */
 };
 
 /* The sampling of training rows without any positive label (docs/serve/ranking.md). Both rates are above 0. */

@@ -24,7 +24,7 @@ struct freeze_cfg {
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp, open; /* the steps of each phase in which a new task is eased in */
+    uint64_t only_new, ramp, open; /* steps with loaded weights frozen, of the loss's ramp, of opening gates */
     const char *gate;              /* how a new task's gate begins: "uniform", or as that of the named task */
 };
 
@@ -39,7 +39,7 @@ struct hot_start_cfg {
     enum hot_resize resize;
     bool relearn, has_relearn;
     struct {
-        uint64_t min_count, max_age; /* limits on the rows that are loaded; max_age 0 = any */
+        uint64_t min_count, max_age; /* load only embedding rows seen so often, and within so many steps (0: any) */
     } rows;
     struct perturb_cfg *perturb;
     size_t n_perturb;
@@ -58,8 +58,8 @@ struct pretrain_cfg {
     double epochs, weight;
     size_t batch_size; /* 0 = train.batch_size */
     struct sizes_cfg layers;
-    /* The pretraining as a training of its own, in RUN_DIR/pretrain. Owned by the settings that hold it. NULL when
-     * there is no pretraining or it is skipped, and in bundles. */
+    /* The settings of the pretraining, which is a run of its own in RUN_DIR/pretrain. The main settings own them.
+     * NULL if there is no pretraining or it is skipped, and in bundles. */
     struct settings *settings;
 };
 

@@ -24,7 +24,7 @@ struct mlp_cfg {
     enum activation activation;
     enum norm norm;     /* normalises the input of the activation */
     double dropout;     /* the fraction of the activations that is dropped */
-    struct list_cfg of; /* inputs in place of those that the model's type gives the stack */
+    struct list_cfg of; /* the layers' inputs, in place of those that the model's type would give */
 };
 
 /* The two sides of two_tower and of the retrieval task. */
@@ -68,14 +68,14 @@ struct retrieve_cfg {
 
 struct task_cfg {
     const char *name;
-    struct text_cfg label, present, row_weight; /* present, row_weight may be NULL */
+    struct text_cfg label, present, row_weight; /* expressions; `present` and `row_weight` are optional */
     struct text_cfg duration;                   /* the divisor of the label for the loss `completion`, else NULL */
     double weight;
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta, tweedie_power;
     bool standardize;         /* standardise the labels of mse and huber, if their size is unusual */
-    bool standardize_is_auto; /* `standardize: auto`; `weight` may refer to the raw loss (label_rules.h) */
+    bool standardize_is_auto; /* `standardize: auto`: `weight` may be meant for the unscaled loss */
     double list_weight;       /* the weight of the listwise loss over the rows of one data.group; 0: none */
     struct list_cfg output; /* the blocks whose sum is the logit; loading fills in the model's if the task names none */
     struct mlp_cfg tower;   /* filled in: the task's own tower, or the model's */
@@ -116,11 +116,12 @@ struct side_cfg {
 enum balance_kind { BALANCE_FIXED, BALANCE_UNCERTAINTY, BALANCE_DWA, BALANCE_PCGRAD, BALANCE_MGDA };
 struct balance_cfg {
     enum balance_kind kind;
-    uint64_t window;    /* dwa: steps of one mean loss */
+    uint64_t window;    /* dwa (dynamic weight average): the steps over which each task's loss is averaged */
     double temperature; /* dwa: the temperature of the softmax over the tasks */
 };
 
-/* The key of a mapping that the option table does not list, with its value as it was written. */
+/* struct open_cfg holds a key that the option table does not define, such as a block's kind, with its unparsed YAML
+ * value. */
 struct node;
 struct open_cfg {
     const char *key;
@@ -152,7 +153,7 @@ struct model_cfg {
     size_t expert_levels;                   /* the stacked levels of experts in ple */
     struct list_cfg wide_features;          /* wide_deep: names and patterns, ranges expanded */
     struct list_cfg wide_only;              /* the wide features that nothing else reads */
-    bool has_wide_only;                     /* if false, only the crossed features are wide-only */
+    bool has_wide_only;                     /* model.wide.only is given; otherwise only feature crosses are wide-only */
     struct optimizer_cfg wide_optimizer;    /* fm, deepfm, wide_deep: the optimiser of the wide part */
     struct mlp_cfg experts;                 /* layers of one expert */
     struct mlp_cfg gates;                   /* hidden layers of a gate; none = one linear layer */
@@ -171,13 +172,13 @@ struct model_cfg {
     bool aitm_stop_gradient;
 };
 
-/* What is predicted and measured: a task, or a later step of the funnel given the step
- * before it ("buy|click"). */
+/* A *score* is a value that is predicted and measured: a task's own, or that of a funnel's task given the task
+ * before it, such as "buy|click". */
 enum { SCORE_OF_TASK = -1 };
 struct score_cfg {
     const char *name;
     size_t task;
-    ptrdiff_t given; /* the previous task in the funnel; SCORE_OF_TASK: the task's own score */
+    ptrdiff_t given; /* in a score such as "buy|click", the task after the bar; else SCORE_OF_TASK */
 };
 
 #endif

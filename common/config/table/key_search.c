@@ -150,7 +150,8 @@ const char *key_search_meant(const char *where, const char *word, const struct o
     if (elsewhere->n) return NULL;
     meant = option_nearest(group, word);
     if (meant) return meant;
-    /* The key may be indented too far, or stand in the wrong section. */
+    /* Looks for the key in other mappings. A top-level key may have been indented too far, and any other may stand
+     * in the wrong section. */
     if (group != &option_root && option_find(&option_root, word))
         add_match(elsewhere, word);
     else if (where && !strchr(where, '.'))

@@ -16,8 +16,9 @@ struct key_search {
  * (features, tasks) are not suggested. */
 void key_search(const char *where, const char *word, struct key_search *out);
 
-/* What an unknown key of `group`, the mapping at `where`, may stand for. The result is a key of that
- * group. If it is NULL, *elsewhere has the keys in other places, if any. */
+/* key_search_meant() guesses which key the user meant by the unknown key `word`, written in the mapping at the path
+ * `where`. It returns one of that mapping's valid keys, `group`. If it returns NULL, *elsewhere has the matching
+ * keys of other mappings, if any. */
 struct option_group;
 const char *key_search_meant(const char *where, const char *word, const struct option_group *group,
                              struct key_search *elsewhere);
