@@ -31,18 +31,18 @@ struct loss_entry {
     /* The loss of one example, which is never negative. *dz gets its derivative by z. */
     double (*value)(double parameter, double z, double y, double *dz);
 
-    /* The fields from here on are optional. */
+    /* A loss may leave the fields from here on zero. */
     const char *key;   /* the task's key that gives the loss's parameter */
     size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */
     bool is_squared;   /* the loss is (z - y)^2 */
-    /* With LINK_IDENTITY: returns about the loss that errors of this size have. The loss of a standardised task is
-     * divided by that. The default is the error itself. */
+    /* For LINK_IDENTITY: returns roughly the loss that a prediction error of this size causes. When a task is
+     * standardised, its loss is divided by this value for a typical error. If NULL, the result is the error itself. */
     double (*of_error)(double parameter, double error);
     /* With LINK_IDENTITY: the limit of the loss's derivative by the output, in magnitude, if it has one. */
     double (*largest_slope)(double parameter);
-    /* With LINK_EXP: the factor by which labels with this mean enlarge the loss's derivative, compared with a mean
-     * of 1. Training divides the loss by it. */
+    /* For LINK_EXP: returns how many times larger the loss's derivative is for labels with this mean than for labels
+     * with a mean of 1. Training divides the loss by that factor, so that the labels' unit does not matter. */
     double (*unit)(double parameter, double mean);
 };
 #define LOSS_KEY(field) .key = #field, .key_offset = offsetof(struct task_cfg, field)
@@ -92,7 +92,7 @@ static inline double loss_value(enum loss_kind kind, double parameter, double z,
 double loss_parameter(const struct task_cfg *t); /* 0 by default */
 double loss_of_error(const struct task_cfg *t, double error);
 double loss_largest_slope(const struct task_cfg *t);     /* infinite by default */
-double loss_unit(const struct task_cfg *t, double mean); /* 1 by default, and with a loss_expression */
+double loss_unit(const struct task_cfg *t, double mean); /* loss_entry.unit; 1 without one, or with a loss_expression */
 
 /* The functions for loss_entry.value that several losses share. Training has a vectorised cross entropy of its own. */
 double loss_squared_error(double parameter, double z, double y, double *dz);

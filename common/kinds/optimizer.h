@@ -1,9 +1,9 @@
-/* What mtps knows about an optimiser. Each optimiser is one entry, in a file of optimizers/ and on
- * a line of optimizers.def. Other code asks the entry, or calls it through common/math/optim.h.
- * The entries are constant, so any thread may read them.
+/* Describes the optimisers. Each is one entry, which a file in optimizers/ defines and a line of optimizers.def
+ * lists. Other code asks the entry, or calls it through common/math/optim.h. The entries are constant, so any thread
+ * may read them.
  *
- * A step may stand for k base batches, and the gradient g is then their mean. An update must scale
- * g so that the state means the same for every k. */
+ * With a raised batch, one step has the rows of k base batches, and its gradient g is the mean over them. An update
+ * must scale g so that the optimiser's state means the same for every k. */
 #ifndef MTPS_KINDS_OPTIMIZER_H
 #define MTPS_KINDS_OPTIMIZER_H
 
@@ -47,29 +47,30 @@ struct optimizer_entry {
     void (*update)(const struct optim *o, size_t n, const float *g, float *w, float *first, float *second);
     void (*update_rows)(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
 
-    /* The fields from here on are optional. */
+    /* An optimiser may leave the fields from here on zero. */
     /* Completes the coefficients of update t, from 1, whose scheduled rate is lr. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
-    /* Adapts the coefficients to an id that occurs in only this fraction of the step's base batches. */
+    /* Adapts the step's coefficients, such as the learning rate, to the embedding of a rare id. A raised batch
+     * consists of several base batches, and `share` is the fraction of them in which the id occurs. */
     void (*for_id)(struct optim *o, float share);
-    /* If this is set, the optimiser's state is one float for a whole embedding row, and dense weights use the
-     * optimiser that it points to. */
+    /* Set for a row-wise optimiser, whose state is one float for a whole embedding row. Dense weights have no rows,
+     * so they use the elementwise optimiser that this points to. */
     const struct optimizer_entry *rowwise_of;
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
     bool counts_updates;  /* the state is valid only together with the number of updates */
-    bool raises_rate;     /* lr rises with the batch, by optim.rise; train.rescale_beta2 applies */
+    bool raises_rate;     /* a raised batch multiplies lr by optim.rise, and train.rescale_beta2 applies */
     bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
 
     /* The remaining functions convert the optimiser's state in a hot start (common/math/optim_convert.h). */
     /* Returns a setting whose change from `then` to `now` gives the optimiser's stored state another meaning, or
      * NULL. */
     const char *(*other_meaning)(const struct optimizer_cfg *now, const struct optimizer_cfg *then);
-    /* Multiplies factor[s], by which state array s is converted, by what makes up for the changed settings that
-     * other_meaning() finds. */
+    /* Helps to convert a stored state when a setting has changed its meaning (see other_meaning). State array s will
+     * be scaled by factor[s], and this multiplies factor[s] by the correction for that change. */
     void (*convert)(const struct optim *now, const struct optim *then, double *factor);
-    /* For an optimiser that computes weights anew from its state: returns the value of the first state array with
-     * which the weight stays w. */
+    /* For an optimiser such as FTRL, which computes each weight from its state instead of updating it: returns the
+     * value that the first state array needs so that the computed weight is w. */
     float (*anchor)(const struct optim *o, float w, float first, float second);
 };
 
@@ -90,7 +91,7 @@ static inline double optimizer_batches(const struct optimizer_cfg *cfg)
 
 /* x^n by multiplications only, so the bits depend on no library. */
 double optimizer_power(double x, uint64_t n);
-/* x^k, and linear between whole k. */
+/* Returns x^k for a whole k, and interpolates linearly between those powers for any other k. */
 double optimizer_compound(double x, double k);
 
 #endif

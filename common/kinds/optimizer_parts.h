@@ -33,11 +33,14 @@
 /* Put this before a loop over a row. Unrolled for a narrow width, the loop would not become vector code. */
 #define AS_VECTORS _Pragma("GCC unroll 1")
 
-/* Defines update() and update_rows() for each instruction set, from an ALWAYS_INLINE function with
- * the parameters of update(). That function must give the same bits in a vector and in its tail,
- * and must flush the gradient, the weight and any state that can shrink (common/math/tiny.h).
- * The usual narrow widths are constants, so that a row costs no loop of its own. The entry points
- * to plain functions, so that the loader need not choose a clone to relocate data. */
+/* Defines an optimiser's update() and update_rows() for each instruction set. `loop` is an ALWAYS_INLINE function
+ * with the parameters of update(). It must give an element the same bits in a SIMD vector as in the scalar
+ * remainder. It must flush tiny values of the gradient, the weight and any state that can shrink
+ * (common/math/tiny.h).
+ *
+ * The usual small embedding widths get code of their own, so that a row needs no inner loop. The optimiser's entry
+ * points to plain wrappers, so that the dynamic loader need not choose an instruction set while it relocates that
+ * data. */
 #define OPTIMIZER_KERNELS(loop)                                                                                        \
     ALWAYS_INLINE void each_row(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows)       \
     {                                                                                                                  \

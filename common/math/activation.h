@@ -1,5 +1,5 @@
-/* The relu of one value, for loops that fuse it with other work, and the sigmoid and softmax that scoring uses for
- * gates. vec.h has the other activations of arrays. */
+/* ReLU for a single value, which loops can fuse with other work, and the versions of sigmoid and softmax that
+ * scoring uses for gates. The other activations, which work on arrays, are in vec.h. */
 #ifndef MTPS_MATH_ACTIVATION_H
 #define MTPS_MATH_ACTIVATION_H
 

@@ -34,7 +34,7 @@ void exact_sum_add(struct exact_sum *s, double x, uint32_t times)
     uint64_t mantissa = (bits & (one - 1)) | one;
     int exponent = (int)(bits >> MANTISSA_BITS & 0x7ff) - EXPONENT_BIAS;
     int position = exponent - MANTISSA_BITS - LOWEST_EXPONENT;
-    if (position < -MANTISSA_BITS) return; /* the term is too small, or 0 */
+    if (position < -MANTISSA_BITS) return; /* x is 0, or lies wholly below the sum's lowest bit */
     if (position > HIGHEST_POSITION) position = HIGHEST_POSITION;
     if (position < 0) {
         mantissa >>= -position;

@@ -37,8 +37,8 @@ float optim_convert(const struct optimizer_cfg *now, const struct optim_conversi
 {
     assert(slot < OPTIM_MAX_SLOTS);
     double learnt = (double)saved - c->old_initial;
-    /* The saved sum may be below old_initial, if an earlier run that it was hot-started from began with a smaller
-     * accumulator. */
+    /* `learnt` is what training has added to the accumulator's initial value. It comes out negative if the state was
+     * inherited from a still earlier run with a smaller initial value, and then counts as 0. */
     if (c->old_initial > 0 && learnt < 0) learnt = 0;
     double x = (double)optim_initial_state(now) + c->factor[slot] * learnt;
     return (float)fmax(-(double)FLT_MAX, fmin(x, (double)FLT_MAX));

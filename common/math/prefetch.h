@@ -1,6 +1,6 @@
-/* Prefetching of a matrix in small portions, between the tiles of a product that comes before
- * it. The processor's own prefetching does not follow rows that are far apart, and a burst of
- * prefetches would wait for memory as long as the loads themselves. */
+/* Prefetches a matrix that will be needed next, a few rows at a time, while the current matrix product is being
+ * computed. The processor's own prefetcher does not follow rows that are far apart. Prefetching all rows at once
+ * would stall on memory for as long as loading them would. */
 #ifndef MTPS_MATH_PREFETCH_H
 #define MTPS_MATH_PREFETCH_H
 

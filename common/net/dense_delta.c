@@ -31,8 +31,9 @@ static size_t block_length(size_t first, size_t n)
 
 /* ---- sending ---- */
 
-/* Subtracts `last` from x rounded, and updates `last`. low[i] is the difference's low byte, and high[i] the rest,
- * whose low byte is 0. needed[i] is 1 unless that rest is 0. */
+/* Rounds x[n] to bfloat16, subtracts the bits of `last` from the result, and stores the result in `last`. low[i]
+ * gets the difference's low byte, as a signed number. high[i] gets what remains of the difference, a multiple of
+ * 256, and needed[i] is 1 if that is not 0. */
 NARROWING_CLONES
 static void subtract(size_t n, const float *x, uint16_t *restrict last, int8_t *restrict low, uint16_t *restrict high,
                      uint8_t *restrict needed)

@@ -34,7 +34,7 @@ struct dense_delta_encoder {
     uint16_t *last; /* [n] the current vector */
     int8_t *differences;
     uint16_t *counts;
-    uint16_t *patches; /* [n] corrections of large differences; until encoding, from each block's start */
+    uint16_t *patches; /* [n] high bytes of large differences; before encoding, block b's begin at its offset */
 };
 /* Prepares an encoder of n elements. The arena owns its memory and remembers a failure. */
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s);
@@ -42,8 +42,9 @@ void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_enco
 /* Sets the elements [first, first + n) of the vector to send, which are whole blocks, to x rounded to bfloat16.
  * Every element must be set once for each message. Threads may set different ranges at the same time. */
 void dense_delta_update(struct dense_delta_encoder *s, size_t first, size_t n, const float *x);
-/* Gives the vector's difference from the one sent last; call it once after all elements are set. It is valid until
- * the next update. False: it would be no smaller than the vector, so send s->last instead. */
+/* Encodes the vector as its difference from the one sent last. Call it once, after dense_delta_update() has set all
+ * elements. *out is valid until the next update. Returns false if the delta would be no smaller than the vector
+ * itself; send s->last then. */
 bool dense_delta_encode(struct dense_delta_encoder *s, struct dense_delta *out) MUST_USE;
 
 /* Whether a received delta may be applied: its counts and indices are within bounds. */

@@ -8,12 +8,13 @@
 struct identity {
     char host[256], boot[40];
     uint64_t pid, pid_namespace, secret;
-    struct shared_note note; /* locates shared memory that holds `secret`, for other ranks to test; capacity 0: none */
+    struct shared_note note; /* where other ranks can try to read `secret` from shared memory; capacity 0: nowhere */
     int wake_pipe;           /* the pipe that wakes the rank (wake.h) */
 };
 
-/* Describes this process. `trial` must be zeroed; it keeps the secret in shared memory
- * until the caller closes it. */
+/* Fills in the identity of this process. It also writes a number, id->secret, into shared memory, so that other
+ * ranks can test whether they can read this one's memory. `trial` must be zeroed, and holds that memory until the
+ * caller closes it. */
 void identity_make(struct identity *id, struct shared_out *trial);
 
 /* Whether two ranks run in one PID namespace of one booted system, so that process ids mean the same to both. The

@@ -27,7 +27,7 @@ struct key_merge {
     struct key_list {
         const uint64_t *keys;
         size_t first, at, end;
-        key_rank next; /* the sort value of the key after `at`, so that no comparison waits for a hash */
+        key_rank next; /* the key_rank of the key after `at`; hashed early, so that no comparison waits */
     } * lists;
     key_rank *tree; /* [2 n] node i is the least of 2 i and 2 i + 1; list i is node n + i */
 };

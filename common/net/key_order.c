@@ -8,7 +8,7 @@
 
 enum {
     BLOCK = 256,        /* pairs of neighbouring keys whose buckets are computed together */
-    THREAD_KEYS = 4096, /* the fewest keys that a thread is woken for */
+    THREAD_KEYS = 4096, /* each thread that helps gets at least so many keys to check */
     SPREAD_KEYS = 8192  /* fewer keys take no longer than waking the threads */
 };
 

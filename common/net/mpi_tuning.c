@@ -7,8 +7,9 @@
 
 void mpi_tuning_before_init(void)
 {
-    /* Turns off the read-ahead of Open MPI's TCP, whose bytes take an extra copy. It also makes one poll read a
-     * message's body along with its head, before a receive is posted for the body, and that costs another copy. */
+    /* Turns off the read-ahead buffer of Open MPI's TCP, which costs an extra copy of each byte in it. With that
+     * buffer, a poll would also read a message's body together with its head, before we have posted a receive for
+     * the body, and that costs yet another copy. */
     setenv("OMPI_MCA_btl_tcp_endpoint_cache", "0", 0);
     /* By default, each poll makes the kernel look at the sockets of all peers. */
     setenv("OMPI_MCA_opal_event_include", "epoll,poll", 0);

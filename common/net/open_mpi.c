@@ -135,11 +135,12 @@ static bool speaks_pmi2(void)
            find_beside(loaded.path, "openmpi/lib/openmpi3/mca_pmix_s2.so", path);
 }
 
-/* Lets only the first rank of each host report an error that may occur on only some hosts. All other ranks exit.
- * Rank 0 reports at once and the others wait, so that if it has the error too, mpirun ends them before they print. */
+/* Makes one rank of each host report an error that may occur on only some hosts. It returns ST_USAGE in each host's
+ * first rank, and the other ranks exit silently. All but rank 0 wait first: if rank 0 has the error too, mpirun ends
+ * them meanwhile, and it is printed only once. */
 static enum status refuse_on_each_host(void)
 {
-    enum { TURN_S = 4 }; /* mpirun takes up to two seconds to end a job */
+    enum { TURN_S = 4 }; /* the seconds to wait; mpirun takes up to two to end a job */
     const char *in_step = launcher_kind() == LAUNCHER_SRUN ? getenv("SLURM_LOCALID") : NULL;
     const bool is_first = (in_step ? strtol(in_step, NULL, 10) : launcher_host().rank) == 0;
     if (launcher_rank() != 0) sleep(is_first ? TURN_S : 2 * TURN_S);

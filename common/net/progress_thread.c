@@ -19,12 +19,12 @@
 #include "common/net/transport_impl.h"
 
 static const double MAX_INTERVAL = 0.5; /* seconds between two polls */
-static const double MAX_SILENCE = 55;   /* seconds that a blocked rank says nothing */
+static const double MAX_SILENCE = 55;   /* a blocked rank warns after at most so many seconds */
 /* The seconds between polls while a message is partly transferred, and the limit to which they grow while one is
  * only awaited. */
 static const double TRANSFER_INTERVAL = 1e-3, AWAIT_INTERVAL = 16e-3;
-/* The seconds between polls while the rank's main thread leaves all sending and receiving to this thread. A fast
- * link brings some hundred KiB in that time, which repay a wake-up. */
+/* The seconds between polls while the rank's main thread leaves all sending and receiving to this thread. In that
+ * time a fast link delivers some hundred KiB, which is enough to be worth waking this thread. */
 static const double PROMPT_INTERVAL = 200e-6;
 
 /* The CPU time of the rank's own thread, and of those that it may be waiting for. */
@@ -67,7 +67,7 @@ static double interval_s(const struct transport *t)
 /* What the last poll found. */
 struct traffic {
     bool moving;    /* a message is partly transferred */
-    bool announced; /* any event that needs a poll will wake ops->listen() */
+    bool announced; /* whatever needs a poll will wake ops->listen(), so this thread may sleep there */
     bool served;    /* the main thread was using the transport, so this thread did not poll */
 };
 
@@ -131,8 +131,8 @@ static void *run(void *arg)
     for (struct traffic last = {0}; nap(t, last);) {
         last.moving = false;
         last.served = pthread_mutex_trylock(&t->mutex) != 0;
-        /* Polls in spite of a busy main thread if messages are held back. That thread sends them only when it waits,
-         * and no socket would tell of them. */
+        /* Skips the poll if the main thread was using the transport, unless messages are held back. The main thread
+         * sends those only when it next waits, and no socket would wake this thread for them. */
         if (last.served && !t->n_held) continue;
         if (last.served) pthread_mutex_lock(&t->mutex);
         if (!t->holds) transport_send_held(t);
@@ -154,7 +154,8 @@ void transport_async_progress(struct transport *t, bool on)
     if (!p->thread.running) return;
     pthread_mutex_lock(&t->mutex);
     const bool held = t->n_held > 0, moving = on && !held && t->ops->moving(t);
-    /* A poll interrupts the threads that compute, and is needless if the kernel holds the reply. */
+    /* Asks whether the kernel's socket buffer can hold the whole awaited reply. The first poll can then come later,
+     * which is better, because each poll interrupts the threads that compute. */
     const bool buffered = !moving && t->ops->buffered && t->ops->buffered(t);
     t->holds = false;
     pthread_mutex_unlock(&t->mutex);

@@ -5,7 +5,8 @@
 #include "common/net/transport_impl.h"
 
 static const double MAX_NAP_S = 0.25;
-/* The seconds that a sleeping rank leaves the working ranks to end the job, once they can know that a rank is lost. */
+/* When a rank is lost, a sleeping rank waits so many seconds longer than the working ranks need to notice that, so
+ * that they can report it and end the job first. */
 static const double GRACE_S = 10;
 
 /* How many of the first n ranks are on this host. */
@@ -48,7 +49,8 @@ static void set_keepers(struct transport *t, const int *keeper)
 
 void sleepers_begin(struct transport *t, const int *keeper)
 {
-    /* The progress thread would report a sleeping rank's wake-ups as progress, and so hide a hang. */
+    /* A sleeping rank stops its progress thread. That thread would report the rank's periodic wake-ups as progress,
+     * and so hide a hang of the job. */
     if (keeper[t->rank]) transport_stop_progress(t);
     for (int r = 0; r < t->size; r++)
         if (keeper[r]) transport_name(t, r, "a sleeping process");
@@ -67,9 +69,10 @@ int sleepers_count(const struct transport *t)
     return count;
 }
 
-/* Fails if the rank that sends this sleeping rank heartbeats has been silent for too long. A sleeping rank cannot
- * hear who else gives up. So it first gives the working ranks time to report the error, and then the first sleeping
- * rank of its host. */
+/* Fails if this sleeping rank has heard no heartbeat from its keeper, a working rank of its host, for too long. A
+ * sleeping rank cannot hear whether others have reported the loss already. To avoid repeated errors, it waits until
+ * the working ranks have had time to report it. Unless it is its host's first sleeping rank, it then waits for that
+ * one too. */
 static enum status check_keeper(const struct transport *t, struct error *err)
 {
     const int keeper = t->keeper[t->rank];
@@ -83,7 +86,8 @@ static enum status check_keeper(const struct transport *t, struct error *err)
 enum status sleepers_nap(struct transport *t, int *code, struct error *err)
 {
     const int keeper = t->keeper[t->rank];
-    /* Pauses if the sleep has ended early, since a socket that nobody reads would end every sleep at once. */
+    /* Sleeps on the sockets, and pauses for 10 ms more if that ends early. A socket with bytes that nobody reads
+     * would end every sleep at once, and this rank would spin. */
     if (t->ops->sleep(t, fmin(MAX_NAP_S, t->deadline / 16))) nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
     transport_poll(t);
     if (!t->ops->ready(t, keeper, CHANNEL_GROUP)) return check_keeper(t, err);
@@ -97,8 +101,8 @@ enum status sleepers_nap(struct transport *t, int *code, struct error *err)
 enum status sleepers_end(struct transport *t, int code, struct error *err)
 {
     if (!sleepers_count(t)) return ST_OK;
-    /* Waits for all working ranks first: a woken rank expects heartbeats from the leader, which may be busy until
-     * this barrier. */
+    /* Waits for all working ranks before waking the sleeping ones. A woken rank expects heartbeats from the leader,
+     * which may be too busy to send any until it reaches this barrier. */
     TRY(transport_barrier(t, "the end of the job", err));
     const unsigned char byte = (unsigned char)code;
     for (int r = 0; r < t->size; r++)

@@ -8,12 +8,12 @@
 
 #include "common/net/transport.h"
 
-/* Chooses the ranks that sleep through the job, and returns their number. keeper[r] becomes the rank that exchanges
- * heartbeats with the sleeping rank r, its *keeper*, or 0 if r stays awake. host[r] is equal for the ranks of one
- * host.
+/* Chooses the ranks that sleep through the job, and returns their number. host[r] is equal for the ranks of one
+ * host. keeper[r] becomes 0 if rank r stays awake, and otherwise its *keeper*: the rank that exchanges heartbeats
+ * with it.
  *
- * A host's first rank stays awake as a worker, and its last as the server and keeper. Workers start with equal
- * shares of a batch, so a host that has n times the ranks of the smallest one keeps n workers. */
+ * On each host, the first rank stays awake as a worker, and the last as the server and keeper. A host with n times
+ * as many ranks as the smallest host keeps n workers awake, because all workers start with equal shares of a batch. */
 int sleepers_choose(int size, const int *host, int *keeper);
 
 /* Puts to sleep the ranks that sleepers_choose() has chosen. All ranks call this with the same keeper[size], right

@@ -11,8 +11,9 @@ enum {
     /* The bytes in flight between one rank and all its peers. Half of them keep a link of 10 Gbit/s busy for a round
      * trip of 3 ms. */
     TRANSFER_BYTES = 8 << 20,
-    /* The pieces of a large array that are in flight for one peer. A rank receives one message while it reads the
-     * one before, so with two pieces no sender ever waits for a rank that is itself waiting. */
+    /* How many pieces of a large array may be in flight to one peer. A rank can buffer two messages of a peer, the
+     * one that it reads and the next. So with two pieces a send never blocks on a rank that is itself waiting, which
+     * could deadlock. */
     TRANSFER_WINDOW = 2,
     /* The largest piece of an array for a peer on the same host, where there is no delay to hide. It stays in the
      * cache. */
@@ -31,7 +32,8 @@ static inline size_t transfer_piece_bytes(const struct transport *net, int peer,
 enum dense_wanted {
     DENSE_RAW,
     DENSE_RAW_AND_STATE,
-    /* The running mean of the weights if there is one, or else the raw weights. */
+    /* The weights that scoring uses: their running mean (train.average_weights) if there is one, or else the raw
+     * weights. */
     DENSE_SCORING
 };
 

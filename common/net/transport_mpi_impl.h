@@ -1,12 +1,13 @@
-/* What the files of the MPI transport share. No other file includes mpi.h.
+/* Declarations that the files of the MPI transport share. No other file includes mpi.h.
  *
- * A message is one MPI message of at most HEAD_BYTES when it is small; otherwise a
- * head that lists segments below 1 GiB, and these segments, all with the channel
- * as tag. Big pieces are segments of their own and are sent from where they
- * stand; small ones are packed together first. The head of a step's message to another
- * host also carries the first segment, which saves a packet. A receive for the next head of
- * every peer and channel is always posted; two places per peer and channel take
- * turns, so that a message can be used while the next one comes in. */
+ * Every message begins with a *head*, one MPI message of at most HEAD_BYTES. A small message fits into its head. For
+ * a larger one, the head lists *segments* of under 1 GiB, which follow as MPI messages of their own. The channel is
+ * the MPI tag. The sender gives a message as pieces of memory: big ones become segments and are sent in place, and
+ * small ones are first copied together. The head of a step's message to another host also carries the first segment,
+ * which saves a packet.
+ *
+ * For every peer and channel, a receive for the next head is always posted. Two buffers take turns, so that one
+ * message can be used while the next arrives. */
 #ifndef MTPS_NET_TRANSPORT_MPI_IMPL_H
 #define MTPS_NET_TRANSPORT_MPI_IMPL_H
 
@@ -22,9 +23,9 @@
 
 enum {
     HEAD_BYTES = 3968, /* a message's first part: Open MPI hands up to 4 KiB to a rank of the same host at once */
-    HEAD_WORDS = 8, /* 64-bit words at the start of a message's head, before the segment sizes or the message itself */
+    HEAD_WORDS = 8,    /* the 64-bit words of struct mpi_head, before the segment sizes or the payload */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
-    BIG_PIECE = 32 * 1024, /* a piece of a message of this size is sent without being copied */
+    BIG_PIECE = 32 * 1024, /* parts of a message from this size on are sent in place, without a copy */
     /* The size of a message's segment that MPI sends eagerly. Open MPI hands up to 64 KiB to TCP at once, and the
      * kernel sends them as one large packet while both ranks compute. Longer writes save little, and under BBR they
      * cost a timer for each packet. */
@@ -63,12 +64,12 @@ struct mpi_inbox {
 /* The state of sending to and receiving from one peer on one channel. */
 struct mpi_lane {
     struct mpi_inbox in[2];
-    unsigned filling, taking; /* indices in `in`: for the next message to arrive, and of the next to hand out */
+    unsigned filling, taking; /* indices in `in`: where the next message arrives, and which is read next */
     unsigned char *out_head, *packed;
     size_t packed_capacity;
     MPI_Request *out;
     size_t n_out, max_out;
-    bool eager; /* the last large message was cut into segments of EAGER_SEGMENT */
+    bool eager; /* the last large message was cut into segments that MPI sends without a handshake */
     struct shared_in shared_in;
     struct shared_out shared_out;
 };
@@ -80,7 +81,7 @@ struct mpi_transport {
     MPI_Request *heads;     /* [size * CHANNEL_ALL] receives of message heads, null where none is posted */
     int *done;              /* [size * CHANNEL_ALL + 1] scratch of a poll */
     MPI_Status *statuses;   /* scratch of a poll, as long as `done` */
-    MPI_Request *tested;    /* scratch of a poll, as long as `done` */
+    MPI_Request *tested;    /* the requests that a poll passes to MPI; as long as `done` */
     int *polled;            /* the indices of `lanes` in use, so that sleeping ranks do not slow a poll down */
     int n_polled;
     int *bodies; /* the indices of `lanes` whose messages' bodies are coming in */
@@ -89,9 +90,9 @@ struct mpi_transport {
     unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */
     struct wake wake;
     int *wake_of;       /* [size] each rank's descriptor for wake_up(); -1 = none */
-    uint64_t far_bytes; /* bytes received from ranks that share no memory, and so cannot call wake_up() */
-    size_t far_step;    /* the largest step message or reply from ranks that cannot call wake_up(), in bytes */
-    bool woken;         /* all far_bytes came over sockets, so every message ends a sleep */
+    uint64_t far_bytes; /* bytes received from ranks that share no memory with this one, as on other hosts */
+    size_t far_step;    /* the bytes of the largest step message or reply from a rank without shared memory */
+    bool woken;         /* remote messages come over sockets, and not RDMA, so each one wakes this rank */
     double next_watch;
 };
 
@@ -127,9 +128,10 @@ static inline bool mpi_ok(struct mpi_transport *m, int code, const char *what)
     return code == MPI_SUCCESS;
 }
 
-/* Returns an MPI request that is complete already, to add to every MPI_Testsome(). If that call finds no request
- * complete, it moves messages, and does not say what came of it: a rank could then go to sleep beside a message.
- * With this request, a poll moves messages only once, at its start. */
+/* Returns an MPI request that is complete already, to add to every MPI_Testsome(). If that call finds no complete
+ * request, it makes progress on transfers, but does not report those that complete meanwhile. The rank could then go
+ * to sleep although a message has arrived. With this request, a poll makes progress only once, at its start, and
+ * sees all results. */
 static inline MPI_Request complete_request(const struct mpi_transport *m)
 {
     MPI_Request r = MPI_REQUEST_NULL;
@@ -137,7 +139,8 @@ static inline MPI_Request complete_request(const struct mpi_transport *m)
     return r; // NOLINT(clang-analyzer-optin.mpi.MPI-Checker): the caller tests it
 }
 
-/* Takes complete requests from the end of v[*n]; true when none is left. */
+/* Tests the MPI requests v[*n] from the last one backwards, and lowers *n for each that has completed. Returns true
+ * when all have. */
 static inline bool all_complete(struct mpi_transport *m, const MPI_Request *v, size_t *n, const char *what)
 {
     for (; *n; --*n) {

@@ -45,8 +45,9 @@ static bool sizes_add_up(const uint64_t *sizes, size_t n, uint64_t in_head, uint
     return total == bytes;
 }
 
-/* Swaps in the buffer of the other inbox of this peer and channel, which was used last, and so is more likely to be
- * in a cache. Both have grown to the messages' size, so no later step allocates. */
+/* Gives the inbox `p` the receive buffer of the other inbox of its peer and channel, if that is free and large
+ * enough. That buffer was used last, so it is more likely to be in the processor's cache. Both buffers have grown to
+ * the messages' size, so later steps still allocate nothing. */
 static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes)
 {
     struct mpi_inbox *other = p == &l->in[0] ? &l->in[1] : &l->in[0];
@@ -172,7 +173,7 @@ static bool take_heads(struct mpi_transport *m)
 void transport_mpi_poll(struct transport *t)
 {
     struct mpi_transport *m = mpi_of(t);
-    int found; /* stays false: no message has this tag */
+    int found; /* always false: the probe only makes MPI progress, and no message has its tag */
     mpi_ok(m, MPI_Iprobe(t->rank, CHANNEL_ALL, m->comm, &found, MPI_STATUS_IGNORE), "poll");
     while (t->broken == ST_OK && (take_heads(m) || take_bodies(m))) {
     }

@@ -95,5 +95,5 @@ int wake_connect(long pid, int their_pipe)
 void wake_up(int connected)
 {
     ssize_t written = write(connected, "", 1);
-    (void)written; /* a full pipe wakes its reader as well */
+    (void)written; /* ignored: if the pipe is full, its reader wakes anyway */
 }

@@ -20,9 +20,9 @@ struct wake {
 void wake_open(struct wake *w);
 void wake_close(struct wake *w);
 
-/* Watches the TCP connections that the process has at this moment, and gives the number
- * of bytes that they have received. If more bytes of messages have arrived than that,
- * they travel another way (RDMA) and cannot wake the rank. */
+/* Makes later sleeps watch the TCP connections that the process has now, and returns the bytes that these have
+ * received so far. If the caller has received more bytes of messages than that, some messages travel another way,
+ * such as RDMA, and their arrival cannot end a sleep. */
 uint64_t wake_watch_sockets(struct wake *w);
 
 /* Sleeps for at most `seconds`. Returns early, with true, when a socket has unread bytes,

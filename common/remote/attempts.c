@@ -44,7 +44,7 @@ struct call {
     const struct rclone_request *request;
     double seconds;               /* how long the call is repeated */
     double failing_since;         /* the time of the first failure, or 0 */
-    struct upload_reach furthest; /* the furthest that any attempt at this upload has come */
+    struct upload_reach furthest; /* the most progress that any attempt at this upload has made */
     bool is_overdue;
     bool has_tried[CURE_REPEAT + 1];
 };

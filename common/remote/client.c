@@ -36,7 +36,7 @@ static struct {
     struct background keeper;
     char folder[LONGEST_TEMP_FOLDER + 16];
     struct sockaddr_un socket;
-    int socket_handle; /* keeps the socket reachable through /proc once its name is removed, or -1 */
+    int socket_handle; /* the socket's file, kept open to connect through /proc after it is unlinked; or -1 */
     atomic_bool has_worked;
 
     /* The fields from here on are written by the thread that keeps rclone running. */
@@ -126,7 +126,8 @@ static int start_process(int log, pid_t *pid)
     const char *const words[] = {"rcd", listen, "--rc-no-auth", "--rc-serve",
                                  /* rclone would hold every answer in memory for a minute. */
                                  "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
-                                 /* rclone would drop a reply that takes over an hour. exchange.c sets the limits. */
+                                 /* Turns off the timeouts of rclone's server, which would drop a reply that takes
+                                  * over an hour. exchange.c has time limits of its own. */
                                  "--rc-server-read-timeout=0", "--rc-server-write-timeout=0",
                                  /* mtps repeats failed requests itself, so that it can count them and give them up. */
                                  "--low-level-retries=1", NULL};
@@ -178,8 +179,8 @@ static void remove_names(void)
     rmdir(rclone.folder);
 }
 
-/* Removes the socket's name, so that it leaves nothing behind when this process is killed. Some sandboxes cannot
- * connect through /proc, and there it stays in its private folder. */
+/* Unlinks rclone's socket file, so that nothing is left behind if this process is killed. Connections then go
+ * through /proc/self/fd. Some sandboxes do not allow that, and there the file stays in its private folder. */
 static void unname_socket(void)
 {
     struct sockaddr_un unnamed = {.sun_family = AF_UNIX};

@@ -30,8 +30,8 @@ void rclone_request_range(struct rclone_request *r, const char *fs, const char *
 struct rclone_reply {
     int code; /* the HTTP status */
     struct buffer body;
-    /* The size and time of the object, in the reply to a ranged read. Its code is 206, or 416 if the object is too
-     * short for the range. */
+    /* The size and modification time of the whole object, if the request has read a range of it. The HTTP status is
+     * then 206, or 416 if the object is too short for the range. */
     uint64_t object_bytes;
     int64_t modified;
     size_t n_received; /* bytes of the range; fewer than were asked for, but not 0, if it broke off */

@@ -17,8 +17,8 @@ void rclone_log_last_line(char out[RCLONE_CAUSE]);
 /* The requests that rclone has repeated by itself. */
 uint64_t rclone_log_retries(void);
 
-/* Gives the reason why rclone has found an object and could not open it, which it answers with a bare 404. It may
- * wait a moment for the log. False if the log has no cause for that path. */
+/* Finds in rclone's log why it could not open an object that exists. Its reply says only 404 in that case. The call
+ * may wait a moment for the log. False if the log has no cause for that path. */
 bool rclone_log_take_cause(const char *path, char out[RCLONE_CAUSE]);
 
 #endif

@@ -284,11 +284,12 @@ static enum status changed(const char *address, struct error *err)
     return error_set(err, ST_NOINPUT, "%s: the object changed while it was being read", address);
 }
 
-/* A cache of the checksums that a remote has computed for this process. A collision makes it read a file once more. */
+/* A hash table that caches the checksums for which a store has had to read a whole file. A collision only causes the
+ * file to be read again. */
 static struct {
     pthread_mutex_t lock;
     struct computed_checksum {
-        uint64_t version, checksum; /* `version` is a hash of all that the checksum depends on */
+        uint64_t version, checksum; /* `version` is the cache key, a hash that identifies the object's version */
     } known[4096];
     atomic_bool uses_all_kinds;
 } computed = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -440,10 +441,10 @@ enum status remote_download(const char *address, const char *path, struct error 
 
 /* ---- writing ---- */
 
-/* Builds rclone's request to copy a file. rclone must not look at the target: it would skip a copy that seems
- * needless, and after the copy it would delete what another writer has put there since. The stores check the
- * checksum of each request themselves. The copy joins rclone's global statistics, since only their progress is
- * logged. */
+/* Builds the request that makes rclone copy a file. It turns off rclone's checks of the target. Before the copy,
+ * those would skip one that seems needless. After it, they would delete a target that differs, even if another
+ * writer has just replaced it. The stores verify each request's checksum themselves. The copy is counted in rclone's
+ * global statistics, because rclone logs the progress only of those. */
 static struct rclone_request make_transfer(const struct remote_location *l, const char *function, const char *from_fs,
                                            const char *from, const char *to)
 {

@@ -33,8 +33,9 @@ struct remote_info {
     /* Unix seconds, by the store's clock. GCS and some remotes give the time that the file had at its
      * writer; see remote_times_are_arrivals(). */
     int64_t modified;
-    /* Tells apart versions of one size and second; 0 if nothing does. It is a hash of the store's
-     * checksum, or the fraction of the second if a checksum would have to be computed. */
+    /* Distinguishes two versions of an object that have the same size and were written in the same second; 0 if the
+     * store offers nothing for that. It is a hash of the store's checksum. Where a checksum would first have to be
+     * computed, it is the modification time's fraction of a second. */
     uint64_t tag;
 };
 bool remote_info_equal(const struct remote_info *a, const struct remote_info *b);
@@ -52,8 +53,9 @@ enum status remote_stat(const char *address, struct remote_info *out, struct err
  * or SFTP remote reads the whole file for it, about once in a process. ST_NOINPUT if the object has changed. */
 enum status remote_checksum(const char *address, const struct remote_info *version, uint64_t *out,
                             struct error *err) MUST_USE;
-/* Makes a disk or SFTP remote compute every kind of checksum that it knows from now on, and read the file for each.
- * The digests of data in older checkpoints were made of those. */
+/* From now on, asks a disk or SFTP remote for every kind of checksum that it knows, and not just one, although it
+ * reads the whole file for each. This is for checking older checkpoints, whose digests of the data were made from
+ * all kinds. */
 void remote_use_all_checksums(void);
 
 struct remote_listing {

@@ -84,7 +84,8 @@ static enum status gather(const char *run_dir, const char *leaving, struct error
 {
     char from[PATH_MAX], to[PATH_MAX];
     TRY(move_parts(run_dir, leaving, RUN_PARTS, err));
-    /* The configuration is copied and not moved, because the command line may name it. */
+    /* The run's config.yaml is copied and not moved, because the running command may have been given that very file
+     * as its configuration. */
     TRY(copy_part(run_dir, leaving, RUN_CONFIG, err));
     TRY(copy_part(run_dir, leaving, RUN_EARLIER, err));
     TRY(join(run_dir, RUN_LOGS, from, err));
@@ -186,8 +187,8 @@ static const char *below(const char *run_dir, const char *path)
     return file_is_same(".", run_dir) ? path : NULL;
 }
 
-/* Replaces the path of a run that --fresh has moved with that of the run moved before it, which its earlier.txt
- * names. Those files' paths are all relative to the run directory. */
+/* Steps from one run that --fresh has moved away to the run that was moved before it: replaces the path in `run` by
+ * the one in that folder's earlier.txt. The path in every earlier.txt is relative to the run directory. */
 static bool step_back(const char *run_dir, char run[PATH_MAX])
 {
     char record[PATH_MAX], *line;

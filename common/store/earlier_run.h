@@ -22,19 +22,22 @@ enum status earlier_run_has_state(const char *run_dir, bool *found, struct error
 
 /* Gives the folder to which --fresh last moved a run out of this directory. False if there is none. */
 bool earlier_run_last(const char *run_dir, char out[PATH_MAX]);
-/* If `path` is the run directory or lies in its run, gives the matching path in the last run that --fresh has moved
- * away and that has a model. One that was stopped in its first training has none. With `precedes_move`, the run that
- * is still in the directory counts as moved. False if there is no such path. */
+/* Finds where --fresh has moved a path to. `path` is the run directory, or a part of the run in it such as its
+ * checkpoints. `out` gets the same place in the most recently moved run that has a checkpoint; one that was stopped
+ * in its first training has none. With `precedes_move`, --fresh has not acted yet, so the run still in the directory
+ * is tried first. False if there is no such place. */
 bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move, char out[PATH_MAX]);
 
-/* Adds the hint of every refusal to resume, and returns st. `remedy` says how the run could go on. `run_dir` is
- * offered as the source of a hot start, and is NULL if that would load nothing. */
+/* Adds the standard hint to an error that refuses to resume a run, and returns st. The hint offers `remedy`, which
+ * says how the run could go on, or else --fresh. It also suggests a hot start from `run_dir`, which is NULL if that
+ * would load nothing. */
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy, const char *run_dir);
-/* Like earlier_run_hint(), where the hot start needs more options. Each of them follows a space. */
+/* Like earlier_run_hint(), but appends `options` to the suggested hot start. Each option begins with a space. */
 enum status earlier_run_hint_with(struct error *err, enum status st, const char *remedy, const char *run_dir,
                                   const char *options);
-/* Rewords a hint of earlier_run_hint() for a command whose --fresh is a hot start again, or which refuses --run-dir.
- * Other hints stay. */
+/* Adapts the advice about --fresh in a hint from earlier_run_hint() to the command. With `is_hot_start`, it says
+ * that --fresh repeats the hot start, instead of training from scratch. Without `takes_run_dir`, it does not suggest
+ * --run-dir. Other hints stay as they are. */
 void earlier_run_fit_hint(struct error *err, bool is_hot_start, bool takes_run_dir);
 
 #endif

@@ -106,8 +106,9 @@ enum status history_roll_back(struct history *h, uint64_t n, const struct rollba
     return ST_OK;
 }
 
-/* Attaches a record to the newest entry of its pass, if the journal still has that pass. `contest`, `review` and
- * `version` records are all attached so. */
+/* Attaches a `contest` record, the comparison of the model with the served version, to the newest entry of its pass
+ * in the history. Does nothing if the journal no longer has that pass. `review` and `version` records are attached
+ * in the same way. */
 static enum status add_contest(struct history *h, const struct journal_record *record, struct error *err)
 {
     struct pass_event *e = history_find(h, record->contest.pass);
@@ -258,8 +259,8 @@ bool history_undoes(const struct history *h, struct journal_position at)
     return false;
 }
 
-/* A checkpoint includes every `mtps forget` before its last pass. If it includes later ones too, its training state
- * names the newest of them. */
+/* Every `mtps forget` that precedes a checkpoint's last pass has been applied to it. Later ones may have been
+ * applied too, and its training state then names the newest of those. So the search begins after both. */
 enum status history_lacked_erasure(const struct history *h, struct ckpt *c, const struct journal_record **out,
                                    struct error *err)
 {

@@ -28,8 +28,8 @@ static inline bool pass_event_trains(const struct pass_event *e)
     return !e->aside && !e->dropped;
 }
 
-/* Whether a pass has affected the model. The first pass of a configuration gives the features' statistics, also if
- * it is not trained on. */
+/* Whether a pass has affected the model: it was trained on, or it is the first pass of a configuration. That one
+ * supplies the features' statistics even if it is not trained on. */
 static inline bool pass_event_shapes_model(const struct pass_event *e)
 {
     return pass_event_trains(e) || e->configures;
@@ -39,7 +39,8 @@ struct history {
     struct pass_event *events;
     size_t n_events, max_events;
     struct rollback {
-        uint64_t n, before; /* the journal's records of the rollback, and of the first pass undone */
+        uint64_t n,
+            before; /* the numbers of the journal records of the rollback, and of the first pass that it undid */
     } * rollbacks;
     size_t n_rollbacks, max_rollbacks;
     const struct journal_record **copies; /* the journal's `skip` records of files that duplicate another file */
@@ -89,7 +90,7 @@ void history_files_close(struct history_files *f);
 /* A checkpoint's position in the journal. A followed job's checkpoint stores this in place of a digest of its data. */
 struct journal_position {
     uint64_t record;   /* the number of the journal's record of the checkpoint's last pass */
-    uint64_t rollback; /* the journal record of the newest rollback that was known; 0: none */
+    uint64_t rollback; /* the record number of the newest rollback before the checkpoint was saved; 0: none */
 };
 void journal_position_text(struct journal_position at, char *out, size_t size);
 /* Gives a checkpoint's place in the journal. False for a run that does not follow a log. */
@@ -114,7 +115,7 @@ enum status history_lacked_erasure(const struct history *h, struct ckpt *c, cons
 enum ckpt_currency {
     CKPT_CURRENT, /* also any checkpoint of a run that does not follow a log */
     CKPT_HELD,    /* the guard has found its model unfit */
-    CKPT_BEHIND,  /* the job has learnt more since, or has erased ids */
+    CKPT_BEHIND,  /* since this checkpoint, the job has learnt more or has erased ids */
     CKPT_UNDONE   /* the checkpoint has learnt from passes that were rolled back */
 };
 /* Tells how a checkpoint differs from the model that the job serves. Unless it is current, `why` says so to the

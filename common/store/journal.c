@@ -117,7 +117,7 @@ struct reading {
     journal_visit *visit;
     void *arg;
     char path[PATH_MAX];            /* the file that was read last */
-    uint64_t bytes, snapshot_bytes; /* the bytes of that file's whole records */
+    uint64_t bytes, snapshot_bytes; /* the bytes of complete records in the file read last, and of its snapshot */
     uint64_t next;                  /* the expected number of the next record */
     bool is_within_snapshot;
 };
@@ -210,8 +210,9 @@ static enum status remember(void *journal, const struct journal_record *record, 
     return ST_OK;
 }
 
-/* Preallocates disk space for the next records, so that a job outlasts a full disk, on which it makes no passes and
- * so few records. Not every file system can. */
+/* Preallocates disk space for the next records, so that a job can go on writing its journal while the disk is full.
+ * A little is enough, because the job then makes no passes, and so few records. A file system that cannot
+ * preallocate is no error. */
 static void reserve(const struct journal *j)
 {
     fallocate(j->file.fd, FALLOC_FL_KEEP_SIZE, (off_t)j->bytes, RESERVED_BYTES);
@@ -298,8 +299,8 @@ uint64_t journal_last_pass(const struct journal *j)
     return j->last[RECORD_PASS] ? j->last[RECORD_PASS]->pass.number : 0;
 }
 
-/* Each new file begins with a snapshot, which may be large. So a file must not count as full after only a few
- * records. */
+/* A file is full only once it is also twice as large as the snapshot with which it begins. Otherwise a large
+ * snapshot would make each new file full after a few records. */
 bool journal_is_full(const struct journal *j, uint64_t max_bytes)
 {
     return j->bytes > max_bytes / FILES_OF_JOURNAL && j->bytes > 2 * j->snapshot_bytes;

@@ -16,8 +16,8 @@
 #include "common/base/status.h"
 
 enum { LOCK_SILENCE_S = 15 };
-/* How long to wait for the lock of a lost host. A file server keeps it: NFS 4 for 90 s, CephFS for 300 s, and NFS 3
- * until that host returns. */
+/* The seconds to wait for a file server to release the lock of a host that has died. NFS 4 keeps such a lock for 90
+ * s, CephFS for 300 s, and NFS 3 until that host returns. */
 enum { LOCK_ORPHAN_WAIT_S = 360 };
 
 /* lock_take() locks a folder. It waits up to wait_s for a living job that has the lock to end; then ST_BUSY names
@@ -31,7 +31,8 @@ enum status lock_take_named(const char *dir, const char *name, double wait_s, st
 /* Makes the wait for a lost job's lock end with ST_STOPPED once `stopping` returns true. It holds for the whole
  * process. */
 void lock_stop_waiting_when(bool (*stopping)(void));
-uint64_t lock_attempt(const struct lock *l); /* one more than for the job that held the lock before */
+uint64_t
+lock_attempt(const struct lock *l); /* numbers the jobs that have held the lock: one more than the previous one's */
 /* True if the file system has no locks, so that only the contents of the lock file keep other jobs out. */
 bool lock_is_weak(const struct lock *l);
 bool lock_is_ours(const struct lock *l); /* reads the lock file again to see who owns it */

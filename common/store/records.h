@@ -17,7 +17,8 @@ struct file_entry {
     uint64_t bytes;
     int64_t modified_ns;
     uint64_t hash;
-    uint64_t id, head, text_bytes, text_hash, lines; /* identify the file's contents, as in log_file.h */
+    uint64_t id, head, text_bytes, text_hash,
+        lines; /* identify the file's contents (data/prepared/identity/log_file.h) */
     uint64_t first_row, rows;
     bool complete; /* the file has no rows after these */
     struct file_range {
@@ -41,18 +42,18 @@ struct file_copies {
     size_t n;
 };
 
-/* A version of a side table. The run directory has a copy of each of its files. If `copies` is empty, it has a
- * single copy of all of them, named by `hash`. */
+/* One version of a side table, as the job has loaded it. The run directory keeps a copy of each of its files, which
+ * `copies` lists. If that list is empty, it keeps one copy of all of them together, named by `hash`. */
 struct side_version {
     const char *hash;
     struct text_list files;
-    uint64_t state; /* stands for the names, sizes and times of the side table's original files */
+    uint64_t state; /* changes with the names, sizes or times of the side table's original files */
     uint64_t rows;
     bool open_line, folder_done;
     double latest;             /* the time of its newest row; 0 if it is not dated */
     struct file_copies copies; /* one for each file, or none */
-    /* If this version of the side table only adds a few new keys to an earlier one: the side_watch_name() and the
-     * number of rows of that earlier one. Otherwise NULL and 0. */
+    /* Set if this version of the side table only adds a few new keys to an earlier version. `extends` is then that
+     * version's side_watch_name(), and `extended_rows` its number of rows. Otherwise they are NULL and 0. */
     const char *extends;
     uint64_t extended_rows;
 };
@@ -77,8 +78,9 @@ struct side_change {
     struct side_version version;
 };
 
-/* Records that an event log gains files, its `batches`. It then has all events of a period, but cannot label the
- * rows of the `unknown` times. Files outside the times `keep` are dropped; without `keep`, those before the period. */
+/* Records that the job has loaded more files, `batches`, of the event log `id`. The job then has all events between
+ * `from` and `until`, but cannot label rows whose times lie in `unknown`. It drops the loaded files that lie outside
+ * the times `keep`, or without `keep` those before `from`. */
 struct events_change {
     const char *id;
     double from, until;
@@ -90,7 +92,7 @@ struct events_change {
 struct delivery_file {
     const char *path;
     uint64_t from; /* the first row that is read */
-    uint64_t end;  /* the file's rows when the delivery began, for it may grow; 0: not known */
+    uint64_t end;  /* the rows that the file, which may grow, had when the delivery began; 0: unknown */
 };
 struct delivery_files {
     struct delivery_file *v;
@@ -119,10 +121,11 @@ struct delivery_end {
     } used;
 };
 
-/* A change of what rows are joined with. */
+/* Records one change to a pass's joins, so that a replay joins the same data: a new version of a side table, more
+ * files of an event log, or the beginning or end of a delivery. */
 struct join_change {
     enum join_change_kind { JOIN_SIDE, JOIN_EVENTS, JOIN_BEGIN, JOIN_END } kind;
-    uint64_t at; /* the index of the pass's file before which the change was made */
+    uint64_t at; /* the change took effect before the pass's file with this index was read */
     union {
         struct side_change side;
         struct events_change events;
@@ -152,7 +155,8 @@ struct start_record {
     const char *build;
     uint64_t ranks;
     const char *directory; /* the folder to which the configuration's paths are relative */
-    /* The folder to which the process publishes versions. NULL: as before; "": a replay that writes none. */
+    /* The folder to which the process publishes versions. NULL: the same as in the earlier start records. "": the
+     * process is a replay, which publishes nothing. */
     const char *publish;
 };
 
@@ -167,12 +171,12 @@ struct pass_record {
 
     struct join_changes joins;
     struct event_tallies events;
-    /* The time span of the delivery's rows without outliers, and the log's present time before the delivery
-     * (common/base/log_clock.h). Each is NaN if it is not known. */
+    /* `earliest` and `latest` bound the times of the delivery's rows, without outliers. `clock` is the time that the
+     * log had reached before this delivery (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
-    struct time_span bulk; /* the delivery's time span without late rows; zeros if it has none */
+    struct time_span bulk; /* that span without its tails of late rows (times_bulk()); zeros if unknown */
 
-    struct text_list new_ids;  /* features with unusually many ids that are just new */
+    struct text_list new_ids;  /* features whose many unknown ids the guard took for new users or items */
     const char *rule;          /* the rule of the guard that the pass breaks, or NULL */
     const char *aside;         /* why the pass is set aside, or NULL */
     const char *finding;       /* what is wrong with the pass although it is learnt, or NULL */
@@ -184,21 +188,22 @@ struct pass_record {
     struct text_list columns;
 };
 
-/* Records that a file gives no pass. */
+/* Records that a data file is skipped, and not trained on, and why. */
 struct skip_record {
     const char *path, *why;
     struct file_entries files; /* the files that count as read */
-    const char *copy_of;       /* a file with the same text that is still there, or NULL */
+    const char *copy_of; /* if the file is skipped as a duplicate, the existing file with the same text; or NULL */
 };
 
 /* From the time of this record on, a delivery waits for an event log. */
 struct wait_record {
     struct delivery_file first; /* the delivery's first file */
-    double rows;                /* the time of the delivery's last rows */
+    double rows;                /* the timestamp of the delivery's last rows */
     struct file_entries file;   /* the size and hashes of the delivery's first file, or none */
 };
 
-/* Records the guard's finding about the model after a pass. The journal spells its kind "gate". */
+/* Records whether the guard has found the model fit to publish after a pass. In the journal, this kind of record is
+ * called "gate". */
 struct review_record {
     uint64_t pass;
     bool held;                 /* the model is not published */
@@ -206,12 +211,12 @@ struct review_record {
     struct text_list released; /* tasks that are served from now on */
 };
 
-/* A version of a side table that is published before any learnt pass was joined with it
- * (worker/follow/early_tables.h). */
+/* A new version of a side table that is published with the model right away, before any pass has been trained with
+ * it (worker/follow/early_tables.h). */
 struct early_table {
     const char *id;
     struct side_version version;
-    uint64_t replaces; /* the side_version.state of this table as the newest learnt pass had it */
+    uint64_t replaces; /* the side_version.state of the version with which the newest pass was trained */
 };
 struct early_tables {
     struct early_table *v;
@@ -234,16 +239,16 @@ struct version_record {
 /* Weighted sums over rows, of a model's loss and of the loss that it is compared with. */
 struct loss_pair {
     double rows, weight, own, other;
-    double squares; /* the sum of the rows' squared differences */
-    double noise;   /* the variance of own - other that binary labels are expected to cause */
+    double squares; /* the sum over rows of the squared difference of the two losses */
+    double noise;   /* the variance of own - other that is due to chance in binary labels */
 };
 struct task_losses {
     const char *task;
     struct loss_pair sums;
 };
 
-/* Records that the model, as it was before a pass, has been compared with the served version
- * (worker/follow/contest.h). */
+/* Records the result of comparing the job's model with the version that is being served (worker/follow/contest.h).
+ * The model was tested as it was before it learnt the pass `pass`. */
 struct contest_record {
     uint64_t pass;
     const char *served;            /* the id of the served version */
@@ -259,7 +264,7 @@ struct contest_record {
 /* Records that the passes from `first` to `last` are dropped. */
 struct rollback_record {
     uint64_t first, last;
-    bool undoes_config; /* the configurations that began with these passes are dropped too */
+    bool undoes_config; /* changes of the configuration that took effect with these passes are undone too */
 };
 
 /* Records that ids are erased from the model that has learnt the passes before this record (worker/erase/erasure.h).
@@ -275,7 +280,7 @@ struct snapshot_record {
     struct {
         struct newest_record *v;
         size_t n;
-    } last;    /* the newest record of each kind; the journal fills it in */
+    } last;    /* the newest earlier record of each kind; journal_rotate() fills it in */
     bool more; /* `files` goes on in the next record; the journal fills it in */
 };
 

@@ -55,8 +55,8 @@
 
 #define RUN_JOURNAL "journal"     /* the record of the job's passes (journal.h) */
 #define RUN_PASSES "passes"       /* the prepared rows of the passes */
-#define RUN_JOINS "joins"         /* copies of the side tables of the passes */
-#define RUN_EARLY "early"         /* side tables that are published before a pass has them */
+#define RUN_JOINS "joins"         /* copies of the side tables that passes were joined with */
+#define RUN_EARLY "early"         /* side tables that are published before any pass is trained with them */
 #define RUN_REQUESTS "requests"   /* commands that `mtps passes` and `mtps forget` leave for the job */
 #define RUN_PUBLISHED "published" /* local copies of versions that go to an address */
 

@@ -58,8 +58,9 @@ static bool has_last_step(const json_t *status, uint64_t newest)
     return newest && newest == count_of(status, "total_steps") && newest == count_of(status, "step");
 }
 
-/* Whether the run had finished, and no later command has begun to train it further. Such a command
- * may only have repeated the evaluation. A running job has a message only after its last step. */
+/* Whether result.json is still valid: the run had finished, and no later command has begun to train it further. A
+ * later command that only repeats the evaluation does not count. It is told from one that trains by the message in
+ * status.json, which a running job has only after its last step. */
 static bool has_valid_result(const char *run_dir, const json_t *status, uint64_t newest)
 {
     json_t *result = read_object(run_dir, RUN_RESULT);
@@ -78,8 +79,8 @@ static const char *cause_in(const json_t *status)
     return "it was killed, or is still running";
 }
 
-/* Whether the first training of data.holdout has begun. A command that asks a finished run for more steps starts
- * with that training. */
+/* Whether the preliminary training of data.holdout has begun and is not done. That shows that a finished run has
+ * been asked for more steps, because such a command repeats this training before it touches the run itself. */
 static bool has_begun_holdout(const char *run_dir)
 {
     json_t *status = read_object(run_dir, RUN_HOLDOUT "/" RUN_STATUS);

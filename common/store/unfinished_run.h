@@ -6,8 +6,9 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-/* A run that stops with a checkpoint has UNFINISHED_RUN_STOPPED in the message of its status.json.
- * UNFINISHED_RUN_SIGNALLED ends that message unless --until was the cause. Nothing else tells the two causes apart. */
+/* Parts of the message in status.json, which is parsed to learn why a run has stopped. A run that stops early with a
+ * checkpoint has UNFINISHED_RUN_STOPPED in it. If a signal was the cause, and not --until, the message ends with
+ * UNFINISHED_RUN_SIGNALLED. The cause is recorded nowhere else. */
 #define UNFINISHED_RUN_STOPPED "stopped at step"
 #define UNFINISHED_RUN_SIGNALLED ", because of a signal"
 
@@ -20,9 +21,9 @@ const char *unfinished_run_cause(const char *run_dir, uint64_t newest);
  * may be an address. */
 enum status unfinished_run_refuse(const char *path, struct error *err) MUST_USE;
 
-/* Warns of an unfinished run, once in a process. `folder` is the user's path `given`, or the local copy if that is
- * an address, and `c` is the checkpoint that ckpt_resolve() has chosen there. It says nothing if the path names one
- * checkpoint, or a job that follows a log. */
+/* Warns, once in a process, if a model is taken from a run that has not finished its training. `given` is the user's
+ * path or address, and `folder` is that path or the local copy of the address. `c` is the checkpoint that
+ * ckpt_resolve() has chosen there. There is no warning if the user has named one checkpoint, or a followed job. */
 void unfinished_run_warn(const char *given, const char *folder, const struct ckpt *c,
                          void (*warn)(void *, const char *), void *arg);
 

@@ -67,8 +67,9 @@ static bool share_a_feature(const struct settings *now, const struct feature_cfg
     return false;
 }
 
-/* Whether a feature had `keep_missing_items` in the earlier run `then`. An entry of `features` with the very same
- * names decides alone, so that an unchanged configuration keeps its own values. */
+/* Whether the entry `f` of `features` had `keep_missing_items` in the earlier run `then`. If `then` has an entry
+ * with exactly the same names, that one decides, so an unchanged configuration keeps its values. Otherwise it is
+ * enough that any entry with one of the same features had it. */
 static bool had_cell_rule(const struct settings *now, const struct feature_cfg *f, const struct settings *then)
 {
     bool had = false;

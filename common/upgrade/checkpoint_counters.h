@@ -1,4 +1,4 @@
-/* The reader of checkpoints: it converts the counters' states of earlier releases. */
+/* Converts the states of counters in the checkpoints of earlier releases to today's form. */
 #ifndef MTPS_UPGRADE_CHECKPOINT_COUNTERS_H
 #define MTPS_UPGRADE_CHECKPOINT_COUNTERS_H
 

@@ -22,14 +22,15 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
     if (has_valid_files) TRY(digest_released(s->valid, NULL, valid, err));
     snprintf(out, SESSION_DIGEST, "%s%s%s", train, has_valid_files ? "+" : "", valid);
     if (*train && (*valid || !has_valid_files)) return ST_OK;
-    /* The old digest cannot be computed. `out` gets the checkpoint's only at the end, if all that can be compared
-     * agrees; an earlier return leaves one that differs. */
+    /* From here on, the old digest cannot be computed for all of the data. If everything else that can be compared
+     * agrees, `out` gets the checkpoint's own digest at the end. Each earlier return leaves a digest that differs
+     * from it, so that the resume is refused. */
     const char *then = ckpt_meta(ckpt)->data_digest;
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");
     if (!*train) snprintf(out, SESSION_DIGEST, "%s", s->data_digest);
-    /* The training files' digest must agree with the checkpoint's, unless it is empty because it could not be
-     * computed. */
+    /* If the old digest of the training files could be computed, the checkpoint's digest must begin with it. An
+     * empty `train` always passes. */
     if (strncmp(train, then, strlen(train)) != 0) return ST_OK;
     bool has_count = rows && rows->type == DTYPE_U64 && rows->rows == 1;
     if (!has_count || *(const uint64_t *)rows->data != dataset_rows(s->train)) return ST_OK;
@@ -100,7 +101,7 @@ static enum status count_old_files(const struct uncounted_run *g, struct raw_col
     size_t *which = arena_take(g->then->arena, data->n_counters, sizeof *which);
     struct finished_counts_states spec = {.data = data, .which = which};
     if (!which) return mem_error(err, "counters", data->n_counters);
-    /* A command or the standard input would give other rows today. */
+    /* Rows from a command or the standard input cannot be counted again, since they would not be the same today. */
     if (source_is_command(&data->train) || !strcmp(data->train.files.v[0], SOURCE_STREAM))
         return error_set(err, ST_NOINPUT, "its rows came from a stream");
     TRY(select_intact_files(g, err));

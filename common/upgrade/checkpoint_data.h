@@ -5,17 +5,18 @@
 #include "data/prepared/fit/carried.h"
 #include "worker/session/session.h"
 
-/* Gives the digest that releases up to 0.2.0 had for this data. For Parquet files, where that cannot be computed, it is
- * the checkpoint's if the number of rows agrees. */
+/* Computes the digest of the run's data as releases up to 0.2.0 did, to check that their checkpoint resumes on the
+ * same data. That digest cannot be computed for Parquet files. The checkpoint's own digest is then given, so that
+ * the check passes, if the number of training rows agrees. */
 enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool has_valid_files,
                                 char out[SESSION_DIGEST], struct error *err) MUST_USE;
 
-/* Whether the stored shares of labelled rows may be too low. Up to release 0.11.0, the quiet nights of an event log cost
- * rows their labels. */
+/* Whether more rows may have labels today than the checkpoint has counted. Releases up to 0.11.0 took the quiet
+ * nights of an event log for outages, and left the rows of those hours without labels. */
 bool upgrade_may_have_gained_labels(const struct session *s, const struct ckpt *from);
-/* Raises the stored shares of labelled rows that an earlier release has counted too low. All workers call it. A
- * task's loss is divided by its share of labelled rows, so a task with more labels than that would outweigh the
- * others. */
+/* Counts each task's share of labelled rows again, and raises the stored share where an earlier release found too
+ * few. A task's loss is divided by that share, so with too low a share the task would outweigh the others. All
+ * workers call it. */
 enum status upgrade_recount_labels(struct session *s, const struct fit_source *stored, struct error *err) MUST_USE;
 
 /* A finished run whose checkpoint has no states of its counters. */

@@ -3,9 +3,9 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/stored/rewriting.h"
 
-/* The head of one counter's stored states. It is followed by the groups' keys, the ends of their states, the states,
- * the sorted marks that identify counted rows (data/counters/snapshots.h), and the names of the marks' columns with
- * zeros up to a multiple of 8 bytes. */
+/* The header of one counter's states in an old checkpoint. After it come: the groups' keys; the end offset of each
+ * group's state; the states; the sorted marks, which are fingerprints of counted rows (data/counters/snapshots.h);
+ * and the names of the columns that those cover, padded with zeros to a multiple of 8 bytes. */
 struct released_head {
     uint64_t definition, n, state_bytes;
     struct snapshot_times times;
@@ -75,7 +75,7 @@ enum status upgrade_counter_past(const struct released_past *released, size_t ar
     for (size_t i = 0; i < released->data->n_counters; i++) {
         const struct counter_cfg *cfg = &released->data->counters[i];
         struct text rest = released->arrays[array];
-        bool is_by_key = false; /* all stored states of one counter must identify its groups in the same way */
+        bool is_by_key = false; /* groups are known only by their keys; all snapshots of a counter must agree on that */
         for (size_t k = 0; k < 2; k++)
             if (!check_released(cfg, released->arrays[k], &is_by_key))
                 return error_set(err, ST_DATA, "the states of counters are malformed");

@@ -14,12 +14,12 @@
 struct former_default {
     const char *key;   /* a path, in which * is each task, table or feature */
     const char *value; /* the former default, as YAML flow text */
-    bool is_of_model;  /* a hot start keeps the former default too, and not only a resume */
+    bool is_of_model;  /* the key affects the model, so a hot start keeps the old value too, not just a resume */
 };
 
-/* The defaults that have changed. A stored configuration that lacks the key gets the value, and so does a file that
- * leaves the key out and opens a checkpoint with that value. Today's program stores every key that has a default, so
- * only earlier releases lack one. */
+/* The keys whose defaults have changed, with their former values. A key gets its former value in two cases: a stored
+ * configuration lacks it, or the user's file leaves it out and opens a checkpoint that has that value. Only the
+ * stored configurations of earlier releases can lack one, because today every key with a default is stored. */
 static const struct former_default former_defaults[] = {
     {"version", "1", .is_of_model = true},
     {"data.eval_counters", "separate", .is_of_model = false},
@@ -64,7 +64,7 @@ static const struct node *namesake(const struct node *elements, size_t i, const 
 struct filling {
     struct arena *arena;
     const struct node *value; /* the value to set; NULL: whatever the stored configuration has */
-    bool is_conditional;      /* the key is set only where the stored configuration has that value */
+    bool is_conditional; /* set the key only if the stored configuration has `value` for it, or any if that is NULL */
 };
 
 static bool fill_value(const struct filling *f, struct node *map, const char *key, const struct node *stored)
@@ -95,7 +95,8 @@ static bool fill_path(const struct filling *f, const struct option_group *group,
         return true;
     }
     if (inner) return fill_path(f, o->group, inner, stored, rest);
-    /* A missing mapping is not added if it is required, or if its mere presence would turn something on. */
+    /* The mapping that should hold the key is missing. It is not created if it is a required one, or if its mere
+     * presence would turn a feature on. */
     if (o->flag || o->flags & OPTION_REQUIRED) return true;
     inner = node_map(f->arena, by_default);
     if (!inner || !fill_path(f, o->group, inner, stored, rest)) return false;
@@ -134,8 +135,9 @@ enum status upgrade_keep(struct arena *a, struct node *root, const struct node *
 {
     if (is_left_out(child(root, "version")))
         for (size_t i = 0; i < N_VERSION_1; i++) TRY(fill(a, root, stored, version_1[i].key, NULL, err));
-    /* Up to release 0.14.0, ple defaulted to one level of experts if its file gave all sizes. The other model types
-     * store 1 as their levels, and ignore it. */
+    /* Keeps the checkpoint's model.experts.levels, because up to release 0.14.0, ple defaulted to one level if its
+     * file gave all sizes. This is done only if the model type is unchanged: the other types store a 1 there that
+     * means nothing. */
     const struct node *type = child(child(root, "model"), "type");
     if (type && node_equal(type, child(child(stored, "model"), "type")))
         TRY(fill(a, root, stored, "model.experts.levels", NULL, err));

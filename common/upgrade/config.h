@@ -10,9 +10,11 @@
 
 /* ---- YAML trees, before they are checked. Their errors are reported later. ---- */
 
-/* Writes out the three keys that `version: 1` stands for. */
+/* If the configuration has `version: 1`, adds the values that this implies for data.values, data.hex_ids and
+ * data.typed_values, where it leaves those keys out. */
 enum status upgrade_version(struct arena *a, struct node *root, struct error *err) MUST_USE;
-/* Adds the keys that a stored configuration lacks, including those of its version. */
+/* Adds to a stored configuration the keys that its release did not write, with the values that give the same
+ * behaviour today. That includes the keys of upgrade_version(). */
 enum status upgrade_stored(struct arena *a, struct node *root, struct error *err) MUST_USE;
 /* Where a default has changed, gives a key that the user's file `root` leaves out its value in `stored`, the
  * upgraded configuration of a checkpoint. is_same_run is false in a hot start. */
@@ -30,7 +32,8 @@ const char *upgrade_default_of(const struct option *o, size_t version);
 
 /* Sets `keep_missing_items` in an entry of `features`, unless it is written there or has no effect. */
 enum status upgrade_set_cell_rule(struct settings *s, size_t entry, bool keeps_items, struct error *err) MUST_USE;
-/* Sets each `keep_missing_items` by the stored YAML text that the settings were parsed from. */
+/* Sets each feature's `keep_missing_items` for settings that were parsed from an earlier release's stored YAML
+ * `text`. It is true, except for the features that a comment at the end of that text lists (release 0.14.0). */
 enum status upgrade_read_cell_rules(struct settings *s, const char *text, struct error *err) MUST_USE;
 /* Sets each `keep_missing_items` as in the earlier run `then`, which may be NULL. A feature that is new, or has
  * another `missing`, skips the missing elements of its lists. */
@@ -38,9 +41,11 @@ enum status upgrade_keep_cell_rules(struct settings *s, const struct settings *t
 
 /* ---- what depends on the build that has trained a model. The build may be NULL. ---- */
 
-/* Gives a side table the meaning that `replace` with `where` had in that build. */
+/* Makes a side table that has both `replace` and `where` behave as in the release that `build` names. Releases
+ * differ in whether a row that fails `where` hides the older rows of its key (data/raw/join/replace_rule.h). */
 void upgrade_join(struct join_cfg *join, const char *build);
-/* Whether `weight: 1` may be stored for a task that left the key out. */
+/* Whether this build is older than `weight: auto`. Its stored `weight: 1` may then be just the old default, and not
+ * the user's choice. */
 bool upgrade_lacks_auto_weight(const char *build);
 
 /* ---- seen items ----

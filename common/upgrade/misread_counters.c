@@ -67,7 +67,8 @@ static bool same_files(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* Whether the training rows stored the counter's text, for the filters of the same files or for the metrics of named scores. */
+/* Whether the prepared training rows kept the counter's value as text. They did if the test or validation rows were
+ * split off the same files by a condition on the counter, or if the metrics of a named score read it. */
 static bool was_kept(const struct settings *trained, const char *counter)
 {
     const struct data_cfg *d = &trained->data;
@@ -78,7 +79,8 @@ static bool was_kept(const struct settings *trained, const char *counter)
            (d->group.text && trained->n_ranking_tasks && named_scores_read(trained, counter));
 }
 
-/* The form, such as text or number, in which all features and tasks that read a counter can take it. */
+/* The features and tasks that read one counter: their number, and the form of its value, such as text or number,
+ * that serves them all. */
 struct readers {
     size_t n;
     enum column_use use;
@@ -89,8 +91,8 @@ static void add_reader(struct readers *r, enum column_use use)
     r->use = r->n++ ? feature_uses_merge(r->use, use) : use;
 }
 
-/* Adds the expression to the counter's readers if it reads the counter. `bare` says how it uses the counter if it
- * consists of nothing but the counter's name. */
+/* Adds an expression to a counter's readers if it reads that counter, and notes whether it needs it as a number or
+ * as text. If the expression is nothing but the counter's name, `bare` gives that form. */
 static void add_if_it_reads(struct readers *r, const struct text_cfg *text, enum column_use bare, const char *counter)
 {
     struct expr *e;

@@ -13,8 +13,8 @@ bool upgrade_is_checkpoint_temp(const char *name);
 /* Whether this is a file of the cache that only releases up to 0.2.0 wrote. */
 bool upgrade_is_cache_file(const char *name);
 
-/* Returns the space behind the hash with which a file of notes by `mtps retrain` begins, or NULL. The script of
- * release 0.7.0 wrote the two numbers of cksum in place of the hash. */
+/* A note that `mtps retrain` leaves in a run begins with a hash and a space. Returns a pointer to that space, or
+ * NULL. In release 0.7.0 the hash was the output of cksum, two numbers with a space of their own between them. */
 const char *upgrade_end_of_hash(const char *note, size_t hash_length);
 /* Whether another build has made a run. The hash that `mtps retrain` has noted for it may then differ, even for the
  * same settings. */

@@ -4,7 +4,8 @@
 
 #include "common/upgrade/release.h"
 
-/* Whether a stored `false` or `separate` of this build is only its default, and so stands for today's default. */
+/* Whether this build's defaults were `publish.with_counters: false` and `data.eval_counters: separate`. If it has
+ * stored those values, they are then taken for defaults and not for the user's choice, and today's defaults apply. */
 static inline bool stored_counters_were_opt_in(const char *build)
 {
     return release_is_before(build, 15);

@@ -49,9 +49,12 @@ static double adam_rise(double lr, double k, uint64_t t)
     return t < RISING_UPDATES ? 1 + (most - 1) * (double)t / RISING_UPDATES : most;
 }
 
-/* Applies beta2 once for each base batch. With beta2 for each step, a run of a thousand steps would never forget its
- * large first gradients, and would learn too slowly. The mean of the squares gets the weights of beta2^k, but v
- * remains that mean times 1 - beta2^t, so a resume or a hot start may change k. */
+/* Sets the coefficients so that Adam's mean of squared gradients decays by beta2 for each of a step's k base
+ * batches, that is, by beta2^k in each step. With beta2 for each step, a run of only a thousand large steps would
+ * never forget its large first gradients, and would learn too slowly.
+ *
+ * The stored v is still that mean times 1 - beta2^t, as in plain Adam. So it stays valid if a resume or a hot start
+ * changes k. */
 static void rescale_beta2(struct optim *o, double beta2, double k, uint64_t t)
 {
     static const double LOWEST = 0.95; /* the lowest rescaled beta2: a mean of fewer squares is too noisy */

@@ -8,7 +8,8 @@
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/gemm/scratch.h"
 
-/* A few rows of the left matrix are packed once for all columns of the result, DEPTH elements of each at a time. */
+/* The block size along the inner dimension of a product. So many elements of a few rows of the left matrix are
+ * packed at a time, and then serve all columns of the result. */
 enum { DEPTH = 1024 };
 /* The most columns of the result whose partial sums are kept at once: on the stack, and in scratch space. The latter
  * is no power of two, so that the rows of the sums spread over the sets of the caches. */
@@ -113,8 +114,9 @@ void bf16_run_part(const struct bf16_product *p, struct bf16_part part)
     run_strips(p, part, sums, needs_sums(p) ? FEW_COLUMNS : part.n);
 }
 
-/* Computes a product without skipping zeros. A left matrix in f32 is rounded again for each range of columns, so
- * partial sums go into the scratch space if there is one: it holds far more columns than the stack does. */
+/* Computes a product without skipping zeros. The result's columns are computed in ranges, and an f32 left matrix is
+ * rounded to bf16 again for each range. To make the ranges few, their partial sums are kept in the scratch space if
+ * there is one, which holds far more columns than the stack. */
 static void run_all_terms(const struct bf16_product *p)
 {
     const struct bf16_part all = {.m = p->g->m, .n = p->g->n};

@@ -40,7 +40,7 @@ struct bf16_strip {
     size_t row_step, pair_step;
     const uint32_t *b;
     size_t ldb;
-    const float *start; /* start, ld_start, bias and relu are as in struct gemm */
+    const float *start; /* the values to which the product is added, or NULL; as in struct gemm */
     size_t ld_start;
     const float *bias;
     bool relu;
@@ -115,7 +115,7 @@ void bf16_run_part(const struct bf16_product *p, struct bf16_part part);
 struct bf16_kernels {
     const char *name;
     size_t rows, depth; /* the rows and columns of the packed left matrix are padded to multiples of these */
-    bool tiles;         /* the rows of the left matrix must be contiguous: pair_step is 2 */
+    bool tiles;         /* the kernels need each row of the left matrix contiguous (pair_step 2) */
     bool own_order;     /* the kernels do not add a sum's terms one by one in the order of k */
     bool (*runs_here)(void);
     /* Returns why a processor that has the instructions may not use them, or NULL. May be NULL. */

@@ -72,7 +72,7 @@ static void pair_rows_transposed(size_t rows, size_t n, struct bf16_source x, si
     }
 }
 
-/* Like pair_columns, but writes to[p * step + r]. */
+/* Sets to[p * step + r] to the pair of bf16 numbers in columns 2 p and 2 p + 1 of row r of x[rows, n]. */
 static void pair_columns_transposed(size_t rows, size_t n, struct bf16_source x, size_t step, uint32_t *to)
 {
     _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];

@@ -1,4 +1,5 @@
-/* The bound of a score. With an item x = centre + scale * (X + e) and a query
+/* How an upper bound of a score follows from the int8 vectors X and Q.
+ * With an item x = centre + scale * (X + e) and a query
  * q = step * (Q + f), where X and Q are whole and no |e_j| or |f_j| is above 1/2,
  *
  *   <q, x> = <q, centre> + scale * (step * <Q, X> + <q, e> + step * <f, X>)
@@ -24,7 +25,7 @@ enum {
     TILE_BLOCKS = 16, /* blocks of items that are tested before the score to beat is updated */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
     HEAD_BLOCKS = 2048, /* the first blocks of items, whose score bounds are kept for scan_head() */
-    HEAD_SAMPLE = 1024, /* the most score bounds that guess_floor() samples */
+    HEAD_SAMPLE = 1024, /* sets the size of the sample of score bounds in guess_floor() */
     MOST_STRIDE = HEAD_BLOCKS * SCAN_BLOCK / HEAD_SAMPLE
 };
 
@@ -33,8 +34,8 @@ struct scan_index {
     size_t n_groups, n_blocks;
     const int8_t *shared; /* the first n_shared blocks of int8 vectors, which another index owns */
     size_t n_shared;
-    int8_t *blocks;              /* this index's own blocks of int8 vectors, which follow `shared` */
-    float *centre;               /* [dim] subtracted from each vector before it is rounded to int8 */
+    int8_t *blocks; /* the blocks of int8 vectors that this index owns; their items follow those of `shared` */
+    float *centre;  /* [dim] subtracted from each vector before it is rounded to int8 */
     _Atomic float longest_codes; /* the largest Euclidean length of an item's int8 codes */
     /* The largest magnitudes of an element of an item's vector minus `centre`, of an element of `centre`, and of a
      * bias. */
@@ -158,8 +159,8 @@ ALWAYS_INLINE float farthest_from(const float *centre, const float *v, size_t di
     return distance;
 }
 
-/* Rounds an item's vector to int8, and writes SCAN_GROUP codes into each line of its block from `to` on. Returns the
- * item's scale and bias, as two bfloat16. */
+/* Quantises an item's vector to int8, and writes it into its block of items from `to` on: SCAN_GROUP codes at a
+ * time, SCAN_LINE bytes apart. Returns the item's scale and bias, as two bfloat16 in one word. */
 VECTOR_CLONES static uint32_t encode(struct scan_index *x, const float *v, float bias, int8_t *to)
 {
     enum { PIECE = 64 * SCAN_GROUP };
@@ -357,7 +358,7 @@ struct scanning {
     struct scan_test test;
     const struct scan_kernel *kernel;
     struct scan_hit to_beat; /* at least k hits so far are as good as this one; its score begins at -INFINITY */
-    double offset;           /* an item's score is at most the bound that the kernel computes plus this */
+    double offset;           /* add this to the kernel's bound to get a true upper bound of an item's score */
     /* The items whose score bounds were high enough. They are scored in f32 after the next blocks are tested, when
      * the prefetch has brought their vectors. */
     uint32_t waiting[TILE];
@@ -467,7 +468,7 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
 /* Estimates, from a sample, a value that about `wanted` of the n score bounds in w->bounds exceed. */
 static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
 {
-    enum { SAMPLED_ABOVE = 16 }; /* so many sampled bounds are enough for a guess */
+    enum { SAMPLED_ABOVE = 16 }; /* about so many samples above the guess make it good enough */
     const size_t stride = smaller(n / HEAD_SAMPLE, MOST_STRIDE) + wanted / SAMPLED_ABOVE + 1;
     const size_t n_keys = n / stride, rank = wanted / stride + 2;
     if (rank > n_keys) return -INFINITY;
@@ -486,10 +487,12 @@ VECTOR_CLONES static void test_bounds(const float *bounds, size_t n_blocks, floa
     }
 }
 
-/* Scans the first blocks of items, which are all of a small catalogue. It scores the items with the highest score
- * bounds first, band by band, until no other item can be among the best. In the order of the items, the score to
- * beat would rise slowly, and about k log(n / k) of them would be scored. Vectors that are not in memory are costly
- * to score, so all blocks are then taken in this way. */
+/* Scans the first blocks of items, which in a small catalogue are all. It computes an upper bound of each item's
+ * score, and then scores the items exactly, in bands from the highest bounds down, until no remaining item can be
+ * among the best k. In catalogue order, the k-th best score would rise only slowly, and about k log(n / k) items
+ * would need an exact score.
+ *
+ * If the f32 vectors are not in memory, exact scores are costly, so all blocks are scanned in this way. */
 static void scan_head(struct scanning *s, size_t n_blocks)
 {
     struct scan_work *w = s->work;

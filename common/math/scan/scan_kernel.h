@@ -1,12 +1,12 @@
-/* The int8 copy of a scan's items, and the loops that read it.
+/* The layout of the item vectors that retrieval scans, quantised to int8, and the SIMD loops that read them.
  *
- * A vector is kept as centre + scale * codes. Items lie in blocks of SCAN_BLOCK, so that
- * a loop reads one stream of memory and needs no sums across a register. A block is
+ * A vector is approximated as centre + scale * codes. Items are interleaved in blocks of SCAN_BLOCK, so that a loop
+ * reads memory in order, and each SIMD lane sums up one item. A block is
  *
  *   codes   [n_groups, SCAN_BLOCK, SCAN_GROUP]   from -127 to 127
  *   floats  [SCAN_BLOCK]                         32 bits: the scale, above the bias
  *
- * Scale and bias are bfloat16, rounded up. A place without an item has a bias of -inf. */
+ * Scale and bias are bfloat16, rounded up. An unused slot of a block has a bias of -inf. */
 #ifndef MTPS_MATH_SCAN_SCAN_KERNEL_H
 #define MTPS_MATH_SCAN_SCAN_KERNEL_H
 

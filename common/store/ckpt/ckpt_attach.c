@@ -138,8 +138,9 @@ static bool looks_whole(const char *dir, const char *checkpoint)
     return is_whole;
 }
 
-/* Gives the paths that the file `name` has in the two newest checkpoints. The step `unfinished`, which is still
- * being saved, counts as the newest. Where a damaged checkpoint lies among them, the older path is empty. */
+/* Gives the paths of the file `name` in the newest checkpoint, paths[0], and in the one before it, paths[1]. The
+ * step `unfinished`, which is still being saved, counts as the newest. paths[1] is empty if a damaged checkpoint is
+ * met on the way. */
 static enum status find_earlier(const char *dir, uint64_t unfinished, const char *name, char paths[2][CKPT_PATH],
                                 struct error *err)
 {
@@ -180,16 +181,17 @@ static bool try_link(const struct ckpt_attachment *a, char earlier[2][CKPT_PATH]
 {
     char open_file[32];
     snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", a->fd);
-    /* Links the open file only into a run's first checkpoint, since it was last verified when the job began. Later
-     * checkpoints link the file of the checkpoint before the last. */
+    /* Chooses the file to link. A run's first checkpoint links the job's own open file. Later ones do not, since it
+     * was last verified when the job began. They link the file of the checkpoint before the last, so that no two
+     * consecutive checkpoints share one. */
     const char *source = !*earlier[0] ? open_file : is_untouched(earlier[1]) ? earlier[1] : "";
     return !file_is_same(source, earlier[0]) && !linkat(AT_FDCWD, source, AT_FDCWD, path, AT_SYMLINK_FOLLOW);
 }
 
 /* ---- spares ---- */
 
-/* Makes a hard link and removes it again, since only that tells whether one is possible. The checkpoint later makes
- * its own link, when it knows more about the file to link. */
+/* Tests whether the file can be hard-linked by making a link and removing it again, since nothing else tells. That
+ * link is not kept: the checkpoint makes its own later, when it knows better which file to link. */
 bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a)
 {
     char name[NAME_BYTES], earlier[2][CKPT_PATH], trial[CKPT_PATH];

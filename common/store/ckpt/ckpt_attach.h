@@ -1,11 +1,12 @@
-/* The files of counters' states in a checkpoint. They are complete before a save begins, and all checkpoints of
- * a run have the same ones.
+/* Puts the files with the states of counters into checkpoints. These files are complete before a save begins, and
+ * are the same in all checkpoints of a run.
  *
- * Large files are therefore linked if they can be. But a checkpoint never shares a file with the one before it, so
- * one of the newest two survives any damage to a single file. ckpt_spares.h makes the copies that this needs in advance.
+ * Large ones are therefore hard-linked where possible. But a checkpoint never shares a file with the one just before
+ * it, so damage to a single file spares one of the newest two. The second copy that this needs is made in advance
+ * (ckpt_spares.h).
  *
- * A file's id is its checksum (file_sum.h), which is verified many times faster than its SHA-256. Stored files may have
- * other ids, so the SHA-256 decides about a file that does not match its id. */
+ * A file is named by an id, its fast checksum (file_sum.h), which is verified many times faster than its SHA-256. A
+ * stored file may have another id, so one that does not match its id is judged by its SHA-256. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 

@@ -1,5 +1,5 @@
-/* A table that a hot start has loaded under evict.each_epoch has a second table beside it. That one
- * holds the copies from which each epoch restores the rows, and is no part of the model. */
+/* With evict.each_epoch, an embedding table starts anew in every epoch. After a hot start it restarts from the
+ * loaded rows, so checkpoints keep a copy of those in a second table, which is no part of the model. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_COPIES_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_COPIES_H
 
@@ -7,8 +7,8 @@
 
 #define CKPT_COPIES "/epoch_start" /* the suffix of a table with the rows that each epoch restores */
 
-/* For a table that holds the rows from which each epoch restarts another table, returns that other table's index.
- * Any other table gives its own index. */
+/* If `table` is the copy of a hot start's loaded rows (evict.each_epoch), returns the index of the model's table
+ * that it belongs to. Otherwise returns `table`. */
 size_t ckpt_original_table(const struct ckpt *c, size_t table);
 
 static inline bool ckpt_holds_copies(const struct ckpt *c, size_t table)

@@ -9,8 +9,8 @@
 
 /* What the newest `mtps forget` has erased from a checkpoint. It is stored as three numbers. */
 struct ckpt_erasure {
-    /* Identifies this use of `mtps forget`; 0: there was none. In a followed job it is the number of its record in
-     * the journal. */
+    /* A number that identifies the `mtps forget` command; 0 if there was none. In a followed job it is the number of
+     * the command's record in the journal. */
     uint64_t mark;
     uint64_t rows, groups; /* the embedding rows and the states of counters that the erasure removed */
 };
@@ -26,14 +26,15 @@ struct erased_ids {
     /* [n] For each erased id, the time after which its data rows are new, and count again. NULL: it is INFINITY for
      * all. */
     const double *until;
-    /* [n_rows] In a log without times, this takes the place of `until`: it lists the erased ids' old data rows
-     * (data/prepared/rows/erased_rows.h). The first number names the columns by which rows are listed. The others
-     * are sorted: an id's erased_listing(), and that plus a short code of each old row. */
+    /* [n_rows] Replaces `until` in a log without times. It lists the data rows that the erased ids had, so that
+     * these can be told from new ones (data/prepared/rows/erased_rows.h). The first number identifies the columns by
+     * which rows are recognised. The others are sorted: for each id its erased_listing(), and that value plus a
+     * 16-bit hash of each of its old rows. */
     const uint64_t *rows;
     size_t n_rows;
 };
-/* The mask of the hash by which an erased id's old data row is listed. The hashes are short, so that whoever tries
- * all items for an erased user finds mostly false rows. */
+/* The mask of the hash by which an erased id's old data rows are recognised. It is short on purpose: somebody who
+ * tries all items, to learn which ones an erased user had, gets mostly false matches. */
 enum { ERASED_ROW_CODES = 0xffff };
 static inline uint64_t erased_listing(uint64_t fingerprint)
 {
@@ -42,8 +43,8 @@ static inline uint64_t erased_listing(uint64_t fingerprint)
 bool erased_is_listed(const struct erased_ids *ids, uint64_t kind, uint64_t fingerprint);
 
 struct erased_ids ckpt_erased_ids(struct ckpt *c);
-/* ckpt_erased_arrays() gives the checkpoint arrays that store erased ids, and returns their number. The ids must
- * have `until`. */
+/* ckpt_erased_arrays() fills `out` with the arrays in which a checkpoint stores the erased ids, and returns their
+ * number. ids.until must not be NULL. */
 enum { CKPT_ERASED_ARRAYS = 3 };
 size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[CKPT_ERASED_ARRAYS]);
 /* Returns the time after which the rows of an erased id count again, or NaN if it is not erased. */

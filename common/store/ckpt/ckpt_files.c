@@ -12,7 +12,7 @@ enum { MAX_OPEN_FILES = 128 }; /* beyond this many open files, idle ones are clo
 struct shared_file {
     pthread_mutex_t lock;
     struct h5 *h5;
-    struct indexed_file *indexed; /* outlives the descriptor, since it knows which bytes are verified */
+    struct indexed_file *indexed; /* kept even while its file is closed, since it remembers what is verified */
     bool has_descriptor;          /* `indexed` has an open file descriptor */
     size_t users;
 };

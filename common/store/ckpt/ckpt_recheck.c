@@ -26,8 +26,8 @@ static uint64_t stamp_of(const char *folder, const char *name)
     return manifest_path(folder, name, path, sizeof path, NULL) == ST_OK ? recheck_stamp(path) : 0;
 }
 
-/* Returns a hash that changes when a file does, but ignores its ctime. That changes whenever a later checkpoint
- * hard-links the file. */
+/* Returns a hash of a file's inode, size and modification time, to detect changes. It leaves out the ctime, which
+ * also changes whenever a later checkpoint hard-links the file. */
 static uint64_t stamp_of_linked(const char *folder, const char *name)
 {
     char path[CKPT_PATH];

@@ -14,7 +14,7 @@
 uint64_t ckpt_stamp(const char *path, bool with_bases);
 
 enum recheck_depth {
-    RECHECK_BETWEEN_ROWS, /* checks the bytes that loading a checkpoint does not read */
+    RECHECK_BETWEEN_ROWS, /* checks only the bytes that a load skips, such as HDF5's own structures */
     RECHECK_UNVERIFIED,   /* checks every file, unless this process has verified it as it is now */
     RECHECK_ALL
 };

@@ -15,7 +15,7 @@ struct rehearsal {
     char folder[PATH_MAX + 32], renamed[PATH_MAX + 32], file[PATH_MAX + 64];
 };
 
-/* Writes the head of a file twice, as HDF5 does. False sets errno. */
+/* Tests whether the file system lets the start of a file be overwritten, which HDF5 needs. False sets errno. */
 static bool write_twice(const char *path, int flags)
 {
     int fd = open(path, flags | O_RDWR | O_CLOEXEC, 0666);

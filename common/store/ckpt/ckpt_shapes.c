@@ -34,7 +34,8 @@ static bool read_count(const json_t *o, const char *key, uint64_t least, uint64_
     return json_is_integer(v) && *out >= least && *out <= most;
 }
 
-/* Reads the optional `sweeps` of one entry of a manifest's batch settings. */
+/* Reads the optional member `sweeps`, how many times an epoch goes through the log to shuffle it, from one entry of
+ * a manifest's batch settings. False unless it is 0 or a power of two up to MOST. */
 static bool read_sweeps(const json_t *o, struct step_shape *s)
 {
     enum { MOST = 1024 };

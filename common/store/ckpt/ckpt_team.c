@@ -41,7 +41,7 @@ static enum status read_if_own(void *reading, UNUSED size_t thread, size_t i, UN
     const struct reading *r = reading;
     if (r->order->readers[i] != r->member) return ST_OK;
     const enum status st = manifest_check_file(r->order->folder, &r->manifest->files[i], true, NULL);
-    (void)st; /* ignored: a sound file is now marked `hashed` */
+    (void)st; /* ignored: success shows in the file's `hashed`, and the leader reports damage */
     return ST_OK;
 }
 
@@ -89,9 +89,9 @@ static enum status tell(const struct team *team, struct text order, struct error
     return team->flush(team->link, err);
 }
 
-/* Assigns a checkpoint's files to the workers that verify them, and returns the bytes that are to be read. The files
- * of one kind have about the same size. A file of counters goes to the worker that will read its states, if the job
- * has as many workers as the one that wrote it. */
+/* Assigns a checkpoint's files to the workers that will verify them, and returns the total bytes to read. The files
+ * of each kind are dealt out in turn, since they have about the same size. A file of counter states so goes to the
+ * worker that will load it, if the job has as many workers as the one that wrote it. */
 static uint64_t deal(const struct manifest *m, size_t first, struct order *order, struct stat *before)
 {
     size_t n_seen[ROLE_COUNT] = {0};

@@ -33,16 +33,17 @@ enum status indexed_file_check_rest(struct indexed_file *f, struct error *err) M
 /* Verifies every byte of a file that is not open. */
 enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX], struct error *err) MUST_USE;
 
-/* For the writer: computes the checksum of the file's bytes that are neither rows nor index, which is
- * index->rest_check. */
+/* Computes, for the writer of a file of embedding rows, the checksum of the bytes that are neither rows nor index,
+ * such as HDF5's own structures. It is stored as index->rest_check. */
 enum status indexed_file_hash_rest(int fd, const char *path, const struct sparse_index *index, uint64_t *check,
                                    struct error *err) MUST_USE;
 
 /* Verifies only the file's index and the bytes that hold no rows, such as HDF5's own structures. */
 enum status indexed_file_check_between_rows(const char *path, const char sha256[SHA256_HEX],
                                             struct error *err) MUST_USE;
-/* Explains why a file of embedding rows with so many bytes is too short: it fails with the cause if the file ends
- * where its HDF5 data does. A stored file may have its index behind that data, where HDF5 cuts it off. */
+/* Diagnoses a file of embedding rows that has only `bytes` bytes, fewer than expected. A stored file may have its
+ * index behind the HDF5 data, and an HDF5 program that opens it for writing cuts that off. Fails with this
+ * explanation if the file ends exactly where its HDF5 data does, and otherwise returns ST_OK. */
 enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err) MUST_USE;
 
 #endif

@@ -6,7 +6,7 @@
 #include "common/base/smaller.h"
 
 enum {
-    MOST_GAP = 2,          /* unwanted pieces of rows that are read along, since a second read would cost more */
+    MOST_GAP = 2,          /* a gap of up to so many unwanted pieces is read too, as two reads would cost more */
     PREFETCH_PIECES = 64,  /* the most pieces of rows in one prefetch request */
     WINDOW_BYTES = 8 << 20 /* how far ahead the rows are prefetched */
 };

@@ -28,7 +28,8 @@ struct extent row_list_extent(const struct row_list *l, size_t column, struct ra
     return (struct extent){start + before * width, n * width};
 }
 
-/* Returns the first piece of rows whose first key is in this hash bucket or a later one. */
+/* Returns the index of the first piece (PIECE_ROWS consecutive rows) whose first key is in this hash bucket or a
+ * later one. */
 static size_t first_from(const struct row_list *l, size_t bucket)
 {
     size_t low = 0, high = l->n_pieces;
@@ -160,7 +161,7 @@ static size_t count_extents(const struct row_list *l)
     return count_parts(l->rows, l->chunk_rows) * l->n_columns;
 }
 
-/* Replaces the sorted extents by the gaps before them, and gives the number of gaps. */
+/* Replaces sorted byte ranges of a file by the gaps before and between them, and returns the number of gaps. */
 static size_t keep_gaps(struct extent *v, size_t n)
 {
     size_t n_gaps = 0;

@@ -6,8 +6,9 @@
 
 enum { MOST_PATTERNS = 6 };
 
-/* The checkpoint's arrays for each enum state_part, as names or patterns. Counters, statistics of lists and the
- * catalogue reach a bundle too, but in a form of their own. */
+/* The checkpoint's arrays, as names or patterns, for each kind of training state. A bundle gets the `served` ones
+ * unchanged. It also has the counters, the statistics of lists and the catalogue, but in another form, so those are
+ * among `others`. */
 static const struct {
     const char *served[MOST_PATTERNS], *others[MOST_PATTERNS];
 } ARRAYS[N_STATE_PARTS] = {

@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-/* Fletcher's second sum in each SIMD lane fits into 32 bits for this many rounds. */
+/* The checksum is added up in LANES independent SIMD lanes of 32 bits. Its second sum, the sum of the running sums,
+ * cannot overflow within ROUNDS words in each lane. */
 enum { LANES = 16, ROUNDS = 256, WORDS = LANES * ROUNDS, MODULUS = 65535 };
 
 /* Sums of little-endian words. HDF5 adds big-endian words, which only swaps the bytes

@@ -1,6 +1,6 @@
-/* Checkpoints are uploaded from the oldest to the newest, and the mirror's index lists them up to the first gap. So
- * with each incremental checkpoint, an index also lists the one that it builds on. For each rollback in its journal,
- * it also has the checkpoint to return to, or an earlier one. */
+/* Checkpoints are uploaded from the oldest to the newest, and the mirror's index lists only those before the first
+ * that is still missing. So whenever an index lists an incremental checkpoint, it also lists the one that it builds
+ * on. And for each rollback in the mirrored journal, it lists the checkpoint to return to, or an earlier one. */
 #include "common/store/mirror/copier.h"
 
 #include <inttypes.h>
@@ -17,7 +17,7 @@
 
 enum {
     SCAN_ATTEMPTS = 10,
-    INDEXES_PER_SWEEP = 32 /* indexes between clean-ups; each leaves an old index and a piece of the journal behind */
+    INDEXES_PER_SWEEP = 32 /* a clean-up is due after so many index updates, each of which leaves unused objects */
 };
 
 static struct transfer transfer_of(const struct copier *c)
@@ -32,7 +32,8 @@ static bool is_of_checkpoint(const struct mirror_file *f)
     return *mirror_file_checkpoint(f).text;
 }
 
-/* The oldest checkpoint that the mirror lacks, and the newest before it. Either may be none. */
+/* How far the upload of checkpoints has come: `lacked` is the oldest one that the mirror lacks, and `stored` the
+ * newest one before that. Either may be empty. */
 struct frontier {
     struct checkpoint_name stored, lacked;
 };
@@ -78,8 +79,9 @@ void copier_prepare(struct copier *c)
 
 /* ---- uploading ---- */
 
-/* Lists the files of this checkpoint that the mirror lacks, or those outside all checkpoints. An object's name is
- * used for one attempt only, so an object never changes, and one that was dropped never comes back. */
+/* Lists the files of this checkpoint that the mirror lacks, and gives each a new object name. With an empty
+ * checkpoint name, it lists the files outside all checkpoints. No object name is ever used twice, even after a
+ * failed upload, so an object never changes, and a deleted one never reappears. */
 static enum status list_uploads(struct copier *c, struct checkpoint_name checkpoint, struct mirror_files *out,
                                 struct error *err)
 {
@@ -103,7 +105,8 @@ static void note_uploads(struct copier *c, const struct mirror_files *uploads)
     }
 }
 
-/* Uploads the small files. ST_NOINPUT if the job has changed one meanwhile. */
+/* Lists the run directory again, and uploads the new files outside checkpoints, such as the journal. ST_NOINPUT if
+ * the job has changed one meanwhile. */
 static enum status store_small_files(struct copier *c, struct error *err)
 {
     const struct transfer transfer = transfer_of(c);
@@ -128,9 +131,9 @@ static enum status store_small_files(struct copier *c, struct error *err)
 
 /* ---- the index ---- */
 
-/* Fails if the run directory has lost its lock, its checkpoints or its journal: a disk that fails or is being erased
- * must not empty the mirror too. A job rightly loses all of its checkpoints only by a rollback to the beginning of
- * an untrimmed journal. */
+/* Fails if the run directory has lost its lock, its checkpoints or its journal, so that a disk that fails or is
+ * being erased does not empty the mirror too. Having no checkpoints is accepted while the journal still has its
+ * first file, because a rollback to the very beginning rightly deletes them all. */
 static enum status check_directory(const struct copier *c, struct frontier at, struct error *err)
 {
     bool has_whole_journal = mirror_files_find(&c->known, RUN_JOURNAL "/000000000001.jsonl", 0) != NULL;
@@ -143,9 +146,9 @@ static enum status check_directory(const struct copier *c, struct frontier at, s
                      c->tenure->run_dir);
 }
 
-/* Uploads the mirror's index, and checks that no later job has taken the mirror over. The run directory's
- * mirror.json is updated first, so the directory never seems older than its own index. If that fails, as on a full
- * disk, the next start merely fetches the mirror again. */
+/* Uploads the mirror's index, and checks that no later job has taken the mirror over. The index's name is first
+ * noted in the run directory's mirror.json, so that a restart does not take the mirror for newer than the directory.
+ * A failure to note it, as on a full disk, is ignored: the next start then merely fetches the mirror again. */
 static enum status put_index(struct copier *c, struct index_name name, const struct buffer *text, struct error *err)
 {
     char object[PATH_MAX];
@@ -154,7 +157,8 @@ static enum status put_index(struct copier *c, struct index_name name, const str
     (void)marked;
     TRY(remote_put(object, text->text, text->n, err));
     enum status st = generation_check(c->tenure->address, c->tenure->generation, err);
-    /* Somebody has emptied the mirror's address, so the index is removed again: a new run there must not find it. */
+    /* ST_CANTCREATE means that somebody has deleted the mirror. The index that was just uploaded is then removed
+     * again, or a new run at this address would find it. */
     if (st == ST_CANTCREATE && remote_remove(object, NULL) != ST_OK)
         error_hint(err, st, "delete %.300s before the address is used again", object);
     return st;

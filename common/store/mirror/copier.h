@@ -19,18 +19,19 @@ struct copier {
     void *arg;
 
     struct mirror_files known; /* the run's files when they were last listed, with the objects that store them */
-    bool is_unfinished;        /* whether the mirror's next index will call the run unfinished */
+    bool is_unfinished;        /* the mirror's next index will say that training has not finished */
     uint64_t next_object, next_index;
     struct {
         struct index_name name; /* the mirror's index, its list of files, that was last written and checked */
-        uint64_t hash;          /* a hash of the index's text; 0 while a later index may have arrived */
-        uint64_t checkpoints;   /* a hash of the checkpoint files that the index lists */
+        uint64_t hash;        /* a hash of that index's text; 0 after an upload of a newer one that may have arrived */
+        uint64_t checkpoints; /* a hash of the checkpoint files that the index lists */
         struct checkpoint_name newest;
         char last_journal[64];
     } index;
     struct {
         struct index_name index;
-        uint64_t number, checkpoints; /* next_index and index.checkpoints when deleting unused objects began */
+        uint64_t number,
+            checkpoints; /* next_index and index.checkpoints at the start of this clean-up of unused objects */
     } swept, sweeping;
     struct haul haul;
     enum status haul_status; /* the outcome of the last background upload (haul.h) */
@@ -46,10 +47,12 @@ enum copier_reach {
 
 /* Notes which files the mirror has already. Call it once, before the first copier_round(). */
 void copier_prepare(struct copier *c);
-/* Updates the mirror once: lists the run directory, uploads its small files and an index of them, and checks that no
- * later job has taken the mirror over. It then starts the background work of uploading a checkpoint and deleting
- * unused objects, if that is due. With `tidies`, any unused object makes it due. ST_BUSY and ST_CANTCREATE come from
- * the check, and are final. */
+/* Updates the mirror once. It lists the run directory, uploads the files outside checkpoints and an index that lists
+ * the mirror's files, and checks that no later job has taken the mirror over. If due, it then starts a background
+ * thread that uploads a checkpoint and deletes unused objects. With `tidies`, a single unused object is reason
+ * enough for that.
+ *
+ * ST_BUSY means that the mirror was taken over, and ST_CANTCREATE that it was deleted. Neither is worth a retry. */
 enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, struct error *err) MUST_USE;
 /* Closes a copier. It waits for a running upload, which *c->stop ends early. */
 void copier_close(struct copier *c);

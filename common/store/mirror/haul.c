@@ -1,5 +1,8 @@
-/* Deleting unused objects may happen arbitrarily late, as in a job that was frozen. It still does no harm: it
- * touches nothing that a later job has written, and every later job has begun with this job's index or a newer one. */
+/* Deletes a mirror's unused objects and uploads a checkpoint, on a background thread.
+ *
+ * The deleting may happen arbitrarily late, as in a job that was frozen while a later job took the mirror over. That
+ * does no harm. It touches nothing that the later job has written, and that job has begun with this job's index or a
+ * newer one, so it needs nothing that this index lacks. */
 #include "common/store/mirror/haul.h"
 
 #include <inttypes.h>
@@ -15,8 +18,9 @@
 #include "common/remote/remote.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 
-/* Whether an object of the mirror, which is "FOLDER/NAME", is unused and may be deleted. A name that does not begin
- * with a job's generation (generation.h) is not ours. */
+/* Whether an object of the mirror, named "FOLDER/NAME", is unused and may be deleted. mtps begins each NAME with the
+ * id of the job that wrote it, its generation (generation.h). Objects without one, and those of later jobs, are
+ * never deleted. */
 static bool is_garbage(const struct sweep *s, const char *folder, const char *name, const char *object)
 {
     const struct generation own = generation_of(s->index.text), its = generation_of(name);
@@ -37,7 +41,8 @@ static uint64_t hash_object(const char *object, uint64_t bytes)
 bool haul_has_missed(const struct haul *h, const struct mirror_file *f)
 {
     if (!h->has_listed || !f->object) return false;
-    /* Only an object that had to be kept can count as missing. Any other may have been stored after the listing. */
+    /* Only an object that was known to be stored when the clean-up began can count as missing. Any other may have
+     * been uploaded after the store was listed. */
     const struct text name = {f->object, strlen(f->object)};
     if (text_set_find(&h->sweep.needed, name) == SET_NONE) return false;
     return key_set_find(&h->listed, hash_object(f->object, f->bytes)) == SET_NONE;
@@ -89,8 +94,9 @@ static enum status verify_upload(struct haul *h, struct error *err)
     const enum status st = ckpt_recheck(path, how, err);
     if (st == ST_OK) return ST_OK;
     for (size_t i = 0; i < h->upload.n; i++) h->upload.v[i].object = NULL;
-    /* If the checkpoint could not be marked as damaged, as on a full disk, this must fail, or the next attempt would
-     * follow at once. */
+    /* A damaged checkpoint is normally marked, and then no longer offered for upload. If marking it failed, as on a
+     * full disk, this returns ST_IO so that the caller pauses. Otherwise the same upload would be retried at once,
+     * for ever. */
     if (st == ST_NOINPUT && stamp && stamp == ckpt_stamp(path, false)) return ST_IO;
     if (st == ST_NOINPUT && file_exists(path))
         log_line(LOG_WARN, "mirror", "a checkpoint is not mirrored: %s", err->text);

@@ -15,11 +15,11 @@ struct haul {
     struct transfer transfer;
     struct mirror_files upload; /* the files to upload, as transfer_upload() takes them */
     struct sweep {
-        /* The mirror's index that decides which objects are deleted. The job still owned the mirror after writing
-         * it. "": nothing is deleted. */
+        /* The mirror's index, a list of its files, by which objects are judged unused. It is one after whose upload
+         * the job has confirmed that it still owns the mirror. If it is "", nothing is deleted. */
         struct index_name index;
         struct text_set needed; /* the objects to keep, including all that the mirror's index lists */
-        uint64_t next_object;   /* objects that this job uploads with this number or a higher one are kept too */
+        uint64_t next_object;   /* this job's objects from this number on are newer than `needed`, and are kept too */
     } sweep;
     void (*ended)(void *arg); /* called by the background thread, once its work is over */
     void *arg;
@@ -27,7 +27,7 @@ struct haul {
     struct background thread;
     atomic_bool is_over;
     bool has_swept, has_listed;
-    struct key_set listed; /* hashes of the names and sizes of the objects found while deleting unused ones */
+    struct key_set listed; /* a hash of the name and size of each object that the clean-up has seen in the store */
     enum status status;
     struct error err;
 };

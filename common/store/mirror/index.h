@@ -1,5 +1,6 @@
-/* The two records of a mirror (docs/spec/storage-rules.md): the index at the address, which lists
- * one state of the run, and the marker in the run directory, which says what state that has. */
+/* Reads and writes the two JSON files that describe a mirror (docs/spec/storage-rules.md). An *index*, in object
+ * storage, lists the run's files at one moment. The *marker*, mirror.json in the run directory, names the index
+ * whose files that directory has. */
 #ifndef MTPS_STORE_MIRROR_INDEX_H
 #define MTPS_STORE_MIRROR_INDEX_H
 
@@ -26,7 +27,8 @@ struct mirror_index {
     bool unfinished;           /* the checkpoints end short of where the run was asked to stop */
 };
 
-/* Whether --fresh has moved the run away from this mirror (retire.h), so that any job may begin here. */
+/* Whether this is the empty index that --fresh leaves after moving the run away (retire.h). Any job may then begin a
+ * new run at this address. */
 static inline bool index_is_vacant(const struct mirror_index *index)
 {
     return !*index->config && !index->files.n;
@@ -43,7 +45,7 @@ enum status index_read(const char *address, struct index_name *name, struct mirr
 
 struct mirror_marker {
     const char *address, *run;
-    const char *generation; /* the name of the last claim to the mirror made from this run directory (generation.h) */
+    const char *generation; /* the id under which this run directory last claimed the mirror (generation.h) */
     const char *index;      /* the run directory has at least the files that this index of the mirror lists */
     bool restoring;         /* the run directory has fetched only a part of the mirror so far */
 };

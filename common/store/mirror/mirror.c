@@ -36,9 +36,9 @@ struct mirror {
     pthread_cond_t changed;
     uint64_t drawn;  /* the number of the newest request for an update; 0 until the job has something to copy */
     uint64_t urgent; /* the number of the newest request by mirror_secure_all() */
-    uint64_t tried, has_journal, has_all; /* the newest request for which an update has got that far */
+    uint64_t tried, has_journal, has_all; /* the newest request that was tried, got the journal up, got everything up */
     bool haul_is_over;
-    struct outcome journal, all; /* the last update's outcome, for the journal and for everything */
+    struct outcome journal, all; /* whether the last update has mirrored the journal, and all files */
     struct mirror_pins pins;
 };
 
@@ -69,8 +69,9 @@ struct round {
     struct outcome outcome;
 };
 
-/* Waits until an update of the mirror is due, or returns false if the thread ends. After a failure only
- * mirror_secure_all() cuts the pause short. */
+/* Waits until the next update of the mirror is due, for at most `pause_s`. Returns false if the thread must end. A
+ * new request usually ends the wait early. After a failed update, only one from mirror_secure_all() does, so that a
+ * store that is down is not retried all the time. */
 static bool await_round(struct mirror *m, double pause_s, struct round *out)
 {
     double until = clock_seconds() + pause_s;
@@ -95,8 +96,9 @@ static void run_round(struct mirror *m, struct round *r)
                           : generation_check(m->tenure.address, m->tenure.generation, &o->err);
 }
 
-/* Tells the waiting threads the outcome of an update of the mirror. A failed upload counts against the journal only
- * if the mirror's index cannot be written without it. */
+/* Tells the waiting threads the outcome of an update of the mirror. If the upload of a checkpoint has failed,
+ * threads that wait only for the journal are told so only if the mirror's index cannot be written without that
+ * checkpoint. */
 static void publish_round(struct mirror *m, const struct round *r)
 {
     const struct copier *c = &m->copier;
@@ -196,7 +198,7 @@ enum status mirror_set_config(struct mirror *m, const char *config, struct error
 {
     if (!m) return ST_OK;
     pthread_mutex_lock(&m->mutex);
-    assert(m->drawn == 0); /* nothing was requested, so the thread does not read the configuration yet */
+    assert(m->drawn == 0); /* no update was requested yet, so the background thread is not reading the configuration */
     const char *copy = arena_strdup(&m->tenure.arena, config);
     if (copy) m->tenure.config = copy;
     pthread_mutex_unlock(&m->mutex);

@@ -23,9 +23,10 @@ struct mirror_spec {
      * asked if the mirror was made from this run directory. May be NULL. */
     enum status (*accepts)(void *arg, const char *config, struct error *err);
     void *arg;
-    /* The job is restarted automatically, and must leave the mirror alone if the run has been started elsewhere. */
+    /* Set if the job was restarted automatically. It then fails instead of taking the mirror over, if the run has
+     * meanwhile been started elsewhere. */
     bool yields;
-    struct mirror_pulse pulse; /* called while files are fetched, and in mirror_secure_all() */
+    struct mirror_pulse pulse; /* a progress callback for the waits of fetching files and of mirror_secure_all() */
 };
 
 /* Takes the mirror over from any earlier job, and restores the run directory from it if that is empty or older.
@@ -44,7 +45,7 @@ enum status mirror_set_config(struct mirror *m, const char *config, struct error
 
 /* Says how far this job has come, so that readers of the mirror can tell an unfinished run (unfinished_run.h). */
 enum mirror_training {
-    MIRROR_UNTRAINED, /* the mirror keeps what an earlier job has said of the run */
+    MIRROR_UNTRAINED, /* this job has not trained yet: the mirror stays finished or unfinished, as it was */
     MIRROR_TRAINING,
     MIRROR_TRAINED /* the step at which the run was asked to stop is saved */
 };
@@ -63,8 +64,9 @@ enum status mirror_secure_journal(struct mirror *m, struct error *err) MUST_USE;
  * Unlike mirror_secure_journal(), it makes a new attempt even during an outage of the store. */
 enum status mirror_secure_all(struct mirror *m, struct error *err) MUST_USE;
 
-/* The checkpoints that must not be deleted yet: they are being uploaded, or the mirrored journal goes on from them.
- * During an outage of the store there are none, so the disk does not fill. */
+/* struct mirror_pins names the checkpoints that the job must not delete yet: they are being uploaded, or a resume
+ * from the mirrored journal would start from them. During an outage of the store it names none, so that old
+ * checkpoints do not fill the disk. */
 enum { MIRROR_PINS = 3 };
 struct mirror_pins {
     struct checkpoint_name v[MIRROR_PINS];

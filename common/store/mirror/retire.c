@@ -68,8 +68,9 @@ static enum status copy_run(struct retiring *r, struct error *err)
     return marker_write(r->spec->run_dir, r->marker, err);
 }
 
-/* Finds whether the requeued Slurm job has itself written the mirror's run, on another host. The claim under which
- * the newest index was written tells that, and is never cleaned up. */
+/* Sets *stays if this Slurm job wrote the mirror's run itself, on another host, before it was requeued. The run is
+ * then resumed despite --fresh. The Slurm job's id is read from the claim (generation.h) under which the newest
+ * index was written; clean-ups never delete that claim. */
 static enum status check_requeue(const struct retiring *r, bool *stays, struct error *err)
 {
     const struct mirror_spec *spec = r->spec;

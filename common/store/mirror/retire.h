@@ -4,12 +4,12 @@
 
 #include "common/store/mirror/mirror.h"
 
-/* Takes the mirror over, and moves its run to ADDRESS/earlier/ID, which is a mirror like any other. If the run
- * directory holds that run, it then belongs to the new address. spec->accepts is asked about any other run. After a
- * failure, the call can be repeated.
+/* Takes the mirror over, and moves the run in it to ADDRESS/earlier/ID, which is then a mirror like any other. If
+ * the run directory holds that same run, its mirror.json is pointed to the new address. Any other run is moved only
+ * if spec->accepts agrees. After a failure, the call can be repeated.
  *
- * With `is_requeued`, a run that the Slurm job spec->job has written from another directory stays, so that the job
- * resumes it. */
+ * `is_requeued` says that Slurm has restarted the job spec->job. If that same job wrote the mirror from another
+ * directory, nothing is moved, so that the job resumes its run. */
 enum status mirror_retire(const struct mirror_spec *spec, bool is_requeued, struct error *err) MUST_USE;
 
 #endif

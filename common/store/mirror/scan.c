@@ -1,7 +1,7 @@
-/* The order in which files are listed makes the list consistent. The job writes a pass and its side tables, then
- * their record in the journal, then a checkpoint. The scan reads these in reverse, so it has whatever they refer to.
- * The job deletes only what comes before its oldest checkpoint, so the scan has missed nothing if that checkpoint is
- * still the same at the end. */
+/* Lists a run's files in an order that keeps the list consistent while the job goes on. The job writes a pass and
+ * its side tables, then their record in the journal, then a checkpoint. The scan lists these in reverse, so whatever
+ * a listed file refers to exists by the time that it is looked for. The job deletes only what precedes its oldest
+ * checkpoint, so nothing needed was deleted if that checkpoint is still the same when the scan ends. */
 #include "common/store/mirror/scan.h"
 
 #include <fcntl.h>
@@ -52,9 +52,9 @@ static const char *known_hash(const struct scan *s, const struct mirror_file *f)
     return known && known->stamp == f->stamp ? known->sha256 : NULL;
 }
 
-/* For a file of counters' states that is hard-linked with one in another checkpoint, returns that one's object in
- * the mirror; otherwise NULL. Such an object is never cleaned up while it is in s->known. Consecutive checkpoints
- * share no file, so they share no object either. */
+/* If a file of counters' states is a hard link to one in another checkpoint that is mirrored already, returns that
+ * one's object, so that it need not be uploaded again; otherwise NULL. Clean-ups keep such an object while s->known
+ * lists it. Consecutive checkpoints never link the same file, so one damaged object cannot spoil both. */
 static const char *object_of_link(const struct scan *s, const struct mirror_file *f)
 {
     if (!mirror_file_has_counters(f)) return NULL;
@@ -87,8 +87,8 @@ static enum status add_file(struct scan *s, const char *name, const char *sha256
     return add(s, f, err);
 }
 
-/* Adds a file, or all files below a folder. A folder is renamed before it is deleted, so one that still has its name
- * was whole. */
+/* Adds a file, or all files below a folder, to the list. The job renames a folder before it deletes its contents. So
+ * if the folder still has its name afterwards, the listing was complete. */
 static enum status add_tree(struct scan *s, const char *name, struct error *err)
 {
     char path[PATH_MAX], inner[PATH_MAX];
@@ -216,8 +216,8 @@ static enum status keep_copy(struct scan *s, const char *step, struct error *err
     return ST_OK;
 }
 
-/* Adds the files of a checkpoint to the list. `mtps forget` may replace a checkpoint by another of its name, which
- * shows in the mirror_stamp() of the manifest. */
+/* Adds the files of a checkpoint to the list. `mtps forget` may meanwhile replace the checkpoint by another of the
+ * same name, so the manifest's mirror_stamp() is checked for a change. */
 static enum status add_checkpoint(struct scan *s, const char *step, struct error *err)
 {
     char name[PATH_MAX], folder[PATH_MAX], path[PATH_MAX];

@@ -1,6 +1,6 @@
-/* A starting job reads the mirror's index twice. The first reading lets a wrong job fail before it claims the
- * mirror, which would stop the running job. The second follows the claim and is the one that is used, because it is
- * at least as new as any index on which the earlier job has acted. */
+/* A starting job reads the mirror's index twice. It reads it before claiming the mirror, so that a job with a wrong
+ * configuration fails without stopping the job that is running. It reads it again after the claim, and uses that
+ * one, because the earlier job may have written and acted on a newer index in between. */
 #include "common/store/mirror/start.h"
 
 #include <inttypes.h>
@@ -22,7 +22,7 @@ struct start {
     struct mirror_tenure *tenure;
     bool has_state;               /* the run directory has a checkpoint or a journal */
     struct mirror_marker *marker; /* the run directory's mirror.json, or NULL */
-    struct index_name marked;     /* the mirror's index that mirror.json names */
+    struct index_name marked;     /* the index whose files the run directory has, according to its mirror.json */
     struct mirror_index *index;   /* the mirror's newest index, or NULL */
     struct index_name newest;
 };
@@ -97,9 +97,10 @@ static enum status read_copy(struct start *s, struct error *err)
     return arena_status(&t->arena, "the mirror", err);
 }
 
-/* Claims the mirror under a name above all that the mirror and the run directory know, so names of indexes stay
- * comparable when a run moves to another address. mirror.json gets the name before the mirror does, so that a
- * restart never takes its own claim for another job's. */
+/* Claims the mirror for this job, under a new generation name (generation.h). The name sorts above all that the
+ * mirror or the run directory know of, so that newer indexes still sort last if the run moves to another address. It
+ * is written to mirror.json before the mirror gets it. Otherwise a restart after a crash in between would take its
+ * own claim for another job's. */
 static enum status claim(struct start *s, struct error *err)
 {
     struct mirror_tenure *t = s->tenure;

@@ -17,7 +17,8 @@ struct mirror_tenure {
 
 /* Takes a mirror over for this job. Close *out also after a failure. */
 enum status mirror_start(const struct mirror_spec *spec, struct mirror_tenure *out, struct error *err) MUST_USE;
-/* Notes in the run directory's mirror.json that it has at least the files that this index of the mirror lists. */
+/* Writes the run directory's mirror.json, which records that the directory has at least the files that this index of
+ * the mirror lists. `restoring` says that they are still being fetched. */
 enum status mirror_tenure_mark(const struct mirror_tenure *t, struct index_name index, bool restoring,
                                struct error *err) MUST_USE;
 void mirror_tenure_close(struct mirror_tenure *t);

@@ -16,10 +16,10 @@ struct counter_cell {
 };
 void counter_cell_close(struct counter_cell *cell);
 
-/* Turns a counter's value into the field that features read. A number is stored as a typed value if its column's use
- * allows that, and else as a text. A fraction that needs a text is also stored typed, because with data.decimal:
- * comma its text could be read as another number. A list has one text for each id, which is never split again, and
- * points into `value`. */
+/* Turns a counter's value into the field that features read. A number is stored in binary if the readers of its
+ * column, `use`, allow that, and otherwise as text. A fraction that is needed as text is stored in binary too,
+ * because with `data.decimal: comma` a text such as 54.781 would be read as 54781. A list gets one text for each id,
+ * which is never split again and points into `value`. */
 enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value, enum column_use use,
                              struct raw_field *out, struct error *err) MUST_USE;
 /* Makes the field of a list that is only read as embedding keys (COLUMN_KEYS), from the hashes of its n ids. n is at
@@ -32,9 +32,9 @@ static inline bool counter_field_is_list(const struct raw_field *field)
     return field->typed && field->typed->kind == DATUM_IDS;
 }
 
-/* The first text of a field that is no list. A counter's typed number gets a text that `values` reads
- * as that number: with a decimal comma, 54.781 is written as 54.7810. The text may be in
- * digits[COUNTER_DIGITS], and its s is NULL if the field is missing. */
+/* Returns the text of a field that is no list; its s is NULL if the field is missing. A counter's binary number is
+ * formatted into digits[COUNTER_DIGITS], so that the settings `values` read it back as the same number. With a
+ * decimal comma, for example, 54.781 is written as 54.7810, whose point cannot be a thousands separator. */
 struct text counter_field_digits(const struct raw_field *field, const struct values_cfg *values, char *digits);
 /* Returns the text of any field, for writing it out or filtering by it. A number is spelt as by
  * counter_field_digits(), and a counter's list becomes a JSON array. The text may be in `room`, which remembers a

@@ -46,7 +46,8 @@ static const char *other_shape(const struct counter_cfg *a, const struct counter
     if (a->delay != b->delay) return "delay";
     if (counter_learns_prior(a) != counter_learns_prior(b))
         return a->prior_from_log == b->prior_from_log ? "smooth" : "prior";
-    /* The lists of a sequence would no longer be aligned if only some of them kept their stored items. */
+    /* A list must still be aligned with the same other lists of its `sequence` block. If only some of them kept
+     * their stored items, element k of each would no longer come from the same row. */
     return same_expressions(&a->beside, &b->beside) ? NULL : "the lists of its sequence";
 }
 
@@ -84,11 +85,12 @@ static bool has_such_join(const struct data_cfg *data, const struct join_cfg *jo
 
 struct comparison {
     const struct data_cfg *now, *then;
-    const struct raw_columns *columns; /* the columns of the data that `then` describes */
+    const struct raw_columns *columns; /* the columns of the earlier run's data */
 };
 
-/* Whether a column now comes from another side table. If its table is gone and none has taken its place, the column
- * has moved into the main files, and keeps its meaning as it does for a feature. */
+/* Whether a column comes from another side table now than in the earlier run. If its side table is gone and no new
+ * one provides the column, it has moved into the main files. That counts as no change, just as it does for a
+ * feature. */
 static bool is_joined_differently(const struct comparison *c, size_t column)
 {
     const char *name = c->columns->names[column];
@@ -108,8 +110,9 @@ static const char *other_column(const struct comparison *c, const char *name)
     return NULL;
 }
 
-/* Returns the setting that has changed the meaning of a column of the expression since the earlier run, or NULL. The
- * expression cannot be parsed if that run's files had the counter as a column, and lacked its inputs. */
+/* Returns the key of a setting that has changed the meaning of one of the expression's columns since the earlier
+ * run, or NULL. It is also NULL if the expression cannot be parsed against that run's columns. That happens if its
+ * files had the counter as a ready-made column, and lacked its inputs. */
 static const char *other_inputs(const struct comparison *c, struct text_cfg text)
 {
     struct expr *e;

@@ -14,9 +14,9 @@ struct counter_fate {
     bool may_be_declared;    /* hot_start.rename could excuse the changed setting (common/config/same_meaning.h) */
 };
 
-/* Decides whether `cfg`, a counter of the settings `now`, can take over the states of a counter of the earlier
- * settings `then`. `columns` are those of the earlier run; if it has none, it is not compared which table each
- * column comes from. */
+/* Decides whether `cfg`, a counter of the settings `now`, can continue from the stored states of a counter of the
+ * earlier settings `then`. `columns` are the earlier run's data columns. If that list is empty, it is not checked
+ * whether each column still comes from the same side table. */
 struct counter_fate counter_fate_of(const struct settings *now, const struct counter_cfg *cfg,
                                     const struct settings *then, const struct raw_columns *columns);
 

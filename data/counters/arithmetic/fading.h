@@ -16,8 +16,8 @@ struct fading_total {
     double value;
 };
 
-/* Adds up a group's events that are known before a time, after counter_walk_begin(). With INFINITY, the total serves
- * every row that is later than the total's own time. */
+/* Returns the decaying total of a group's events that are known before `time`. Call counter_walk_begin() first. With
+ * INFINITY it includes all events, and so gives the right value for any row that is later than the last of them. */
 struct fading_total fading_total_before(struct counter_walk *w, double time);
 
 /* Fills values[n] with totals[n], decayed by the counter's half-life until this time. */

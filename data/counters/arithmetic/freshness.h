@@ -6,9 +6,10 @@
 
 #include "common/config/settings.h"
 
-/* The age in seconds beyond which a counter's states are *stale*: with steady traffic, they then
- * lack three quarters of the weight that the counter had in training. Rows within the delay would
- * not count yet anyway. It is INFINITY for a counter without a half-life or a window. */
+/* Returns the seconds without new events after which a counter's states are *stale*. By then, a group with steady
+ * traffic has lost three quarters of the count that it had in training, to the half-life or the window. The
+ * counter's `delay` is added, since rows that recent would not count yet anyway. It is INFINITY for a counter
+ * without a half-life or a window. */
 static inline double counter_max_age(const struct counter_cfg *cfg)
 {
     if (cfg->half_life > 0) return cfg->delay + 2 * cfg->half_life;

@@ -6,11 +6,11 @@
 
 /* The one-byte codes that stand for 64-bit words: the first code of each kind. */
 enum {
-    CODE_LITERAL = 0, /* the word follows the code, and goes into the register that the code names */
+    CODE_LITERAL = 0, /* the word follows in full, and is cached in the register that the code names */
     CODE_REGISTER = 64,
     CODE_NAME = 128,  /* stands for the hash of one of the group's `of` values */
-    CODE_WHOLE = 136, /* stands for a double that is a whole number from 0 on */
-    CODE_HIGH = 224,  /* stands for an integer from 1 on, times 2^32 */
+    CODE_WHOLE = 136, /* CODE_WHOLE + k stands for the double k */
+    CODE_HIGH = 224,  /* CODE_HIGH + k stands for the integer (k + 1) * 2^32 */
     CODE_NEVER = 255  /* stands for -INFINITY */
 };
 enum { WORD = sizeof(uint64_t), MOST_NUMBER_BYTES = 10, REGISTER_BITS = 6, MOST_NAMES = CODE_WHOLE - CODE_NAME };
@@ -29,7 +29,7 @@ static uint64_t word_of_whole(unsigned n)
 struct encoder {
     const uint64_t *name;
     size_t n_name;
-    uint64_t filled; /* bit r: this group has put a word into register r */
+    uint64_t filled; /* bit r: registers[r], a cache of recent words, has a word of this group */
     uint64_t *registers;
 };
 
@@ -40,7 +40,8 @@ static unsigned char *put_number(unsigned char *to, uint64_t n)
     return to;
 }
 
-/* Returns the one-byte code of a word that has a fixed one, or 0 if the word must go into a register. */
+/* Returns the one-byte code of a word that always has one, such as a small whole number or a hash of the group's
+ * `of` values. Returns 0 for any other word, which is written in full and cached in a register. */
 static inline uint64_t fixed_code(const struct encoder *e, uint64_t word)
 {
     double x;

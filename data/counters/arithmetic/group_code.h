@@ -1,6 +1,7 @@
-/* Encodes the counter states of one group for a block of a state file (docs/spec/counter-rules.md). A group's *name*
- * is the hashes of its `of` values. Its states repeat that name, a few times and small counts, so most of their
- * 8-byte words take one byte. */
+/* Compresses the counter states of one group, such as a user, for a block of a state file
+ * (docs/spec/counter-rules.md). A group's *name* is the hashes of its `of` values. Its states mostly consist of
+ * those hashes, of a few recurring timestamps and of small counts, so most of their 8-byte words can be coded in one
+ * byte. */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_GROUP_CODE_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_GROUP_CODE_H
 
@@ -49,8 +50,8 @@ struct group_decoder {
 };
 void group_decoder_begin(struct group_decoder *d);
 void group_decoder_enter(struct group_decoder *d, const struct coded_group *g, size_t n_name);
-/* Decodes the group's next counter state, and then the row fingerprints of its pending events, to `to`. That has
- * room for d->group.n words. */
+/* Decodes the group's next counter state into `to`, followed by the fingerprints of the rows behind its pending
+ * events (state.h). *out points to both. `to` needs room for d->group.n words. */
 bool group_decoder_state(struct group_decoder *d, uint64_t *to, struct marked_state *out) MUST_USE;
 
 #endif

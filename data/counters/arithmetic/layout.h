@@ -1,5 +1,6 @@
-/* The bytes of a state, for data/counters alone. Checkpoints and bundles store them,
- * little-endian. In this order, a state has:
+/* The binary layout of one group's counter state (state.h), such as one user's click count. Internal to data/counters.
+ * Checkpoints and bundles store these bytes, little-endian. *Folded* events are summed up in the totals, and *pending*
+ * ones are still stored one by one. In this order, a state has:
  *
  *   struct counter_head
  *   uint64_t[of.n]                      the parts of the key, if `of` has several expressions
@@ -29,15 +30,15 @@ struct counter_head {
     uint32_t n_pending;
     double latest; /* the time of the latest row that gave an event */
     double last;   /* when the latest event in the totals became known; -INFINITY: they have none */
-    double n, sum; /* the weight and sum of non-pending events since the last gap; with a half-life, as of `last` */
+    double n, sum; /* the count and sum of the folded events; with a half-life, decayed to `last` */
 };
 
 struct counter_pending {
     double known, number;
 };
 
-/* The running total of a prior's events, up to and including the rows of one time. The sum is a 128-bit integer in
- * units of 2^-32, so that it does not depend on the order of adding. */
+/* One entry in the state of a mean's prior: the number and sum of all events up to and including the rows of this
+ * time. The sum is a 128-bit integer in units of 2^-32, so that it does not depend on the order of adding. */
 struct counter_moment {
     double time;
     uint64_t n, sum_low, sum_high;
@@ -66,9 +67,10 @@ static inline double counter_step_length(const struct counter_cfg *cfg)
     return cfg->window / COUNTER_WINDOW_STEPS;
 }
 
-/* Whether a counter is a count without a window or half-life. Its state keeps in `sum` the value that the rows at
- * its latest time got. So the events of that time need not be stored one by one, and the state is small even if many
- * rows have one time. A counter of ages keeps in `sum` the time of the first event since the last gap. */
+/* Whether a counter is a count without a window or half-life. A row must not see the events of its own time, which
+ * usually requires storing those one by one. Such a count instead keeps in `sum` the value that the rows of its
+ * latest time got, so its state stays small even if many rows have one time. With `gives: age`, `sum` is the time of
+ * the first event since the last gap. */
 static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 {
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;

@@ -11,8 +11,8 @@
  * id's counter_part(). */
 typedef bool counter_skips(const void *arg, const char *column, uint64_t part, double time);
 
-/* The stored counter states as of the end of the training files. Later rows continue from them, so that those files
- * need not be counted again. */
+/* The counter states that a run has stored after counting its training files. Later rows, such as test rows, can
+ * continue from these states, so that those files need not be counted again. */
 struct counter_stand_in {
     struct text snapshots;
     bool is_usable; /* the stored states cover data.train's files; if not, the members below mean nothing */
@@ -27,13 +27,13 @@ struct counter_past {
     counter_skips *skips; /* tells which rows have erased ids, and do not count; NULL: no id is erased */
     const void *arg;
     double until;        /* no earlier run has counted a row after this time, and `skips` skips none */
-    uint64_t hash;       /* a hash of what the earlier runs have left; 0 if that changes no counter's value */
+    uint64_t hash;       /* a hash of the earlier runs' states; 0 if they change no counter's value */
     struct text columns; /* the columns that rows' fingerprints (reader.h) cover in the newest stored states */
     const struct state_files *files; /* the files that hold the stored counter states */
     struct counter_stand_in stand_in;
     /* Whether the counter states that a hot start took over from earlier runs are missing, as they are in a bundle. */
     bool lacks_earlier_runs;
-    struct counter_keeper *keeper; /* asks for the counter states of the files that are counted next; or NULL */
+    struct counter_keeper *keeper; /* a request to store the states when the files are next counted; or NULL */
 };
 
 #endif

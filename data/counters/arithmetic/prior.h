@@ -1,13 +1,13 @@
-/* The value towards which a mean is smoothed.
+/* The prior of a mean counter: the value towards which a group's mean, such as a user's click rate, is smoothed.
  *
- * With `prior: auto` it is the mean of the log's first COUNTER_PRIOR_ROWS events, of all groups
- * and in the order of their rows' times. Rows of one time are taken together. A row sees those of
- * them whose outcomes were all known before its time, so the prior leaks nothing, and early
- * positives do not outweigh the negatives that must wait. The prior then stays as it is, so a
- * user's rate follows from that user's events alone, also in a request.
+ * With `prior: auto` it is the mean of the log's first COUNTER_PRIOR_ROWS events, of all groups and in the order of
+ * their rows' times. Rows of one time are taken together. A row's prior includes earlier rows only as far as all
+ * their outcomes were known before its time. So no label leaks, and clicks, which are known at once, do not outweigh
+ * non-clicks, which are known only after a wait. After those first events the prior is fixed, so a user's rate
+ * depends only on that user's events, also in a request.
  *
- * Its state is kept among those of the counter's groups, under a key of its own. It depends only
- * on the set of events, and not on the order in which they were added. */
+ * The prior's state is stored among those of the counter's groups, under a key of its own. It depends only on the
+ * set of events, and not on the order in which they were added. */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_PRIOR_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_PRIOR_H
 
@@ -25,14 +25,14 @@ uint64_t counter_prior_key(const struct counter_cfg *cfg);
 /* Returns the prior of a mean for a row at this time, or NaN if none is known yet. `state` is the one stored under
  * counter_prior_key(), and is read only with `prior: auto`. */
 double counter_prior(const struct counter_cfg *cfg, struct text state, double time);
-/* Returns the time from which on a learnt prior is final: for later rows, counter_prior() of this state no longer
- * changes. */
+/* Returns the time from which a prior that is learnt from the log (`prior: auto`) is final: counter_prior() of this
+ * state gives the same value for all later rows. */
 double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
 
 /* Gathers the first events of a log, whose mean is a counter's prior. A zeroed struct has none. Like a buffer, it
  * remembers that an allocation has failed. The members are private. */
 struct counter_first_events {
-    struct counter_moment *moments; /* the number and sum of the events at each time; not cumulative */
+    struct counter_moment *moments; /* for each distinct time, the number and sum of just that time's events */
     size_t n, capacity;
     bool is_full; /* the prior has enough events, so rows after `until` are not needed */
     double until;
@@ -43,8 +43,8 @@ void counter_first_events_close(struct counter_first_events *f);
 void counter_first_events_add(struct counter_first_events *f, double time, double number);
 /* Adds the events that the state of a prior holds. */
 void counter_first_events_merge(struct counter_first_events *f, struct text state);
-/* Adds the events of a prior's state, which `f` may have already. Where both have rows of the same time, it keeps
- * the larger set of them. */
+/* Adds the events in a prior's state to `f`, without counting those twice that `f` has already. For a time that both
+ * have, it keeps whichever has more events. */
 void counter_first_events_unite(struct counter_first_events *f, struct text state);
 /* Drops the events of the rows from this time on. */
 void counter_first_events_cut(struct counter_first_events *f, double time);

@@ -32,10 +32,10 @@ struct read_counter {
     const struct counter_cfg *cfg;
     uint64_t seed;
     size_t time, *of, where, value;
-    size_t *beside; /* [cfg->beside.n] the expressions of the sequence's lists; NO_TERM where the rows lack a column */
+    size_t *beside;    /* [cfg->beside.n] the `value` of each aligned list; NO_TERM if a column is absent */
     size_t first_part; /* where its `of` values begin among those of all counters */
     bool lacks_events;
-    size_t *logs, n_logs; /* the joins whose events the counter reads */
+    size_t *logs, n_logs; /* the indices in data->joins of the event logs that the counter reads */
 };
 
 struct counter_reader {
@@ -132,8 +132,8 @@ static const struct text_cfg *value_text(const struct counter_cfg *cfg)
     return cfg->kind == COUNTER_SUM ? &cfg->sum : cfg->kind == COUNTER_MEAN ? &cfg->mean : &cfg->value;
 }
 
-/* Whether the rows lack a column of an expression. It has been parsed for training, so only a column can be at
- * fault. */
+/* Whether an expression reads a column that the rows lack. It is tested by parsing: the expression was valid in
+ * training, so a failure now can only be due to a missing column. */
 static bool lacks_columns(const struct text_cfg *text, const struct raw_columns *known)
 {
     struct expr *e = NULL;
@@ -246,8 +246,9 @@ static bool is_of_files(const struct raw_columns *known, const char *name)
     return false;
 }
 
-/* Marks the columns that an expression reads as outcomes, if rows' fingerprints cover them. Errors in the expression
- * are left to the code that evaluates it. */
+/* Marks the columns that an expression reads as *outcomes*, such as labels, among those that are hashed into a row's
+ * fingerprint. A row is still recognised if only its outcomes change. Errors in the expression are left to the code
+ * that evaluates it. */
 static enum status note_outcomes(struct counter_reader *r, const struct raw_columns *known, const struct text_cfg *text,
                                  struct error *err)
 {
@@ -261,7 +262,8 @@ static enum status note_outcomes(struct counter_reader *r, const struct raw_colu
     return st == ST_NOMEM ? mem_error(err, "counters", strlen(text->text)) : ST_OK;
 }
 
-/* Finds the columns of labels, sums and means, which may be filled in or repaired later. */
+/* Marks the columns that tasks' labels and counters' sums and means read as outcomes. Their values may be filled in
+ * or repaired later, so they are left out of a row's identity (fingerprint_identity()). */
 static enum status find_outcomes(struct counter_reader *r, const struct raw_columns *known, struct error *err)
 {
     const struct settings *s = r->data->train.settings;
@@ -321,7 +323,7 @@ struct term_result {
     uint64_t row;    /* the number of the row for which the expression was last evaluated */
     bool is_present; /* the result is not missing; a condition is true */
     bool is_missing; /* tells a missing condition from a false one */
-    double number;   /* a number or a time */
+    double number;   /* the result, if it is a number or a time */
     uint64_t part;
     struct buffer id;
     /* The text that the expression's only column had at the last evaluation, or empty. It spares evaluating again,
@@ -561,8 +563,9 @@ enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id
     return ST_OK;
 }
 
-/* Returns when a row's outcome becomes known, or NaN if a log does not cover the row. A late event is known when it
- * happens, and its absence when `wait` has passed. */
+/* Returns the time from which other rows may count a row's outcome, including the counter's `delay`. An outcome from
+ * an event log, such as a purchase, is known when it happens. That it did not happen is known when the log's `wait`
+ * has passed. NaN if an event log does not cover the row's time. */
 static double known_at(const struct counter_reading *x, const struct read_counter *c, double time)
 {
     double known = time;
@@ -576,9 +579,10 @@ static double known_at(const struct counter_reading *x, const struct read_counte
     return known + c->cfg->delay;
 }
 
-/* Reads a row's event for one of the aligned lists of a sequence. A row is in all of these lists if it has the value
- * of any. Its rank among events of the same time comes from all these values, so it does not depend on the order in
- * which rows are read. */
+/* Reads a row's event for a list counter that is aligned with others, such as a user's items with their categories.
+ * If the row has a value for any of these lists, it enters all of them, with a filler where it has none. Events of
+ * the same time are ordered by a hash of all those values, so the order is the same in each list, and does not
+ * depend on the order in which rows are read. */
 static enum status read_aligned(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                                 struct error *err)
 {

@@ -15,16 +15,18 @@ struct counter_reader_spec {
     const struct data_cfg *data;
     const size_t *which; /* [n] indices into data->counters; NULL: the first n */
     size_t n;
-    /* The columns of the rows. If known->owner is NULL, none counts as a column of an event log. */
+    /* The columns that the rows have. known->owner tells which come from a joined event log; if it is NULL, none
+     * does. */
     const struct raw_columns *known;
     /* Whether rows may lack the columns that only a counter's events read, such as labels. A counter that lacks one
      * then gets no events. */
     bool events_optional;
     /* Gives all rows the time COUNTER_UNTIMED, as they have for a list without times. */
     bool ignores_time;
-    /* The columns that are hashed into a row's *fingerprint*, each name ended by a zero byte. Rows have no
-     * fingerprint if this is empty, or if they lack one of the columns. With NULL, a reader of events with their
-     * times uses the columns of data->counter_past. */
+    /* The names of the columns that are hashed into a row's *fingerprint*, by which a later run recognises a row
+     * that is counted already. Each name ends with a zero byte. Rows get no fingerprint if this is empty, or if they
+     * lack one of the columns. If it is NULL, a reader that reads events and times uses the columns of
+     * data->counter_past. */
     const struct text *fingerprinted;
 };
 

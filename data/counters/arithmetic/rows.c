@@ -26,11 +26,11 @@ enum {
 };
 
 struct stored_event {
-    double known; /* NaN: there is no event, and `number` or `rank` is the row's lacks_outcome */
+    double known; /* when the event became known; NaN: none, and `number` or `rank` holds lacks_outcome */
     union {
         double number;
         struct {
-            uint32_t id_length, rank; /* set in the event of a list counter */
+            uint32_t id_length, rank; /* for a list: the bytes of the id, and its order among events of one time */
         };
     };
 };
@@ -89,7 +89,8 @@ void counter_record_add(struct counter_family family, const struct counter_row *
         const struct counter_event *e = &rows[i].event;
         const bool is_none = isnan(e->known);
         stored[i] = (struct stored_event){e->known, .number = is_none ? rows[i].lacks_outcome : e->number};
-        /* Every event of a list has an id. */
+        /* A list counter stores an id's length and a rank in place of the number. Its events always have an id, so
+         * the cheap test for one comes first. */
         if ((e->id.n || is_none) && is_list(family, i)) {
             stored[i].id_length = (uint32_t)e->id.n;
             stored[i].rank = is_none ? rows[i].lacks_outcome : (uint32_t)(e->number - 1);
@@ -123,8 +124,8 @@ struct counter_row counter_record_row_of(struct counter_family family, size_t i,
         id += stored[k].id_length;
     }
     if (isnan(stored[i].known)) row.lacks_outcome = is_list(family, i) ? stored[i].rank != 0 : stored[i].number != 0;
-    /* The padding after the ids is shorter than a fingerprint, so this much room means that there is
-     * one. */
+    /* A record has no flag for its optional fingerprint. The padding after the ids is shorter than a fingerprint, so
+     * there is one if this many bytes remain. */
     if ((size_t)(end - id) >= sizeof row.fingerprint)
         memcpy(&row.fingerprint, end - sizeof row.fingerprint, sizeof row.fingerprint);
     return row;
@@ -286,8 +287,8 @@ static void sort_by_time(struct timed_row *v, size_t n, struct timed_row *spare)
         v[to] = right < n && v[right].time < spare[left].time ? v[right++] : spare[left++];
 }
 
-/* Sorts events by insertion while that is cheap. In the order of their rows, they are out of place only by ties and
- * late events. */
+/* Sorts a group's events by when they became known. They come in the order of their rows' times, so only ties and
+ * late events are out of place, and an insertion sort is fast. If that takes too many moves, qsort() takes over. */
 static void sort_events(struct counter_event *v, size_t n)
 {
     size_t i = 1;
@@ -362,14 +363,16 @@ static double prior_at(const struct rows_run *run, size_t i, double time)
                                       : run->lanes[i].prior;
 }
 
-/* Consecutive rows of one group, and the distinct times of those that need counter values. */
+/* A batch of consecutive rows of one group, whose counter values are computed together. `times` are the distinct
+ * times of those rows that need values. */
 struct stretch {
     const struct timed_row *first, *end;
     double times[TOTALS_ROWS];
     size_t n_times;
 };
 
-/* Advances s to the group's next rows, which have at most TOTALS_ROWS distinct times. */
+/* Advances `s` to the group's next batch of rows, which has at most TOTALS_ROWS distinct times of rows that need
+ * values. */
 static void take_stretch(struct stretch *s, const struct timed_row *group_end)
 {
     s->n_times = 0;
@@ -424,7 +427,7 @@ static enum status give_values(struct rows_run *run, const struct timed_row *row
                            lane->n_events);
     }
     for (s.end = rows; s.end < rows + n;) {
-        size_t k = 0; /* the number of times whose values have been given */
+        size_t k = 0; /* how many of the batch's distinct times have had their values computed */
         take_stretch(&s, rows + n);
         if (s.n_times >= LEAST_TIMES) find_columns(run, &s);
         for (const struct timed_row *row = s.first; row < s.end; row++) {

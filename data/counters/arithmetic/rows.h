@@ -43,10 +43,11 @@ void counter_record_add(struct counter_family family, const struct counter_row *
 /* Adds a row's fingerprint to its record, which is the last in `set` and begins at the byte `at`. */
 void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint);
 
-/* Returns what the family's counter i has read of a record's row, but with the record's key in place of the
- * counter's. It points into the record. */
+/* Unpacks from a row's record what counter i of the family, the counters that share their groups, has read of that
+ * row. Its key is the record's, and not the one of counter i. The result points into the record. */
 struct counter_row counter_record_row_of(struct counter_family family, size_t i, const struct counter_record *r);
-/* Returns just event.known of counter_record_row_of(). */
+/* Returns when the event that a row gives the family's counter i became known, or NaN if it gives none. That is
+ * event.known of counter_record_row_of(), without unpacking the rest. */
 double counter_record_known(struct counter_family family, size_t i, const struct counter_record *r);
 /* Returns what the counter has read of a record's row, if the record is for that counter alone. It points into the
  * record. */
@@ -61,8 +62,9 @@ struct counter_group {
 
 struct counter_rows_spec {
     struct counter_family family;
-    /* [family.n] The state of each counter's prior (prior.h), which already has the events of this
-     * set; counter_rows_first_events() gives those. NULL if no counter learns its prior. */
+    /* [family.n] The state of each counter's prior, the value towards which a mean is smoothed (prior.h). The caller
+     * must already have added these rows' events to it, with counter_rows_first_events(). NULL if no counter has
+     * `prior: auto`. */
     const struct text *priors;
     /* Gives a group's counter state from before these rows. The states of all counters for one group must be valid
      * together, until the next group or the next take_state(). NULL: all are empty. */
@@ -74,7 +76,7 @@ struct counter_rows_spec {
     /* Receives the new counter state of a group to which the rows add events; it is valid during the call. It comes
      * after the group's values, and find_state() is asked again before it. NULL: no states are computed. */
     enum status (*take_state)(void *arg, const struct counter_group *group, struct text state, struct error *err);
-    double horizon; /* events known after this time are not yet folded into the totals (struct counter_addition) */
+    double horizon; /* events known after this time stay pending, and are not folded into the totals */
     void *arg;
 };
 

@@ -62,8 +62,8 @@ static void add_parts(const struct counter_cfg *cfg, const uint64_t *parts, stru
     }
 }
 
-/* Appends the events that the walk has not folded, as the pending events of a new state. Their ids go after the
- * list's items in w->ids. */
+/* Appends the events that have not been folded into the totals to the state being written, as its pending events.
+ * For a list, their ids are appended to w->ids, after the list's items. */
 static void add_pending(struct counter_walk *w, struct buffer *out)
 {
     for (struct counter_event e; counter_walk_next(w, INFINITY, &e);) {
@@ -140,7 +140,8 @@ enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *
                               struct counter_cut cut, struct buffer *out, struct error *err)
 {
     struct counter_unfolded pending = counter_unfolded_begin(cfg, state);
-    /* A few events fit on the stack: most states are tiny, and a run cuts millions of them. */
+    /* Uses buffers on the stack if the events are few. Most states are tiny, and a run calls this for millions of
+     * them. */
     struct counter_event few[FEW_EVENTS];
     uint64_t small[FEW_WORDS];
     const size_t at = out->n, n = head_of(state)->n_pending;

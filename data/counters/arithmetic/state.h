@@ -32,10 +32,10 @@
 struct counter_event {
     double time;  /* the time of the event's row */
     double known; /* when the event became known; at least `time` */
-    /* The event's value, which is finite, and not -0. It is 1 for a count. For a list it is 1 plus the event's
-     * *rank*, which is below 2^32 and orders events that are known at the same time. The aligned lists of a sequence
-     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. With `once_per`, it is the
-     * counter_code() of that value. */
+    /* The event's value, which is finite, and not -0. For a count it is 1, and with `once_per` the counter_code() of
+     * that value. For a list it is 1 plus the event's *rank*, a number below 2^32 that orders events which are known
+     * at the same time. The rank is 0, except in lists that are aligned with each other (counter_cfg.beside), where
+     * a row has the same rank in each. */
     double number;
     struct text id; /* the id that a list gets, which is not empty; borrowed */
 };
@@ -46,8 +46,8 @@ static inline double counter_code(uint64_t part)
     return (double)(part >> 11);
 }
 
-/* The time that every row has for a list counter without a `time`. The list's stored items count as earlier than
- * this time, and its value is read after it. */
+/* The time that is given to every row for a list counter without a `time`. The list's stored items count as earlier
+ * than this, and its value is read at a later time, so that it includes them all. */
 #define COUNTER_UNTIMED 0.0
 
 /* Compares two events in the order in which counters fold them: by `known`, number and id. It suits qsort(). The
@@ -60,9 +60,9 @@ struct counter_value {
     double number;     /* the counter's value; NaN if it is missing, or a list */
     struct text items; /* a list's ids, the oldest first; read them with counter_items_next() */
     size_t n_items;
-    /* The lists that successive rows of a group get are overlapping slices of one series of ids. items_end is the
-     * byte at which this list ends in that series, and is_continued tells whether an earlier row of the walk has got
-     * a list. */
+    /* These two let a caller send or store only the new ids of each list. The lists of a group's successive rows are
+     * overlapping slices of one growing series of ids. `items_end` is the byte offset at which this list ends in
+     * that series. `is_continued` is false for the first list of a group. */
     uint64_t items_end;
     bool is_continued;
 };
@@ -78,8 +78,9 @@ struct counter_bucket {
     double n, sum;
 };
 
-/* With `once_per`, a group remembers this many distinct values of it. A value counts twice only if this many others
- * come between, so its repeats add at most an eighth to what those others count. */
+/* A counter with `once_per` counts each value, such as a user, only once in a group, but remembers only so many of
+ * the latest distinct values. A value counts again if this many others have come in between. So its repeats add at
+ * most an eighth to the count of those others. */
 enum { COUNTER_RECENT_VALUES = 8 };
 
 /* The latest counted event that had a given value of `once_per`. */
@@ -91,12 +92,12 @@ struct counter_recent {
  * is ready, and keeps its memory from group to group. Only lists allocate. The members are private. */
 struct counter_walk {
     const struct counter_cfg *cfg;
-    double last, n, sum; /* the running copies of these members of struct counter_head */
+    double last, n, sum; /* as in struct counter_head: the latest folded event's time, and the count and sum */
     double decayed_seconds, decay;
     struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
     struct counter_recent recent[COUNTER_RECENT_VALUES]; /* the oldest first */
     size_t n_folded;   /* the number of window buckets, `once_per` values or list items held */
-    struct buffer ids; /* a list's items are these ids from first_id on */
+    struct buffer ids; /* a list counter's packed ids; the current list begins at first_id */
     size_t first_id;
     uint64_t n_dropped; /* bytes that have been dropped from the front of `ids` */
     bool has_given_list;
@@ -108,7 +109,8 @@ struct counter_walk {
 };
 void counter_walk_close(struct counter_walk *w);
 
-/* Begins the walk through a group, from its stored state and n further events. All is borrowed until the next group. */
+/* Starts computing one group's counter values in the order of time, from its stored state and n further events. All
+ * arguments are borrowed until the next group begins. */
 void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                         const struct counter_event *events, size_t n);
 /* Gives the value for a row at this time, which is not earlier than that of the previous call.
@@ -129,9 +131,9 @@ struct counter_addition {
      * time in the future would freeze the group. INFINITY if all times are believed. */
     double horizon;
 };
-/* Adds events to a group's state, and appends the new state to `out`, which must not hold `state`. Events are folded
- * into the totals up to add->horizon or the group's latest row, whichever is earlier. `w` is only used for its
- * memory. */
+/* Adds events to a group's state, and appends the new state to `out`, which must not hold `state`. Events that are
+ * known by add->horizon and by the time of the group's latest row are folded into the totals. Later ones stay
+ * pending, that is, stored one by one. `w` is only used for its memory. */
 enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                               const struct counter_addition *add, struct buffer *out, struct error *err) MUST_USE;
 
@@ -140,13 +142,14 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
 void counter_state_folded_part(const struct counter_cfg *cfg, struct text state, struct buffer *out);
 
 struct counter_cut {
-    double before;  /* the pending events of rows from this time on are left out */
-    double horizon; /* the remaining events are folded into the totals up to this time, as in counter_state_add() */
+    double before;  /* drop the pending events whose rows have this time or a later one */
+    double horizon; /* fold the remaining pending events into the totals up to this time */
 };
 /* Whether counter_state_cut() would leave a group's state as it is. */
 bool counter_state_is_settled(const struct counter_cfg *cfg, struct text state, struct counter_cut cut);
-/* Drops a group's pending events from cut.before on, folds the rest up to cut.horizon, and appends the resulting
- * state, which may be empty. `w` is only used for its memory. */
+/* Rewinds and compacts a group's state, and appends the result, which may be empty. Of its pending events, which are
+ * stored one by one, it drops those of rows from cut.before on, and folds the rest into the totals up to
+ * cut.horizon. `w` is only used for its memory. */
 enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                               struct counter_cut cut, struct buffer *out, struct error *err) MUST_USE;
 
@@ -156,8 +159,9 @@ struct erased_parts {
     const uint64_t *sorted;
     size_t n;
 };
-/* Appends a group's state without the events of erased ids, and returns true, if the counter's `once_per` is just
- * the column of those ids and the state has such events. What is left may be empty. */
+/* Removes erased ids from the state of a counter whose `once_per` is just the column of those ids, since such a
+ * state remembers their hashes. If the state has events of them, it appends the state without those, which may be
+ * empty, and returns true. */
 bool counter_state_erase(const struct counter_cfg *cfg, struct text state, struct erased_parts erased,
                          struct buffer *out);
 
@@ -189,12 +193,12 @@ struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg, st
  * latest time that the event's row can have had. */
 bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out);
 
-/* Return two times of a group's state: that of the latest row that gave an event, and when the latest event that is
- * no longer pending became known. Each is -INFINITY if there is none. */
+/* counter_state_latest() returns the time of the latest row that gave the group an event. counter_state_folded()
+ * returns when the latest event that is folded into its totals became known. Each is -INFINITY if there is none. */
 double counter_state_latest(struct text state);
 double counter_state_folded(struct text state);
-/* Returns at most how many of the state's events became known at the time counter_state_folded(). Only a count of
- * rows without a window or half-life knows that; for other counters it is INFINITY. */
+/* Returns an upper bound on how many folded events share the latest time, counter_state_folded(). Only a count of
+ * rows without a window or half-life stores enough to tell; for other counters it is INFINITY. */
 double counter_state_last_events(const struct counter_cfg *cfg, struct text state);
 /* Returns the time after which rows get the values of an empty state, so that the group may be forgotten. It is
  * INFINITY without a gap, window or half-life, and for the state of a prior. */

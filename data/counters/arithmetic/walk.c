@@ -152,8 +152,9 @@ static void drop_recent(struct counter_walk *w, size_t i)
     memmove(w->recent + i, w->recent + i + 1, (w->n_folded - i) * sizeof *w->recent);
 }
 
-/* Counts an event of a counter with `once_per`. If its value has come before, it replaces that earlier event. If it
- * were ignored instead, an item that the same few users buy every week would fade to nothing. */
+/* Counts an event of a counter with `once_per`. If the same value, such as a user, has come before, the new event
+ * replaces the earlier one. If it were ignored instead, the count of an item that the same few users buy every week
+ * would decay to nothing. */
 static void fold_once(struct counter_walk *w, const struct counter_event *e)
 {
     double kept = kept_at(w, e->known), now = e->known > w->last ? e->known : w->last;
@@ -179,8 +180,9 @@ static double count_at(const struct counter_walk *w, double time)
     return counter_count(w->cfg->gives, w->cfg->gap, totals, time);
 }
 
-/* Returns the time of the group's first event since the last gap. An event that arrives late can be the first,
- * unless a gap lies after it. */
+/* Returns the time at which the group's current session began, once an event known at `known` is added. A session
+ * ends after a pause longer than `gap`. An event that arrives out of order moves that beginning back, unless such a
+ * pause lies between the two. */
 static double first_known(const struct counter_walk *w, double known)
 {
     if (starts_anew(w, known)) return known;
@@ -275,7 +277,8 @@ static void look_ahead(const struct counter_walk *w, struct decays_ahead *a)
     fmath_exps(a->n, a->decay);
 }
 
-/* Folds the events that are known before a time, but only until the stored state's pending ones are used up. */
+/* Folds the stored state's pending events that are known before a time into the totals, along with any new events
+ * that come between them. It stops when no stored ones are left. */
 NEVER_INLINE void fold_pending(struct counter_walk *w, double before)
 {
     for (struct counter_event e; w->pending != w->pending_end && counter_walk_next(w, before, &e);)
@@ -396,7 +399,8 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
     return ST_OK;
 }
 
-/* Finds the group's totals at each row's time. With a constant rule, the loop has only the arithmetic of that rule. */
+/* Finds the group's totals at each row's time. Callers pass `rule` as a constant, so the inlined loop contains only
+ * the arithmetic of that kind of counter. */
 ALWAYS_INLINE void find_totals(enum fold_rule rule, struct counter_walk *w, struct totals_rows *rows,
                                struct decays_ahead *ahead)
 {
