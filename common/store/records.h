@@ -174,7 +174,7 @@ struct pass_record {
     /* `earliest` and `latest` bound the times of the delivery's rows, without outliers. `clock` is the time that the
      * log had reached before this delivery (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
-    struct time_span bulk; /* that span without its tails of late rows (times_bulk()); zeros if unknown */
+    struct time_span bulk; /* that span without its tails of late rows; zeros if it has no such tail */
 
     struct text_list new_ids;  /* features whose many unknown ids the guard took for new users or items */
     const char *rule;          /* the rule of the guard that the pass breaks, or NULL */

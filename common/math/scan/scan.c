@@ -1,6 +1,6 @@
 /* How an upper bound of a score follows from the int8 vectors X and Q.
- * With an item x = centre + scale * (X + e) and a query
- * q = step * (Q + f), where X and Q are whole and no |e_j| or |f_j| is above 1/2,
+ * With an item x = centre + scale * (X + e) and a query q = step * (Q + f), where the rounding errors
+ * |e_j| and |f_j| are at most 1/2,
  *
  *   <q, x> = <q, centre> + scale * (step * <Q, X> + <q, e> + step * <f, X>)
  *

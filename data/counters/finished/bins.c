@@ -15,7 +15,7 @@ enum {
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
 };
-enum { LATER_GROUPS, OLD_GROUPS }; /* bins of groups with only rows after the stored states, and the rest */
+enum { LATER_GROUPS, OLD_GROUPS }; /* groups whose rows all follow the stored states, and groups with older rows */
 
 struct record_range {
     struct spool *spool;
@@ -142,9 +142,10 @@ static enum status note_record(struct bin_worker *w, const struct counter_record
     return note_if_old(w, r, arg, err);
 }
 
-/* Whether the stored groups that get no rows can be passed on without loading them into w->stored. Most groups get
- * no row in a day. It works if each group's states lie together, in the order of the counters, and no older snapshot
- * can be needed. */
+/* Whether stored groups that get no new rows can be copied to the new state file without being loaded into
+ * w->stored. That saves much work, since most groups, such as users, get no row in a day. It is possible if all
+ * counters' states of a group are stored together, in the order of the counters, and the states of no older run can
+ * be needed. */
 static bool streams_idle_groups(const struct bin_worker *w)
 {
     const struct counter_snapshot *s = counter_plan_newest(w->job->plan, w->f->first);
@@ -173,7 +174,8 @@ static enum status load_states(struct bin_worker *w, struct positions range, boo
 
 /* ---- the rows ---- */
 
-/* Returns a group's index in w->stored[0]. It caches the last one, since the counters of a group ask in turn. */
+/* Returns a group's index in w->stored[0], the table of the newest stored states. The last result is cached, since
+ * each counter asks for the same group in turn. */
 static size_t index_of(struct bin_worker *w, const struct counter_group *group)
 {
     const struct group_table *t = w->stored;
@@ -279,7 +281,8 @@ static enum status settle(struct bin_worker *w, size_t counter, struct marked_st
     TRY(counter_state_cut(&w->walk, cfg, s->state, w->job->cut, room, err));
     s->state = (struct text){room->text, room->n};
     if (!s->n_marks) return ST_OK;
-    /* The events that are folded now were the first pending ones. */
+    /* Drops the row fingerprints of the events that have just been folded into the totals. Those were the first of
+     * the pending events. */
     const size_t n_left = counter_layout_of(cfg, s->state).head->n_pending;
     s->marks += s->n_marks - n_left;
     s->n_marks = n_left;
@@ -351,8 +354,8 @@ static enum status write_group(struct bin_worker *w, size_t group, struct error 
     return snapshot_draft_add(&w->drafts[w->family], w->stored, group, w->states, err);
 }
 
-/* Decodes the states of a stored group without rows into w->states. Clears *is_same unless its encoded bytes hold
- * exactly these states, and so can be copied. */
+/* Decodes the stored states of a group that gets no new rows into w->states. It clears *is_same if the states to
+ * store differ from the encoded ones, as when one has expired. Otherwise the encoded bytes can simply be copied. */
 static enum status decode_idle(struct bin_worker *w, uint64_t *words, bool *is_same, struct error *err)
 {
     const struct counter_plan *plan = w->job->plan;

@@ -21,14 +21,14 @@ struct bins_job {
     const struct team *team;
     uint64_t memory;     /* the bytes that each thread may take */
     struct text *priors; /* [plan->n] */
-    bool *are_new;       /* [plan->n] per counter: its old rows are late ones, and not repeats (overlap_are_new()) */
+    bool *are_new;       /* [plan->n] rows older than the stored states are late arrivals, not repeats */
     struct redelivery again;
-    bool *is_surveyed; /* [plan->n] whether bin_survey() compares the counter's rows with its stored states */
+    bool *is_surveyed; /* [plan->n] whether to check the counter's rows for repeats, by bin_survey() */
     struct counter_cut cut;
     bool has_marks; /* the new states store the row fingerprint of each pending event */
 
-    /* Where the rows' values and the new states go. Each of `values`, `writer` and `take` may be NULL, and at most
-     * one of the last two is set. */
+    /* The outputs. `values` gets the rows' counter values. The groups' new states go to a file through `writer`, or
+     * else to the callback `take`. Each of the three may be NULL. */
     struct counter_values *values;
     struct state_writer *writer;
     counter_state_taker *take; /* receives the counter states; it is called under the lock */
@@ -39,11 +39,10 @@ struct bins_job {
 /* One thread's working memory for one counter. */
 struct bin_counter {
     uint64_t seed;
-    struct overlap_evidence evidence; /* how far the rows repeat those of an earlier run; from bin_survey() */
-    struct counter_first_events
-        unseen;          /* the events that the stored prior lacks, from bin_survey(); only if the prior is learnt */
-    uint64_t n_repeated; /* the pending events of the newest stored states that rows have repeated */
-    bool keeps_marks;    /* whether the row fingerprints in the newest stored states are kept */
+    struct overlap_evidence evidence;   /* bin_survey()'s counts of rows that an earlier run may have counted */
+    struct counter_first_events unseen; /* with `prior: auto`: the events that the stored prior lacks */
+    uint64_t n_repeated;                /* how many of the newest stored pending events the rows have repeated */
+    bool keeps_marks;                   /* the newest stored states' row fingerprints carry over to the new states */
     struct buffer marks, replaced_marks, found_marks, state;
 };
 
@@ -51,21 +50,21 @@ struct bin_worker {
     struct bins_job *job;
     struct arena arena;
     struct bin_counter *counters;  /* [plan->n] */
-    struct snapshot_draft *drafts; /* [plan->n_families] write new states; the caller opens them if job->writer */
+    struct snapshot_draft *drafts; /* [plan->n_families] writers of new states; the caller opens them if job->writer */
     struct counter_outbox outbox;
 
-    /* The remaining members belong to the range of group hashes that is being counted. */
+    /* The members from here on hold the work in progress: one family of counters, and one range of group hashes. */
     size_t family;
     const struct planned_family *f;
     struct group_table stored[COUNTER_MOST_SNAPSHOTS]; /* the groups stored by earlier runs, newest first */
-    struct group_table made; /* the new states of the groups that have rows; stored[0] lists these groups first too */
+    struct group_table made; /* the new states of the groups that have rows, which also come first in stored[0] */
     struct key_set old_groups;
-    struct buffer idle; /* the encoded groups that have no rows, if they are not loaded into `stored` */
+    struct buffer idle; /* stored groups that get no new rows, kept encoded instead of in `stored` */
     struct group_decoder decoder;
     uint64_t *words; /* the decoded states of one group without rows */
     size_t max_words;
     size_t group;                /* the index of the group that was looked up last */
-    size_t alone;                /* the counter whose old rows are being merged with its stored states, or SIZE_MAX */
+    size_t alone;                /* the counter being counted alone, as its rows overlap stored states; or SIZE_MAX */
     struct marked_state *states; /* [plan->n] each counter's state for one group */
     struct counter_walk walk;
     struct buffer room;
@@ -74,8 +73,9 @@ struct bin_worker {
 enum status bin_worker_open(struct bins_job *job, size_t thread, struct bin_worker *out, struct error *err) MUST_USE;
 void bin_worker_close(struct bin_worker *w);
 
-/* Compares a bin's rows with the stored states of earlier runs, for the counters in job->is_surveyed. It adds what
- * it finds to `evidence` and `unseen` in w->counters. */
+/* Looks in a bin for rows that earlier runs have counted already, by comparing them with the stored states. It
+ * counts nothing yet, and covers only the counters in job->is_surveyed. Its findings are added to `evidence` and
+ * `unseen` in w->counters. */
 enum status bin_survey(struct bin_worker *w, size_t bin, struct error *err) MUST_USE;
 /* Computes the counter values of a bin's rows and the new states of its groups, and then frees the bin. */
 enum status bin_count(struct bin_worker *w, size_t bin, struct error *err) MUST_USE;

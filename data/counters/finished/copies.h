@@ -1,10 +1,10 @@
-/* Finds the evaluated rows that are copies of rows in the files counted before them, so that counters take them in
- * only once.
+/* Finds the evaluated rows, such as test rows, that also occur in the files counted before them, such as the
+ * training files. Counters must count such a *copy* only once.
  *
- * A row is a copy if such an earlier row has the same group and time in every counter. Its outcomes do not matter,
- * since scored rows may lack them. Nothing is compared if all evaluated rows are later than the earlier ones.
- * Otherwise the sources are scanned again, and every process keeps a hash of each earlier row in the period that
- * both cover. */
+ * A row is a copy if an earlier file has a row with the same group and time in every counter. Labels are not
+ * compared, since rows that are only scored may lack them. If all evaluated rows are later than the earlier files'
+ * rows, there can be no copies. Otherwise the sources are scanned again, and every process keeps a hash of each
+ * earlier row in the period that both cover. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_COPIES_H
 #define MTPS_DATA_COUNTERS_FINISHED_COPIES_H
 
@@ -22,8 +22,9 @@ struct counter_copies {
 };
 void counter_copies_close(struct counter_copies *c);
 
-/* Finds the period of the evaluated rows, and whether it overlaps that of the files counted before them, so that
- * copies are possible. Collective, after a first scan has put the times of this process's rows into pauses[n]. */
+/* Finds out whether evaluated rows can repeat rows of the files counted before them, which they can only if the two
+ * periods overlap, and stores the evaluated rows' period in `c`. Collective. A first scan must have put the times of
+ * this process's rows into pauses[n]. */
 enum status counter_copies_expect(struct counter_copies *c, struct counter_pause *pauses, size_t n,
                                   const struct team *team, struct error *err) MUST_USE;
 

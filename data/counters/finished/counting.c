@@ -1,5 +1,6 @@
-/* Only the first thread may talk to other processes. So the threads count bins of rows in *waves*, and after each
- * wave that thread sends the values of rows that other processes have read. */
+/* Counts the scanned rows, which lie in bins by their groups' hashes. The values must then go back to the processes
+ * that have read the rows, but only the first thread may talk to other processes. So all threads count a batch of
+ * bins, a *wave*, and after each wave the first thread sends the values. */
 #include "data/counters/finished/counting.h"
 
 #include <math.h>
@@ -10,8 +11,8 @@
 #include "common/base/read_warnings.h"
 #include "common/base/smaller.h"
 
-/* The threads count bins of rows in waves. A wave has at least one bin for each thread, and more while it has fewer
- * bytes than this for each thread. */
+/* The bytes of rows that each thread should count before the threads pause to send values. They count at least one
+ * bin each between two pauses. */
 enum { WAVE_BYTES = 4 << 20 };
 
 void counter_keeper_clear(struct counter_keeper *k)
@@ -114,7 +115,8 @@ static enum status run_waves(struct file_counting *g, bin_work *work, struct err
     return ST_OK;
 }
 
-/* Runs bin_survey() on all bins, if any counter needs it. Collective. */
+/* Looks in all bins for rows that earlier runs have counted already (bin_survey()), if any counter needs that.
+ * Collective. */
 static enum status survey(struct file_counting *g, struct error *err)
 {
     if (!memchr(g->job.is_surveyed, true, g->job.plan->n)) return ST_OK;
@@ -148,7 +150,8 @@ static enum status find_verdicts(struct file_counting *g, struct error *err)
         if (!g->job.is_surveyed[i]) continue;
         for (size_t t = 0; t < g->n_workers; t++) {
             overlap_evidence_add(&own, &g->workers[t].counters[i].evidence);
-            counter_first_events_close(&g->workers[t].counters[i].unseen); /* they depend on overlap_are_new() */
+            counter_first_events_close(
+                &g->workers[t].counters[i].unseen); /* discarded: which events are new is only decided below */
         }
         TRY(team_fold(g->job.team, &all, sizeof all, add_evidence, &own, err));
         g->job.are_new[i] = overlap_are_new(&o, &all, g->records.spans[family_of(plan, i)].first);
@@ -175,8 +178,8 @@ static enum status gather_events(const struct team *team, struct counter_first_e
     return st;
 }
 
-/* Makes `out` the state of counter i's prior: the newest stored one, plus the events that bin_survey() has found it
- * to lack. Collective. */
+/* Writes to `out` the new state of counter i's prior, the value towards which its mean is smoothed. It consists of
+ * the newest stored state, plus the events that bin_survey() has found to be missing there. Collective. */
 static enum status extend_prior(const struct file_counting *g, size_t i, struct buffer *out, struct error *err)
 {
     const struct team *team = g->job.team;
@@ -270,7 +273,8 @@ static enum status open_drafts(struct file_counting *g, struct error *err)
     return ST_OK;
 }
 
-/* Replaces the partial snapshots in `parts`, which cover different groups, by one snapshot for each counter. */
+/* Merges the descriptions of stored states (data/counters/snapshots.h) in `parts`, each of which covers only some of
+ * the groups, into one for each counter. */
 static enum status unite_parts(const struct file_counting *g, struct buffer *parts, struct error *err)
 {
     const struct counter_plan *plan = g->job.plan;
@@ -284,8 +288,8 @@ static enum status unite_parts(const struct file_counting *g, struct buffer *par
     return st;
 }
 
-/* Counts this process's groups and writes their states to a file. `own` gets the snapshots that describe it.
- * Collective. */
+/* Counts this process's groups, and writes their states to a file of its own. `own` gets the description of what
+ * that file holds (data/counters/snapshots.h). Collective. */
 static enum status write_own_file(struct file_counting *g, struct buffer *own, struct error *err)
 {
     struct counter_keeper *k = g->keeper;
@@ -303,8 +307,9 @@ static enum status write_own_file(struct file_counting *g, struct buffer *own, s
     return team_agree(g->job.team, state_writer_close(&writer, st, own, &k->files, err), err);
 }
 
-/* Receives one process's snapshots, and adds its state file to the keeper. The blocks that they list fill that file,
- * so they tell its name. */
+/* Receives the description of one process's stored states (data/counters/snapshots.h), and adds it and that
+ * process's state file to the keeper's result. The file's id and size need not be sent: they follow from the blocks
+ * that the description lists. */
 static enum status take_part(void *keeper, UNUSED size_t from, struct text part, struct error *err)
 {
     struct counter_keeper *k = keeper;

@@ -9,27 +9,28 @@
 struct counter_keeper {
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    struct text columns;           /* the columns that the stored fingerprints of rows cover */
-    uint64_t most_pending;         /* about so many latest events are stored one by one; 0: only those that must be */
-    const char *folder;            /* a folder for the state files, which all processes share */
-    bool is_named;                 /* the state files get names; only a single process can do without */
-    bool is_for_bundle;            /* no fingerprints of rows are stored, and `columns` is not read */
+    struct text columns;   /* the columns that the stored fingerprints of rows cover */
+    uint64_t most_pending; /* about so many latest events stay unfolded, to detect repeats; 0: as few as possible */
+    const char *folder;    /* a folder for the state files, which all processes share */
+    bool is_named;         /* the state files get names; only a single process can do without */
+    bool is_for_bundle;    /* the states are for a bundle: they get no row fingerprints, and `columns` is unused */
     struct state_watcher *watcher; /* sees this process's state file as it is written; or NULL */
 
-    /* The result, at the leader: the summaries of the stored states, and their files. `snapshots` is empty until
-     * there is a result. */
+    /* The result, which only the leader gets. `snapshots` describes each counter's stored states
+     * (data/counters/snapshots.h), and `files` are the files that hold them. `snapshots` is empty until there is a
+     * result. */
     struct buffer snapshots;
     struct state_files files;
 };
 /* Drops the stored counter states that `k` has received. */
 void counter_keeper_clear(struct counter_keeper *k);
 
-/* The computing of counters over a fixed set of files. Set the first members, job.plan, job.cut, and job.values,
- * job.writer or job.take. Zero the rest. */
+/* The state of computing counters over a fixed set of files. The caller sets the members before `job`, job.plan and
+ * job.cut, and an output: job.values, job.writer or job.take. The rest is zeroed. */
 struct file_counting {
     const struct raw_assignment *assignment;
-    struct counter_keeper *keeper; /* asks to store the final counter states; or NULL */
-    bool holds_back;               /* a `where` selects the rows that count */
+    struct counter_keeper *keeper; /* a request to store the final counter states in files; or NULL */
+    bool holds_back;               /* only the rows that a `where` selects are counted */
     struct bins_job job;
 
     struct arena arena;
@@ -47,8 +48,8 @@ void file_counting_close(struct file_counting *g);
 /* Whether some rows are no later than those in the stored states of earlier runs. Call this and the functions below
  * after counter_records_finish(). */
 bool file_counting_has_old_rows(const struct file_counting *g);
-/* Returns the times to store with the new states of the plan's counter i, except `folded`. `family` is the index of
- * that counter's family in the plan. */
+/* Returns the times, such as those of the first and the latest row, to store with the new states of the plan's
+ * counter i. The member `folded` is not set. `family` is the index of that counter's family in the plan. */
 struct snapshot_times file_counting_times(const struct file_counting *g, size_t family, size_t i);
 /* Computes the rows' counter values and the groups' new states, as far as g->job asks for them. Collective. */
 enum status file_counting_run(struct file_counting *g, struct error *err) MUST_USE;

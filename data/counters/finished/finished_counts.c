@@ -1,12 +1,12 @@
 /* Counters are computed in a pass of their own:
  *
- *   1. Each process reads its ranges, and sends each row to the one that counts its group (scan.h).
- *      So it does with the files that come before these (history.h).
- *   2. The processes tell each other the first events that they have read, which give the priors.
- *   3. Each process works on its groups, bin by bin (bins.h). It sends their values back to the rows
- *      (values.h), and writes their new states to its own file (counting.h).
+ *   1. Each process reads its parts of the files, and sends each row to the process that counts its group (scan.h).
+ *      It does the same with files that are counted first, such as the training files before a test (history.h).
+ *   2. The processes share the log's first events, whose mean is the prior of a smoothed mean.
+ *   3. Each process counts its groups, one range of hashes at a time (bins.h). It sends the values back to the
+ *      processes that have read the rows (values.h), and writes the groups' new states to its own file (counting.h).
  *
- * Readers then find rows by range and line (lines.h). */
+ * Readers then look up a row's values by its place in the file (lines.h). */
 #include "data/counters/finished/finished_counts.h"
 
 #include <assert.h>
@@ -21,7 +21,7 @@ enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
 struct finished_counts {
     struct counter_plan plan;
     struct counter_lines *lines;   /* the row numbers of each thread */
-    struct counter_values *values; /* the rows' counter values; NULL: this attempt cannot give them exactly */
+    struct counter_values *values; /* the rows' counter values; NULL if they must be computed again in another way */
 };
 
 void finished_counts_destroy(struct finished_counts *c)
@@ -40,12 +40,13 @@ struct earlier_rows {
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
     bool has_stand_in;
-    bool must_be_later; /* stored states replace the training files, which is exact only if all rows are later */
-    struct counter_copies *copies; /* finds repeats of rows in the files counted first; NULL: all count */
+    bool must_be_later;            /* the training files are replaced by stored states, so all rows must be later */
+    struct counter_copies *copies; /* finds rows that repeat those of `sources`; NULL: repeats count too */
 };
 
-/* Replaces the training files in `e` by the counter states stored at their end, if those have the counters which[n].
- * Collective, because only the leader need see the files. */
+/* Lets counting continue from the states that were stored after the training files, instead of reading those files
+ * again: replaces the files in `e` by those states, if they have all counters which[n]. Collective: the leader
+ * decides for all, because only it need see the files. */
 static enum status use_stand_in(const struct data_cfg *data, const size_t *which, size_t n, const struct team *team,
                                 struct earlier_rows *e, struct error *err)
 {
@@ -123,9 +124,10 @@ static void add_objection(void *own, void *any)
     *(bool *)any |= *(const bool *)own;
 }
 
-/* Lets this counting also store the final states that data.counter_past's keeper asks for, if a separate pass would
- * give the same. Such a pass counts a file with two names once, and only the keeper's counters can make a row bad in
- * it. Collective. */
+/* Takes on the request in data.counter_past (`keeper`) to store the states after the training files, so that it
+ * needs no pass of its own. That is done only if such a pass would give the same states. So this counting must cover
+ * the same files, with no file listed under two names. It must also have just the same counters, because any other
+ * counter could reject further rows as bad. Collective. */
 static enum status find_keeper(const struct finished_counts_spec *spec, struct file_counting *g, struct error *err)
 {
     struct counter_keeper *k = spec->data->counter_past ? spec->data->counter_past->keeper : NULL;
@@ -134,7 +136,7 @@ static enum status find_keeper(const struct finished_counts_spec *spec, struct f
     for (size_t i = 0; i < k->n; i++)
         for (size_t j = 0; j < k->n; j++) n_same += k->which[i] == spec->which[j];
     if (n_same != k->n) return ST_OK;
-    counter_keeper_clear(k); /* the files are only counted again if the states stored the first time were wrong */
+    counter_keeper_clear(k); /* drops an earlier result: files are counted again only if it was wrong */
     bool objects = !team_self(g->assignment->team) && !counter_files_are_distinct(g->assignment->all), any = false;
     TRY(team_fold(g->assignment->team, &any, sizeof any, add_objection, &objects, err));
     if (!any) g->keeper = k;
@@ -181,7 +183,8 @@ static enum status compute_values(struct file_counting *g, const struct finished
         .sources = earlier->sources, .n = earlier->n, .counted = a, .whole_files = works_alone(a)};
     struct counter_copies *copies = earlier->copies;
     if (copies && copies->are_possible) history.copies = copies;
-    /* Rows that are only scored have no labels, so their counters use those of the files that are counted first. */
+    /* If the counters continue from earlier files or states, the rows may lack their labels, as rows that are only
+     * scored do. Counters of labels then have just the earlier events. */
     const bool is_continued = earlier->n || earlier->has_stand_in;
     const struct counter_scan_spec scan = {.source = spec->source,
                                            .assignment = a,
@@ -209,8 +212,9 @@ static enum status compute_values(struct file_counting *g, const struct finished
     return give_values(g, spec->uses, c, err);
 }
 
-/* Makes one attempt of create_after(). It leaves *out as it is if the stored states would not give exact values, or
- * if rows may repeat those of the files that are counted first. */
+/* Makes one attempt to compute the counters of rows that continue from `earlier`. It leaves *out as it is if the
+ * attempt must be repeated in another way: the stored states would not give exact values, or some rows may repeat
+ * those of the earlier files. */
 static enum status try_after(const struct earlier_rows *earlier, const struct finished_counts_spec *spec,
                              const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                              struct error *err)
@@ -227,8 +231,8 @@ static enum status try_after(const struct earlier_rows *earlier, const struct fi
     return st;
 }
 
-/* Computes the counters of rows that continue from the files or stored states in `earlier`. Leaves *out as it is if
- * the states stored for the training files would not give exact values. */
+/* Computes the counters of rows that continue from the files or stored states in `earlier`. If `earlier` has stored
+ * states in place of the training files, and those would not give exact values, it leaves *out as it is. */
 static enum status create_after(struct earlier_rows earlier, const struct finished_counts_spec *spec,
                                 const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                                 struct error *err)
@@ -298,9 +302,10 @@ enum status finished_counts_get(const struct finished_counts *c, struct finished
 
 /* ---- final states ---- */
 
-/* Returns the time at which the log really ends if a few events lie far ahead of it, or NaN. An earlier run may have
- * counted such a row, whose file is gone. But the stored events of other runs must not outvote this run's rows,
- * which may be few and follow a pause. */
+/* If a few events have times far ahead of all others, as from a wrong clock, returns the time at which the log
+ * really ends; otherwise NaN. The stored states' events are considered too, since an earlier run may have counted
+ * such a row from a file that is gone. But they must not make this run's own rows look wrong, which may just be few
+ * and follow a pause. In that case only the run's own rows are considered. */
 static double find_usual_end(struct file_counting *g, bool is_past_own)
 {
     struct counter_timeline all = {0};
@@ -368,7 +373,8 @@ enum status finished_counts_final_states(const struct finished_counts_states *sp
     if (!spec->n) return ST_OK;
     for (size_t i = 0; i < files.n; i++) files.sources[i] = spec->sources[i];
     struct earlier_rows stored = files;
-    /* Stored states can replace the training files only if all rows count, since rows cannot be taken out of them. */
+    /* Starts from the states stored after the training files only if all rows count. Those states include every row,
+     * so they are of no use if `where` or `before` leaves some out. */
     if (!spec->where && (!spec->before || isinf(*spec->before)))
         TRY(use_stand_in(spec->data, spec->which, spec->n, spec->team, &stored, err));
     TRY(states_after(&stored, spec, times, &is_done, err));

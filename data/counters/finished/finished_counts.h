@@ -21,10 +21,11 @@ struct finished_counts_spec {
     const struct source_cfg *source;
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    const enum column_use *uses; /* [n] how each counter's column is read; borrowed; NULL: as texts */
+    const enum column_use *uses; /* [n] the form in which each counter's value is needed; borrowed; NULL: as text */
 };
-/* Computes the counters of the rows in this process's ranges of the files. Collective; `cut` is as in raw_count().
- * If data.counter_past has a `keeper` that asks for the same counters, it gets their final states too. */
+/* Computes the counters of the rows in this process's byte ranges of the files. Collective. *cut is set if a file
+ * was split within a row, as in raw_count(). If data.counter_past has a request (`keeper`) to store the final states
+ * of the same counters, this fulfils it too. */
 enum status finished_counts_create(const struct finished_counts_spec *spec, const struct raw_assignment *assignment,
                                    bool *cut, struct finished_counts **out, struct error *err) MUST_USE;
 /* Computes the counters of all rows in one process, for readers of whole files. */
@@ -58,15 +59,15 @@ struct finished_counts_states {
     size_t n_sources;
     const struct team *team; /* the processes that count together; NULL: one process */
     size_t threads;          /* threads of this process; 0: all cores that it may use */
-    double *usual_end;       /* gets counter_timeline_usual_end(); or NULL in all processes */
-    bool past_is_own;        /* the stored states stand for this run's own files, so their events count for usual_end */
-    const double *before;    /* only rows before this time count; or NULL */
+    double *usual_end;    /* gets the log's end if a few times lie far beyond it, else NaN; or NULL in all processes */
+    bool past_is_own;     /* the stored states come from this run's own files, and count as its rows for usual_end */
+    const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg *where; /* selects the rows of the first source that count; or NULL */
     /* Either `take` or `keeper` gets the final counter states. `take` is called in one process for each group that
      * has events, and for each prior. */
     counter_state_taker *take;
     struct counter_keeper *keeper;
-    /* A callback for progress, as in struct raw_assignment, but it is told of no bytes; or NULL. */
+    /* A callback for progress, or NULL. It is like that of struct raw_assignment, but `bytes` is always 0. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
 };

@@ -22,7 +22,7 @@ struct glancing {
     struct glance_spec spec;
     char path[2 * PATH_MAX]; /* a copy, since the reader outlives the caller's text */
     size_t *which, n;        /* the indices of the counters to read: one for each distinct `of` and `time` */
-    size_t n_all;            /* n plus the counters whose outcomes are looked for, which follow in `which` */
+    size_t n_all;            /* the length of `which`: n, plus the counters that glance_rows.outcomes is about */
     struct counter_reader *reader;
     struct counter_reading *reading;
     struct bad_rows ignored;
@@ -75,8 +75,8 @@ static void find_outcomes(const struct glancing *g, struct counter_reading *read
     }
 }
 
-/* Adds a row to `out`, and returns its time, or NaN if it has none and is left out. Adds the row to *hash too,
- * unless that is NULL. */
+/* Adds the current row to the summary `out`, and returns its time. A row without a time is left out, and gives NaN.
+ * Unless `hash` is NULL, the row's times and groups are mixed into *hash. */
 static double add_row(const struct glancing *g, struct counter_reading *reading, uint64_t *hash,
                       struct glance_rows *out)
 {
@@ -229,7 +229,8 @@ void glancer_close(struct glancer *glancer)
     glancer->open = NULL;
 }
 
-/* Hashes a file's own columns, in any order. They decide what is read from the joins. */
+/* Hashes the names of a file's own columns, regardless of their order. Files with the same hash need the same
+ * columns of the side tables, which can then stay loaded. */
 static enum status hash_columns(const struct data_cfg *data, const char *path, uint64_t *out, struct error *err)
 {
     struct data_cfg alone = *data;

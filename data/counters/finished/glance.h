@@ -6,14 +6,14 @@
 
 enum { GLANCE_HEAD_ROWS = 256 };
 
-/* The times and the numbers of one file's rows. The *head* is its first GLANCE_HEAD_ROWS rows. A time is NaN without
- * rows. */
+/* A summary of the times of one file's rows, and how many rows lie in given periods. "First rows" are its first
+ * GLANCE_HEAD_ROWS. A time is NaN if there are no rows. */
 struct glance_rows {
     double head_middle; /* the median time of the file's first rows */
     double first, last;
     uint64_t n, n_earlier, n_later; /* all rows, those before glance_spec.from, and those from glance_spec.until on */
-    uint64_t n_opening;             /* the rows up to the time glance_spec.opening */
-    uint32_t outcomes;              /* glance_bit() of each counter whose `where` and value some row has */
+    uint64_t n_opening;             /* the number of rows whose time is at most glance_spec.opening */
+    uint32_t outcomes;              /* glance_bit() of each counter for which some row has its `where` and value */
 };
 
 static inline uint32_t glance_bit(size_t counter)
@@ -30,7 +30,7 @@ struct glance {
 };
 
 struct glance_spec {
-    const char *path; /* the pattern of one file of data.train */
+    const char *path; /* one file of data.train, written as a glob pattern */
     bool reads_all;   /* read the whole file, and not only its first rows */
     double from, until, opening;
 };

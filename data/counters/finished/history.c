@@ -15,7 +15,7 @@ bool counter_lists_same_files(const struct source_cfg *a, const struct source_cf
     if (a->files.n != b->files.n) return false;
     for (size_t i = 0; i < a->files.n; i++)
         if (strcmp(a->files.v[i], b->files.v[i]) != 0) return false;
-    /* Commands and standard input have no name to tell them apart. */
+    /* All streams have the file name "-", so for them it must also be the same command or standard input. */
     bool is_stream = a->files.n && !strcmp(a->files.v[0], SOURCE_STREAM);
     return !is_stream || raw_is_same_stream(a, b);
 }

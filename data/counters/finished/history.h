@@ -16,8 +16,9 @@ enum { COUNTER_MOST_EARLIER = 2 };
 size_t counter_earlier_sources(const struct data_cfg *data, const struct source_cfg *source,
                                const struct source_cfg *out[COUNTER_MOST_EARLIER]);
 
-/* Returns the states of earlier runs that the counters of a source continue from (data/counters/snapshots.h). They
- * precede the training files, so a source that is counted without those files has none. */
+/* Returns the stored states of earlier runs that a source's counters continue from (data/counters/snapshots.h).
+ * Those states lead up to the training files. So the result is empty for a source, such as the test files, that is
+ * counted on its own instead of after the training files. */
 struct text counter_earlier_runs(const struct data_cfg *data, const struct source_cfg *source);
 
 /* Whether no file is listed twice, under whatever name. */
@@ -26,16 +27,17 @@ bool counter_files_are_distinct(const struct raw_ranges *all);
 struct counter_history {
     const struct source_cfg *const *sources; /* [n] */
     size_t n;
-    /* The processes that count together, and the files that are counted anyway and so are skipped here. Its progress
-     * callback gets 0 bytes. */
+    /* The main counting's assignment of files to processes. It gives the processes that take part here, and its
+     * files are skipped here, since they are counted anyway. Its progress callback is called with 0 bytes. */
     const struct raw_assignment *counted;
     bool whole_files;              /* read each file as one range, so that none can be split within a row */
-    const double *before;          /* only rows before this time count; or NULL */
+    const double *before;          /* points to a time: only rows before it are counted; NULL: all rows */
     const struct text_cfg *where;  /* selects the rows of the first source that count; or NULL */
     struct counter_copies *copies; /* collects the rows' hashes, to find evaluated rows that repeat them; or NULL */
 };
-/* Scans each file of the sources that is not counted already, under whatever name. Collective. *is_cut tells all
- * processes that a file was split within a row (raw_range_end), so that `records` is wrong. */
+/* Scans the files of h's sources into `records`. A file that is counted already, even under another name, is
+ * skipped. Collective. *is_cut is set in all processes if a file was split within a row (raw_range_end); `records`
+ * is then wrong. */
 enum status counter_history_scan(const struct counter_history *h, struct counter_records *records, bool *is_cut,
                                  struct error *err) MUST_USE;
 

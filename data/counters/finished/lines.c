@@ -8,7 +8,8 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
 
-/* The rows of a page are one less than a power of two, since a buffer ends with a zero. */
+/* A page holds one row fewer than a power of two. A buffer adds a final zero, which would otherwise double its
+ * allocation. */
 enum { PAGE_ROWS = 4095, OTHER_FAULT = BAD_ROWS_SHOWN + 1 };
 
 struct stored_line {

@@ -6,7 +6,7 @@
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_range.h"
 
-/* The threads of a process take turns with blocks of so many row numbers. */
+/* Row numbers are handed out in blocks of this size, which go to the threads of a process in turn. */
 enum { COUNTER_BLOCK_ROWS = 2048 };
 
 /* The file ranges and line numbers of the rows that one thread has read. Set the first three members, and zero the
@@ -48,7 +48,7 @@ struct counter_lines_cursor {
 };
 
 struct counted_line {
-    uint64_t row;      /* UINT64_MAX: the row was not read for counting */
+    uint64_t row;      /* the row's number in this process; UINT64_MAX if it was not read for counting */
     const char *fault; /* why the row is bad, or NULL */
 };
 /* Finds the row at row->file, row->range and row->line in l[l->n_threads]. Thread-safe. */

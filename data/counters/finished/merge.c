@@ -1,5 +1,6 @@
-/* A bin of rows is read twice: to find its groups and the stored pending events that it repeats, and to divide its
- * rows among the eras (data/counters/overlap.h). */
+/* A bin of rows is read twice. The first pass finds its groups, and which stored events its rows repeat. The second
+ * divides the rows among the *eras*, the periods between the stored states of earlier runs
+ * (data/counters/overlap.h). */
 #include "data/counters/finished/merge.h"
 
 #include <assert.h>
@@ -12,7 +13,7 @@
 /* A group that has rows in the bin. */
 struct merged_group {
     double withheld; /* the time of the group's earliest row that `where` keeps from counting */
-    bool has_events; /* the group has events to count, in any era (overlap.h) */
+    bool has_events; /* some row of the group adds an event to the counter */
 };
 
 struct counter_merge {
@@ -28,7 +29,7 @@ struct counter_merge {
     struct buffer parts;                 /* [overlap.keys.n][of.n] */
     struct counter_first_events *unseen; /* gets the events that the newest stored states lack; or NULL */
     struct spool eras;                   /* the rows, with a bin for each era (overlap.h) */
-    size_t era;                          /* the era (overlap.h) whose rows are being counted */
+    size_t era;                          /* the period between two stored states (overlap.h) that is being counted */
 
     struct buffer room, record, state;
 };
@@ -75,7 +76,8 @@ static void close_merge(struct counter_merge *m)
     buffer_close(&m->state);
 }
 
-/* Returns the era (overlap.h) whose result is the new state of the bin's group i. */
+/* Returns which era, or period between two stored states (overlap.h), gives group i its new state. It is the one in
+ * which the group's counting ends: at its first row that `where` leaves out, or at spec->before. */
 static size_t final_era(const struct counter_merge *m, size_t i)
 {
     double end = fmin(m->groups[i].withheld, m->spec->before);
@@ -87,8 +89,8 @@ static size_t final_era(const struct counter_merge *m, size_t i)
 typedef enum status record_visitor(struct counter_merge *m, const struct counter_row *row, uint64_t tag,
                                    struct error *err);
 
-/* Whether `where` has left the row out, and it is older than all selected rows. Only an earlier run can
- * have counted such a row, and that count stays. */
+/* Whether a row is ignored altogether: `where` leaves it out, and it is older than all selected rows. This run does
+ * not count it, but if an earlier run has, that count is not taken back. */
 static bool is_ignored(const struct counter_merge *m, const struct counter_record *r)
 {
     return r->tag == COUNTER_WITHHELD && r->time < m->spec->records->spans[m->spec->family].first;

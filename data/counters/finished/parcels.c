@@ -1,4 +1,5 @@
-/* A parcel is a struct parcel and then its packed records. Since it begins with its size, it is a record itself. */
+/* A parcel is a struct parcel followed by its compressed records. It begins with its size, as every record does, so
+ * record_exchange.h can send it like one. */
 #include "data/counters/finished/parcels.h"
 
 #include <string.h>
@@ -41,12 +42,13 @@ enum status parcels_send(struct record_exchange *x, size_t member, struct text p
 
 /* ---- opening ---- */
 
-/* The parallel loop that unpacks an inbox. Its first tasks unpack the `is_ordered` parcels of one sender each. Every
- * further task unpacks the unordered ones in one stretch of the inbox's bytes. */
+/* The state of the parallel loop that unpacks the received parcels. The first n_senders iterations each unpack one
+ * sender's `is_ordered` parcels, in order. Each further iteration unpacks the other parcels in one part of the
+ * inbox. */
 struct opening {
     const struct parcel_inbox *box;
     size_t n_senders, n_stretches;
-    size_t *ends;         /* [n_stretches + 1] a 0, and then the inbox offset at which each task's parcels end */
+    size_t *ends;         /* [n_stretches + 1] the offsets that divide the inbox into parts, from 0 on */
     struct buffer *rooms; /* [n_threads] */
 };
 

@@ -54,19 +54,20 @@ enum status counter_pause_unite(struct counter_pause *own, const struct team *te
     return team_fold(team, out, sizeof *out, add_member, own, err);
 }
 
-/* Returns the seconds from the last row that counters continue from to the first evaluated row, or 0. If a single
- * time of one side reaches into the other side, it is ignored. */
+/* Returns the seconds between the last row that counters continue from and the first evaluated row, or 0 if there is
+ * no pause. A single outlying time on either side that overlaps the other side is ignored. */
 static double length_of(const struct counter_pause *p)
 {
     double end = p->ends[0] > -p->starts[1] ? p->ends[1] : p->ends[0];
     double start = -p->starts[0] < p->ends[1] ? -p->starts[1] : -p->starts[0];
-    /* In a log of dates, the step to the next day is no pause. */
+    /* A pause must be longer than the usual step between times. Otherwise, in a log that has only dates, the step to
+     * the next day would count as one. */
     double step = fmin(p->ends[0] - p->ends[1], p->starts[0] - p->starts[1]);
     return isfinite(start - end) && start - end > step ? start - end : 0;
 }
 
-/* Returns how long counter i has gone without events by the last evaluated rows, or 0 if those give it events. A
- * counter with a condition may rightly have no event. */
+/* Returns how long counter i has had no event when the evaluated rows end, as happens if they lack their labels. It
+ * is 0 if those rows give it events, and for a counter with a `where`, which may rightly match no row. */
 static double age_at_end(const struct counter_pause *p, const struct counter_cfg *cfg, size_t i)
 {
     if (cfg->where.text || p->renewed >> i % 64 & 1) return 0;

@@ -7,18 +7,19 @@
 #include "common/base/team.h"
 #include "data/counters/finished/plan.h"
 
-/* The times around the pause between the rows that counters continue from and the evaluated rows. Each side keeps
- * two distinct times, because the outermost one may be wrong. */
+/* The times around the pause between the rows that counters continue from, such as training rows, and the evaluated
+ * rows. Each array keeps the two most extreme distinct times, so that a single wrong time can be ignored. */
 struct counter_pause {
     double ends[2];   /* the last times of the rows counted before the evaluated ones, the latest first */
     double starts[2]; /* the first times of the evaluated rows, the earliest first; negated */
     double lasts[2];  /* the last times of the evaluated rows, the latest first */
-    uint64_t renewed; /* bit i % 64: an evaluated row adds an event to the i-th counter of these groups */
+    uint64_t renewed; /* bit i % 64: some evaluated row adds an event to the family's counter i */
 };
 
 struct counter_pause counter_pause_empty(void);
 void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
-/* Notes which of n counters get an event from an evaluated row. rows[n] are what each has read of it. */
+/* Records which of n counters get an event from an evaluated row, and so stay up to date. rows[i] is what counter i
+ * has read of that row. */
 void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows, size_t n);
 
 void counter_pause_merge(struct counter_pause *to, const struct counter_pause *from);

@@ -10,19 +10,20 @@
 
 enum {
     MOST_PIVOTS = 127,
-    /* The division of the memory: one part for the rows being counted, three for sorting them, and two for the bins
-     * into which larger sets are split. */
+    /* How the memory is divided, in eighths. Four are for the piece being counted: one for its rows, and three for
+     * sorting them. Two are for the bins into which larger sets of rows are split. */
     MEMORY_PARTS = 8,
     PIECE_PARTS = 4,
     BINS_PARTS = 2,
     LEAST_PIECE_BYTES = 4096
 };
 
-/* The last group in a piece of the sorted rows. Its counter states are carried into the next piece. */
+/* The last group in a piece of the sorted rows. Its rows may go on in the next piece, so its counter states are kept
+ * for that. */
 struct carried_group {
     uint64_t key; /* the group's key, as in its records; 0: no group is carried */
     uint64_t *parts;
-    uint64_t *keys;        /* [family.n] the group's key in each counter */
+    uint64_t *keys;        /* [family.n] the group's key, which differs for each counter */
     struct buffer *states; /* [family.n] */
 };
 
@@ -80,8 +81,9 @@ static enum status take_state(void *arg, const struct counter_group *group, stru
     return kept->failed ? mem_error(err, "a counter's state", state.n) : ST_OK;
 }
 
-/* Finishes the group that was carried in from the previous piece of rows. Its states that got no events in this
- * piece are carried on if the group continues, and otherwise are final. */
+/* After a piece of rows is counted, deals with the states that were carried in from the previous piece and got no
+ * new events. If their group continues in the next piece, they are carried on. Otherwise they are final, and go to
+ * take_state(). */
 static enum status settle(struct pieces *p, struct error *err)
 {
     const struct counter_rows_spec *spec = p->spec;
@@ -154,8 +156,8 @@ static int compare_pivots(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
-/* Chooses the sort's pivots: rows at equal distances, about four for each piece that fits in memory. Most chunks of
- * a very large bin have none, and are not read. */
+/* Chooses the pivots of the sample sort: rows at equal distances in the bin, about four for each piece that fits in
+ * memory. Chunks of the bin that contain no pivot, which in a very large bin are most, are not read. */
 static enum status choose_pivots(struct pieces *p, const struct spool *spool, size_t bin, struct pivots *out,
                                  struct error *err)
 {
@@ -262,7 +264,8 @@ static uint64_t piece_bytes_of(uint64_t memory)
     return memory / MEMORY_PARTS < LEAST_PIECE_BYTES ? LEAST_PIECE_BYTES : memory / MEMORY_PARTS;
 }
 
-/* Rows that are counted all at once may also use the memory meant for dividing them. */
+/* The limit is larger than one piece, because rows that need no splitting can also use the memory that is meant for
+ * splitting them. */
 bool counter_pieces_are_needed(uint64_t bytes, uint64_t memory)
 {
     return bytes > piece_bytes_of(memory) * (PIECE_PARTS + BINS_PARTS) / PIECE_PARTS;

@@ -9,8 +9,8 @@
 #include "data/counters/arithmetic/rows.h"
 #include "data/counters/finished/spool.h"
 
-/* Does counter_rows_run() on the rows in one bin of the spool, and frees the bin. Rows that exceed `memory` are
- * sorted on disk, and counted piece by piece. */
+/* Computes counter values and states, as counter_rows_run() does, for the rows in one bin of the spool, and frees
+ * the bin. If the rows exceed `memory`, they are sorted on disk and counted piece by piece. */
 enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool, size_t bin, uint64_t memory,
                                struct error *err) MUST_USE;
 /* Whether row records of so many bytes must be counted in pieces. Otherwise they are counted in memory, all at once. */

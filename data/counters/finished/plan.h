@@ -12,11 +12,11 @@ struct planned_family {
     struct counter_family family;
     size_t first; /* the index in counter_plan.counters of the first of these counters */
     size_t n_lists;
-    /* has_snapshots: all of these counters continue from the stored states of earlier runs; otherwise none does.
-     * is_by_key is as in struct group_table. */
+    /* `has_snapshots`: all of these counters continue from the stored states of earlier runs; otherwise none does.
+     * `is_by_key`: those states identify a group only by its key, and lack the hashes of its `of` values. */
     bool has_snapshots, is_by_key;
-    double end;   /* the latest counter_snapshot_end() of these counters; a row up to this time is *old* */
-    size_t alone; /* where `families` has one entry for each of these counters alone, in their order */
+    double end;   /* when these counters' stored states end; rows up to then are *old*, and may be repeats */
+    size_t alone; /* the index in counter_plan.families of the entries for each of these counters alone */
 };
 
 /* The counters to compute, ordered so that those with the same groups, a *family*, are neighbours. */
@@ -31,8 +31,9 @@ struct counter_plan {
     /* [n] Each counter's stored states from earlier runs, the newest run first. A snapshot that a counter lacks is
      * empty. */
     struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
-    /* The sets of counters that share their groups. After the first n_families comes a set for each counter alone,
-     * because groups whose rows overlap stored states are counted one counter at a time. */
+    /* The *families*: sets of counters with the same `of` and `time`, which so have the same groups. After the first
+     * n_families entries comes one for each counter alone, because groups whose rows overlap stored states must be
+     * counted one counter at a time. */
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
     const char *dir;     /* the folder for temporary files that this host's disk cannot take */
@@ -49,12 +50,12 @@ static inline const struct counter_snapshot *counter_plan_newest(const struct co
     return &plan->by_age[0][i];
 }
 
-/* The shares of data.join_memory, in 16ths. */
+/* How the memory limit data.join_memory is divided among the steps of counting, in sixteenths. */
 enum counter_memory {
     MEMORY_OF_RECORDS = 4, /* the records of the rows whose groups this process counts */
     MEMORY_OF_PIECES = 4,  /* the records and states that are being worked on */
     MEMORY_OF_VALUES = 4,  /* the counter values of the rows that this process has read */
-    MEMORY_OF_ITEMS = 2,   /* the ids that the rows' lists share */
+    MEMORY_OF_ITEMS = 2,   /* the ids of list counters, which the overlapping lists of rows share */
     MEMORY_OF_LINES = 1,   /* the line numbers of the rows */
     MEMORY_OF_MESSAGES = 1
 };
@@ -69,8 +70,9 @@ static inline struct spool counter_spool(const struct counter_plan *plan, uint64
     return (struct spool){.memory = memory, .dir = plan->dir, .has_records = true};
 }
 
-/* Returns the bytes of one round of messages. A message exists four times: in the buffers of its sender, of the
- * transport and of its receiver, and in the inbox. */
+/* Returns how many bytes the processes may exchange in one round. It is a quarter of the memory for messages,
+ * because a message exists four times: in the buffers of its sender, the transport and its receiver, and in the
+ * inbox. */
 static inline uint64_t counter_round_bytes(const struct counter_plan *plan)
 {
     return counter_memory(plan, MEMORY_OF_MESSAGES) / 4;

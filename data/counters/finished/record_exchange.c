@@ -5,8 +5,8 @@
 
 #include "common/base/mem.h"
 
-/* The most bytes of one round of messages. A single process waits for nobody, so it keeps its rounds within the
- * processor's cache. */
+/* The most bytes that a process sends in one round of the exchange. A process that works alone gains nothing from
+ * large rounds, so its rounds fit the processor's cache. */
 enum { MOST_ROUND_BYTES = 1 << 20, MOST_ROUND_BYTES_ALONE = 1 << 16 };
 
 static void empty_buffers(struct record_exchange *x)
@@ -23,7 +23,7 @@ enum status record_exchange_begin(struct record_exchange *x, struct error *err)
 {
     size_t members = team_size(x->team);
     uint64_t most = members > 1 ? MOST_ROUND_BYTES : MOST_ROUND_BYTES_ALONE;
-    x->most_round_bytes = x->memory / members; /* all processes may send to the same one */
+    x->most_round_bytes = x->memory / members; /* divided, since all processes may send to the same receiver */
     if (x->most_round_bytes > most) x->most_round_bytes = most;
     x->out = mem_zeroed(members, sizeof *x->out);
     if (!x->out) return mem_error(err, "records", members * sizeof *x->out);

@@ -1,6 +1,6 @@
-/* The threads work in *turns*. Each reads rows until its buffers are full, keeps the records of this process's
- * groups, and compresses those of other processes into a parcel for each bin. Then the first thread sends the
- * parcels. */
+/* The threads work in *turns*. In a turn, each thread reads rows until its buffers are full. It stores the rows
+ * whose groups this process counts, and compresses the others for the processes that count them, one parcel for each
+ * bin. Then the first thread, the only one that may talk to other processes, sends the parcels. */
 #include "data/counters/finished/scan.h"
 
 #include <math.h>
@@ -39,7 +39,7 @@ struct scan {
     size_t n_scanners, turn_bytes;
     size_t n_bins;          /* COUNTER_BINS times the number of processes */
     _Atomic size_t n_taken; /* how many of this process's file ranges its threads have begun */
-    pthread_mutex_t lock;   /* guards `cut`, and looking at the columns of a file */
+    pthread_mutex_t lock;   /* guards `cut`, and the check of each file's columns */
 };
 
 /* One thread that reads rows for counting. */
@@ -55,11 +55,12 @@ struct scanner {
     const struct raw_range *range; /* the range that is being read, or NULL */
     uint64_t checked_file;
     double range_done;
-    struct counter_records seen; /* the times and first events of this thread's rows; its spool stays empty */
+    struct counter_records seen; /* the time spans and priors' events of this thread's rows; it stores no rows */
     struct counter_timeline timeline;
     struct buffer listed; /* the rows' hashes, for spec->copies */
 
-    /* The records that the thread has read since they were last passed on. */
+    /* The records of the rows that this thread has read and not yet stored or sent, by family of counters and by bin
+     * of group hashes. */
     struct buffer *bins;    /* [n_families][n_bins] */
     struct buffer *parcels; /* [team size] the compressed records for each process */
     size_t n_bytes, n_rows;
@@ -157,8 +158,9 @@ static enum status read_row(struct scanner *t, const struct raw_row *row, struct
     return ST_OK;
 }
 
-/* Removes the current row's events that must not count, and notes the rest for the priors. Returns how many of the
- * counters in `f` still have an event. */
+/* Drops the current row's events for the counters in `f` if the row is a repeat or has an erased id. Events that
+ * count are also noted for the priors, the values towards which means are smoothed. Returns how many of these
+ * counters still have an event. */
 static size_t choose_events(struct scanner *t, const struct planned_family *f, uint64_t tag, bool is_repeated)
 {
     const struct scan *s = t->scan;
@@ -185,8 +187,8 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag, bo
     struct buffer *out = &t->bins[family * n_bins + positions_part_of(ALL_POSITIONS, rows->key, n_bins)];
     const size_t at = out->n;
     counter_record_add(f->family, rows, tag, out);
-    /* A row that an earlier run has counted needs its fingerprint even without an event, since it may have had one
-     * then. */
+    /* The record gets the row's fingerprint if the row has events, or is old enough for an earlier run to have
+     * counted it. Even without an event now, it may have had one then, which the fingerprint identifies. */
     if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;
@@ -212,7 +214,8 @@ static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated
         counter_pause_add(&seen->pauses[k], time, t->lines != NULL);
         if (t->lines) counter_pause_renew(&seen->pauses[k], rows, f->family.n);
         size_t n_events = choose_events(t, f, tag, is_repeated);
-        /* With stored states, rows without events or values are kept too, since overlap_are_new() weighs all rows. */
+        /* A row that adds no events and needs no values is dropped, unless the counters continue from stored states.
+         * overlap_are_new() then needs all rows, to judge whether they repeat those of an earlier run. */
         if (!n_events && (tag == COUNTER_WITHHELD || (tag == COUNTER_NO_TAG && !f->has_snapshots))) continue;
         if (n_events && s->records->timeline) counter_timeline_add(&t->timeline, time, n_events);
         size_t n_unknown = 0;
@@ -346,8 +349,8 @@ static enum status pass_bin(struct scanner *t, size_t i, struct error *err)
     return parcel_pack(label, records, &t->parcels[member], err);
 }
 
-/* Stores a thread's records of this process's groups, and packs the rest for sending. The threads begin at different
- * bins, so that they do not wait for the same lock. */
+/* Empties a thread's buffers of rows: it stores those whose groups this process counts, and compresses the rest for
+ * sending. Each thread begins at another bin, so that they do not all wait for the same bin's lock. */
 static enum status pass_bins(struct scanner *t, struct error *err)
 {
     const struct scan *s = t->scan;

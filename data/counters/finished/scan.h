@@ -23,7 +23,8 @@ static inline struct positions counter_bin_range(const struct team *team, size_t
     return positions_part(ALL_POSITIONS, team_self(team) * COUNTER_BINS + bin, team_size(team) * COUNTER_BINS);
 }
 
-/* The tag of a row that `where` keeps from counting, although an earlier run may have counted it. */
+/* The tag of a row that `where` excludes from counting. Such a row is still passed on, because an earlier run may
+ * have counted it. */
 #define COUNTER_WITHHELD (COUNTER_NO_TAG - 1)
 
 /* The row records that scans of one or more sources have sent to this process. The key of a record is the hash of
@@ -36,10 +37,11 @@ struct counter_records {
     /* [plan->n_families] The times of the rows that this process has read, and after counter_records_finish() of all
      * processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_pause *pauses; /* [plan->n_families] the time without rows before the evaluated ones */
-    uint64_t *first_rows;         /* [plan->n_families] the smallest fingerprint among the rows of the earliest time */
+    struct counter_pause *pauses; /* [plan->n_families] the times around the gap before the evaluated rows */
+    uint64_t *first_rows; /* [plan->n_families] identifies the earliest row: the least fingerprint at its time */
     struct counter_timeline *timeline; /* counts the events of this process's rows by time, unless it is NULL */
-    /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
+    /* The names of the columns that are hashed into the rows' fingerprints. It is empty until a source has had all
+     * of those columns. */
     struct text columns;
 };
 /* Makes an empty store of row records, to which up to n_threads threads may add at once. */
@@ -57,9 +59,10 @@ struct counter_scan_spec {
     struct counter_lines *lines;
     bool events_optional;         /* rows may lack the columns that only counters' events read, such as labels */
     const double *before;         /* without `lines`: only rows before this time count; or NULL */
-    const struct text_cfg *where; /* without `lines`: only the rows that it selects count; or NULL */
-    /* Finds evaluated rows that repeat rows counted before them, or is NULL. A scan without `lines` stores its rows'
-     * hashes there. In a scan with `lines`, a row whose hash is stored adds no events. */
+    const struct text_cfg *where; /* if rows only add events (no `lines`): selects those that count; or NULL */
+    /* Keeps evaluated rows that repeat earlier files' rows from counting twice, or is NULL. A scan of the earlier
+     * files, which has no `lines`, stores its rows' hashes here. In the scan of the evaluated rows, a row whose hash
+     * is stored adds no events. */
     struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);

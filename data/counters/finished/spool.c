@@ -1,5 +1,6 @@
-/* A bin is its extents in a file, then its *filled* buffers, and then its tail. A large tail is set
- * aside when it is full, because growing would copy it and leave up to half of its memory unused. */
+/* A bin's bytes lie, in this order, in extents of a temporary file, in full buffers in memory (`filled`), and in the
+ * buffer that is being appended to (`tail`). A large tail that is full joins the filled buffers instead of growing,
+ * because growing would copy it and leave up to half of its memory unused. */
 #include "data/counters/finished/spool.h"
 
 #include <assert.h>
@@ -13,8 +14,8 @@
 #include "data/counters/finished/packing.h"
 
 enum {
-    /* The lowest memory limit of a spool, in bytes. With less, the lists of spilled extents would take more than
-     * spilling saves. */
+    /* The lowest memory limit of a spool, in bytes. With less, it would spill such small pieces that listing them
+     * would take more memory than spilling them saves. */
     LEAST_MEMORY = 8192,
     BYTES_AHEAD = 64,
     LEAST_FILLED = 24 << 10,
@@ -178,7 +179,8 @@ static enum status make_room(struct spool *s, struct error *err)
     return st;
 }
 
-/* Makes room for n more bytes in the tail. False if memory is lacking. */
+/* Makes room for n more bytes in the bin's last buffer, by growing it or beginning a new one. False if memory is
+ * lacking. */
 NEVER_INLINE bool widen_tail(struct spool *s, struct spool_bin *b, size_t n)
 {
     size_t wanted = b->tail.n + n;

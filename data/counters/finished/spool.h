@@ -19,7 +19,7 @@ struct spool {
     bool is_shared;
     struct spool_bin *bins;
     size_t n_bins, max_bins;
-    size_t turn; /* counts the bins that have been written out in turn */
+    size_t turn; /* the round-robin counter that chooses the next bin to write to disk */
     uint64_t used;
     struct spill_file *files;
     size_t n_files;

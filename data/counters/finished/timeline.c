@@ -11,13 +11,13 @@
 enum {
     PERIOD_S = SNAPSHOT_PERIOD_S,
     FAR_AHEAD_S = 86400,
-    LEAST_PENDING = 1 << 16, /* so few pending events cost a run no time worth saving */
+    LEAST_PENDING = 1 << 16, /* so many pending events are always affordable in later runs */
     REPEATED_ONE_IN = 8,
-    FEW_ONE_IN = 100 /* one event in so many is negligible; more far ahead are a log resumed after a pause */
+    FEW_ONE_IN = 100 /* a share of events that is negligible; if more lie far ahead, the log has resumed */
 };
 
-/* The numbers of events in one period: read now, and stored by earlier runs. The rows may repeat the stored events,
- * so the period counts as the larger number. */
+/* The numbers of events in one period of ten minutes: those read now, and those that earlier runs have stored. The
+ * former may be repeats of the latter, so the period's total is taken as the larger of the two, not their sum. */
 struct timeline_period {
     double begin;
     uint64_t n_read, n_earlier, n_unknown;
@@ -82,9 +82,10 @@ static uint64_t events_in(const struct timeline_period *p)
     return p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
 }
 
-/* Returns the time from which events may stay pending in the stored states. The next run probably reads about as far
- * back as this one. Every pending event costs it time, so successive runs must not pile them up. Afterwards
- * t->periods no longer matches t->keys. */
+/* Returns the time from which on events stay pending, that is, are stored one by one so that the next run can
+ * recognise repeats. That run probably reads about as far back as this one, so little more than this run's events is
+ * kept. Each pending event slows it down, so they must not pile up from run to run. This sorts t->periods, which
+ * then no longer match t->keys. */
 static double find_horizon(struct counter_timeline *t, uint64_t most)
 {
     uint64_t n = 0, n_read = 0;
@@ -107,8 +108,9 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     const struct timeline_period *p = t->periods;
     uint64_t total = 0, n_earlier = 0;
     for (size_t i = 0; i < t->keys.n; i++) total += events_in(&p[i]);
-    /* How far ahead an event must lie for its time to be wrong. Pauses such as weekends are usual in some logs. The
-     * oldest times may be wrong too. */
+    /* `far` is the pause beyond which the last few events are taken to have wrong times. It grows to twice the
+     * longest pause within the bulk of the log, since some logs usually pause, as at weekends. Pauses among the
+     * first few events are ignored, because those times may be wrong too. */
     double far = FAR_AHEAD_S;
     for (size_t i = t->keys.n - 1; i > 0; i--) {
         double pause = p[i - 1].begin - p[i].begin;
@@ -163,9 +165,10 @@ enum status counter_timeline_horizon(const struct counter_timeline *t, const str
     return st;
 }
 
-/* Returns when the first run of periods begins in which the rows now read number over a third of the stored events,
- * and exceed that third by `least` in all. Before it, a sliding window of days has only the late conversions of the
- * day that has left it. This sorts the periods. */
+/* Returns the time from which on the rows are a full redelivery of what earlier runs have counted. That is the start
+ * of the first series of periods in which the events read now exceed a third of the stored ones, by `least` in all.
+ * Rows before it are only late additions, such as the conversions for a day that has left a sliding window of days.
+ * This sorts the periods. */
 static double first_full_stretch(struct counter_timeline *t, double least)
 {
     double begin = -(double)INFINITY, gain = 0;
@@ -180,9 +183,10 @@ static double first_full_stretch(struct counter_timeline *t, double least)
     return -(double)INFINITY;
 }
 
-/* Finds whether the rows deliver a period again that an earlier run has counted. Late conversions do not: they are a
- * small part of their periods. Two days that overlap by some hours do not either: they fill whole periods, but these
- * are a small part of the rows. Rows from before the first stored pending event tell nothing. */
+/* Finds out whether the rows deliver again, in bulk, a time that an earlier run has counted. That takes periods of
+ * ten minutes in which most stored events come again, and those must be a fair share of all rows. Late conversions
+ * fail the first test, since they are a small part of their periods. Two days that overlap by some hours fail the
+ * second. Rows from before the first stored pending event are ignored, since there is nothing to compare them with. */
 static struct redelivery find_redelivery(struct counter_timeline *t)
 {
     double first = INFINITY;
@@ -191,7 +195,8 @@ static struct redelivery find_redelivery(struct counter_timeline *t)
         if (t->periods[i].n_earlier) first = fmin(first, t->periods[i].begin);
     for (size_t i = 0; i < t->keys.n; i++) {
         struct timeline_period *p = &t->periods[i];
-        /* Rows that are read again without their labels are counted as the events that they gave in the earlier run. */
+        /* A row that is read again without its labels gives no event now. It is counted here as the event that it
+         * gave in the earlier run, so that the repeat is still noticed. */
         if (p->n_read < p->n_earlier) p->n_read = smaller(p->n_read + p->n_unknown, p->n_earlier);
         if (p->begin >= first) n_read += p->n_read;
         if (3 * p->n_read >= 2 * p->n_earlier) n_again += smaller(p->n_read, p->n_earlier);

@@ -1,5 +1,6 @@
-/* How many events a log has in each period of ten minutes. Stored counter states may keep only so many of the latest
- * events pending, that is, one by one; this tells from which time on. */
+/* Counts a log's events in each period of ten minutes. Stored counter states keep their latest events *pending*,
+ * that is, one by one, so that a later run can recognise rows that it reads again. Their number is limited, and
+ * these counts tell from which time on events can stay pending. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_TIMELINE_H
 #define MTPS_DATA_COUNTERS_FINISHED_TIMELINE_H
 
@@ -20,22 +21,24 @@ struct counter_timeline {
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
-/* Notes a row that is no later than the stored states, and lacks the outcomes of n counters. */
+/* Counts a row that an earlier run may have counted, but that now lacks the outcomes, such as labels, of n counters.
+ * It gives no events now, but may have given some then. */
 void counter_timeline_add_unknown(struct counter_timeline *t, double time, uint64_t n);
 void counter_timeline_merge(struct counter_timeline *to, const struct counter_timeline *from);
 /* Gives every process the event counts of all. Collective. */
 enum status counter_timeline_unite(struct counter_timeline *t, const struct team *team, struct error *err) MUST_USE;
-/* Adds the pending events in the stored states that the plan's counters continue from. */
+/* Adds to the timeline the events that earlier runs have stored one by one (as pending) for the plan's counters. */
 void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan);
 
-/* Gives the earliest time from which on there are at most `most` events, counting those of all processes and the
- * pending ones of the stored states. If it reaches back before this run's own events, the limit is a quarter above
- * their number. It is -INFINITY if all events fit. Collective. */
+/* Gives the time from which on events can be stored one by one: the earliest time after which there are at most
+ * `most` events. It counts the events of all processes, and those that the stored states still have one by one. It
+ * reaches back before this run's own events only until the total is a quarter above their number. It is -INFINITY if
+ * all events fit. Collective. */
 enum status counter_timeline_horizon(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, uint64_t most, double *out, struct error *err) MUST_USE;
 
-/* Finds whether the rows deliver a period that an earlier run has counted again in bulk, and do not just add a few
- * late rows to it. Collective. */
+/* Finds out whether the rows deliver again, in bulk, a period that an earlier run has counted, as when a day's file
+ * is exported anew. A few late rows for that period do not count as that. Collective. */
 enum status counter_timeline_repeats(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, struct redelivery *out, struct error *err) MUST_USE;
 

@@ -16,7 +16,7 @@
 #include "data/counters/finished/spool.h"
 
 enum {
-    MOST_BINS = 1024,     /* the most bins that are filled at the same time */
+    MOST_BINS = 1024,     /* values first go into at most so many bins, so that each spills in large chunks */
     PARCEL_BYTES = 16384, /* the bytes of records in a parcel */
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
@@ -34,9 +34,10 @@ struct value_record {
     uint64_t family : 64 - COUNTER_TAG_ROW_BITS;
 };
 
-/* One counter's value in a record. A list takes two cells after this one: its size in bytes, and its `place`. In a
- * message, `place` is the number of bytes that the receiver does not have yet. Once stored, it is the list's offset
- * in its sender's struct shared_ids, or IN_RECORD. */
+/* One counter's value in a row's record. A number takes one cell. A list takes three: its length and sender, its
+ * size in `bytes`, and `place`. In a message, `place` is how many of the list's bytes are new to the receiver. Once
+ * the list is stored, it is the list's offset among its sender's ids (struct shared_ids), or IN_RECORD if the record
+ * has the whole list. */
 union value_cell {
     double number;
     struct {
@@ -46,7 +47,8 @@ union value_cell {
 };
 enum { LIST_CELLS = 3 };
 
-/* The ids that the lists of one counter share, from one *sender*: another process, or a thread of this one. */
+/* The ids of one list counter that have come from one *sender*: another process, or a thread of this one. Each row's
+ * list is a slice of them, so lists that overlap share their ids. */
 struct shared_ids {
     struct buffer ids; /* the packed ids, or their hashes */
     size_t n_referred; /* the bytes of `ids` that the rows' stored lists point into */
@@ -75,8 +77,8 @@ static size_t fixed_bytes(const struct planned_family *f)
     return sizeof(struct value_record) + n_cells * sizeof(union value_cell);
 }
 
-/* Whether a family's counter i is a list. Most families have none, and the loops over their rows then read no
- * configuration. */
+/* Whether a family's counter i is a list. It tests n_lists first, so that for most families, which have no list, the
+ * loops over rows need not read the counters' settings. */
 static bool is_list(const struct planned_family *f, size_t i)
 {
     return f->n_lists && f->family.counters[i]->kind == COUNTER_LIST;
@@ -147,7 +149,8 @@ static void add_hashes(struct buffer *to, struct text items)
     }
 }
 
-/* Drops the ids that no stored list points into, except the last list_bytes, which the next list may overlap. */
+/* Frees the ids at the end that no row's stored list points into. The last `list_bytes` stay, because the next list
+ * that arrives may begin within them. */
 static void trim(struct shared_ids *shared, size_t list_bytes)
 {
     struct buffer *ids = &shared->ids;
@@ -156,8 +159,9 @@ static void trim(struct shared_ids *shared, size_t list_bytes)
     ids->n = shared->n_referred + list_bytes;
 }
 
-/* Stores a received list, and rewrites its cells from the form of a message to the stored one. `fresh` has its new
- * ids. A list that is stored in full is appended to `record`, which may move the cells. */
+/* Stores one received list of a row's record, and changes its cells to say where it is stored. `fresh` has those of
+ * its ids that were not sent before. If memory is short, the whole list is appended to `record` instead, which may
+ * move the cells. */
 static enum status keep_list(struct counter_values *v, size_t counter, size_t from, struct text fresh,
                              struct buffer *record, size_t cell_at, struct error *err)
 {
@@ -176,7 +180,8 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
     assert(bytes <= shared->ids.n);
     cell->sender = (uint32_t)from;
     cell[2].place = shared->ids.n - bytes;
-    /* The buffers grow by doubling, so they stay within their memory if they stop at its half. */
+    /* Lists share their ids only until these take half of the memory meant for them. The buffers grow by doubling,
+     * so the next growth still fits. */
     if (!bytes || v->shared_bytes <= counter_memory(v->spec.plan, MEMORY_OF_ITEMS) / 2) {
         if (bytes) shared->n_referred = shared->ids.n;
         return ST_OK;
@@ -260,7 +265,8 @@ static enum status open_outbox(const struct counter_values *v, struct counter_ou
     return ST_OK;
 }
 
-/* Appends a record of one row's values to the message for the process that `tag` names. */
+/* Appends a record of one row's counter values to the message for the process that has read the row. `tag` holds
+ * that process and the row's number. */
 static enum status add_record(const struct counter_values *v, struct counter_outbox *box, size_t family, uint64_t tag,
                               const struct counter_value *values, struct error *err)
 {
@@ -373,8 +379,8 @@ static enum status move_to_blocks(void *sorting, size_t thread, size_t bin, stru
     return ST_OK;
 }
 
-/* Only now does each block of rows get a bin of its own. Had it one from the start, a large log would be written in
- * tiny chunks. */
+/* Redistributes the values, if several blocks of rows have shared a bin, so that each block has a bin of its own.
+ * With so many bins from the start, a large log's values would have been spilled to disk in tiny chunks. */
 enum status counter_values_finish(struct counter_values *v, struct error *err)
 {
     if (!v->bin_bits) return ST_OK;
@@ -416,7 +422,8 @@ static enum status read_block(const struct counter_values *v, size_t index, stru
     return ST_OK;
 }
 
-/* Returns the list that a record's cells describe. *in_record is where the next list that is stored in full begins. */
+/* Returns a row's list from the three cells that describe it in the row's record. If the record holds the list in
+ * full, it is at *in_record, which then moves on to the next such list. */
 static struct counter_value stored_list(const struct counter_values *v, size_t counter, const union value_cell *cell,
                                         const char **in_record)
 {

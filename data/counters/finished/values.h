@@ -1,9 +1,9 @@
-/* Brings the values of counters from the processes that compute them to those that have read the rows, and keeps
- * them there. They arrive by group, and are read in *blocks* of rows.
+/* Sends the rows' counter values from the processes that compute them back to those that have read the rows, and
+ * stores them there. They arrive ordered by group, and are later read in *blocks* of consecutive rows.
  *
- * The lists of a group's rows overlap. So a process is sent each id once, and keeps the ids of all its lists in the
- * order of their arrival; a list is a slice of these. When they have used up their memory, each further list is
- * stored in full. */
+ * The lists that a group's successive rows get, such as a user's history, mostly overlap. So each id is sent to a
+ * process only once. The process stores the ids in the order of their arrival, and a list is a slice of these. Once
+ * those ids have used up their share of the memory, each further list is stored in full. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_VALUES_H
 #define MTPS_DATA_COUNTERS_FINISHED_VALUES_H
 
@@ -17,13 +17,15 @@ struct counter_values_spec {
     size_t n_threads;
     uint64_t n_rows;   /* greater than the number of any row that this process has read */
     size_t n_families; /* how many of plan->families may have values */
-    /* [plan->n] How each counter's column is used, in the order of the caller's list of counters, or NULL for texts.
-     * A list of COLUMN_KEYS is only hashes. */
+    /* [plan->n] The form in which each counter's value is needed, in the order of the caller's list of counters;
+     * NULL: all as text. A list that is needed only as embedding keys (COLUMN_KEYS) is stored as the hashes of its
+     * ids. */
     const enum column_use *uses;
 };
 
 struct counter_values;
-/* Creates an empty store of values. All of the spec is borrowed, and the team only until counter_values_finish(). */
+/* Creates an empty store for the rows' counter values. Everything that `spec` points to is borrowed, but the team
+ * only until counter_values_finish(). */
 enum status counter_values_create(const struct counter_values_spec *spec, struct counter_values **out,
                                   struct error *err) MUST_USE;
 void counter_values_destroy(struct counter_values *v);
@@ -36,7 +38,7 @@ struct counter_outbox {
     struct buffer *unpacked; /* [team size] each process's records that are not compressed yet */
     size_t n_members;
     bool has_lists; /* the unpacked records have lists */
-    uint64_t *sent; /* [plan->n][team size] items_end of the last list sent to that process */
+    uint64_t *sent; /* [plan->n][team size] how far the group's list ids have been sent (items_end) */
     struct buffer room;
 };
 void counter_outbox_close(struct counter_outbox *box);
@@ -47,8 +49,9 @@ enum status counter_values_post(struct counter_values *v, struct counter_outbox 
 /* Compresses the values from counter_values_post() for sending. Call it after whole groups, in the thread that has
  * posted them. */
 enum status counter_values_pack(const struct counter_values *v, struct counter_outbox *box, struct error *err) MUST_USE;
-/* Sends an outbox's compressed values to their processes, and empties it. The receiver's inbox gives them to
- * counter_values_take(), with `v` as its argument, while no thread posts. */
+/* Sends the compressed values in a thread's outbox to the processes that have read their rows, and empties it. The
+ * receiver must pass them to counter_values_take(), with its struct counter_values as the argument, while none of
+ * its threads is in counter_values_post(). */
 enum status counter_values_send(struct counter_outbox *box, struct record_exchange *x, struct error *err) MUST_USE;
 parcel_taker counter_values_take;
 /* Makes the values readable, once all processes have sent theirs. */
@@ -57,7 +60,8 @@ enum status counter_values_finish(struct counter_values *v, struct error *err) M
 /* The counter values of COUNTER_BLOCK_ROWS consecutive rows, which one reader caches. It is zeroed at first. */
 struct counter_block {
     size_t index;
-    const struct value_record **records; /* [COUNTER_BLOCK_ROWS][n_families]; NULL: none yet */
+    const struct value_record *
+        *records; /* [COUNTER_BLOCK_ROWS][n_families] each row's values; NULL before the first block */
     struct buffer room;
 };
 void counter_block_close(struct counter_block *b);

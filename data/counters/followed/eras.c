@@ -1,9 +1,10 @@
-/* Lets a followed job's counters continue from the stored states of a hot start, by dividing each delivery's rows
- * among the *eras* of data/counters/overlap.h.
+/* Lets a followed job's counters continue from the states that earlier runs have stored, after a hot start. The job
+ * may read rows again that those runs have counted. So each delivery's rows are divided among *eras*, the periods
+ * between those stored states (data/counters/overlap.h).
  *
- * A group's own state is that of its last era, and so has the whole past from the first delivery on. Rows of an
- * earlier era are counted in a separate state, which only gives them their values. All this follows from the
- * deliveries alone, so a resume and a replay do the same. */
+ * A group's own state is that of its last era, so it has the whole past from the first delivery on. Rows of an
+ * earlier era must not see later events, so they get their values from a separate state, which serves nothing else.
+ * All this follows from the deliveries alone, so a resume and a replay do the same. */
 #include <assert.h>
 #include <math.h>
 
@@ -11,7 +12,8 @@
 #include "common/base/containers/key_sort.h"
 #include "data/counters/followed/parts.h"
 
-/* So large a fraction of older rows is usual in any delivery. */
+/* Up to this fraction of a delivery's rows may be older than what is counted already, without a warning. Any
+ * delivery has some late rows. */
 static const double LATE_SHARE = 0.01;
 
 static const struct counter_record *record_at(struct text set, size_t at)
@@ -42,7 +44,8 @@ static double earliest_time(struct text set)
     return time;
 }
 
-/* Returns the smallest fingerprint among the set's rows that have this time, as in snapshot_times.first_row. */
+/* Returns the smallest fingerprint, or hash of a row's columns, among the rows in `set` that have this time.
+ * snapshot_times.first_row identifies a stored state's first row in the same way. */
 static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, double time)
 {
     uint64_t row = UINT64_MAX;
@@ -59,8 +62,9 @@ void loaded_past_close(struct loaded_past *p)
     p->cfg = NULL;
 }
 
-/* Loads the groups that earlier runs have stored for a counter, unless they are loaded. A later call may have fewer
- * snapshots than the first, and they are then the oldest ones. */
+/* Loads the group states that earlier runs have stored for a counter, unless they are loaded already. There is one
+ * snapshot for each such run. A later call may ask for fewer snapshots than the first, and these are then the oldest
+ * ones. */
 static enum status load_past(struct loaded_past *p, const struct state_files *files, struct overlap *o,
                              struct error *err)
 {
@@ -85,8 +89,9 @@ static uint64_t key_of(const struct sorted_group *group)
 
 KEY_SORT_DEFINE(sort_by_key, struct sorted_group, key_of)
 
-/* Lists the groups of the newest stored states, sorted by key. Their order decides which are forgotten first, so a
- * replay needs the same one. The prior has the index SIZE_MAX. */
+/* Lists the groups in the newest stored states, sorted by key. The order in which they are inserted decides which
+ * are forgotten first when memory is full, so it must be the same in a replay. The counter's prior is listed like a
+ * group, with the index SIZE_MAX. */
 static struct sorted_group *list_by_key(const struct overlap *o, size_t *n)
 {
     const struct group_table *t = o->tables;
@@ -144,8 +149,8 @@ static void warn_if_inexact(const struct overlap *o, struct text set)
         log_line(LOG_WARN, "hot", "hot start: counter/%s keeps its states, but %s", o->cfg->name, why);
 }
 
-/* Warns of rows that a changed counter may count twice. A counter that goes on with other expressions usually reads
- * another log, and the rows in which the two overlap cannot be recognised. */
+/* Warns if a counter whose expressions have changed gets many rows from a time that it has counted already. Such a
+ * counter usually reads another log now, so rows that both logs have cannot be recognised, and would count twice. */
 static void warn_of_overlap(struct followed_counts *c, struct counting x, struct text set)
 {
     size_t n_rows = 0, n_older = 0;
@@ -199,8 +204,9 @@ static enum status find_verdict(struct dividing *d, struct text set, struct erro
     return ST_OK;
 }
 
-/* Adds a row to the rows of its era (data/counters/overlap.h). A group gets its state for an earlier era when its
- * first row of that era comes. */
+/* Adds a row to the set for its era, the period between two stored states (data/counters/overlap.h). If that is not
+ * the group's last era, its first such row also gives the group a separate state for that era, copied from the
+ * stored one. */
 static enum status add_to_era(void *dividing, size_t era, const struct counter_row *row, uint64_t tag,
                               struct error *err)
 {
@@ -216,8 +222,8 @@ static enum status add_to_era(void *dividing, size_t era, const struct counter_r
     return counting_put(d->x, row->key, role, d->group->states[era], err);
 }
 
-/* Adds a row to the eras (data/counters/overlap.h) that give its value and take its event. The stored states keep
- * their pending events, so a row that repeats one adds no event. */
+/* Assigns a row to the era, or period between stored states (data/counters/overlap.h), that gives its value, and to
+ * the one that takes its event. If the row repeats an event that the stored state has already, it adds none. */
 static enum status divide_row(struct dividing *d, const struct counter_record *r, struct error *err)
 {
     const struct counter_row row = row_of(d, r);
@@ -231,8 +237,9 @@ static enum status divide_row(struct dividing *d, const struct counter_record *r
     return overlap_divide(eras, &row, r->tag, add_to_era, d, err);
 }
 
-/* Divides a set of rows among the eras (data/counters/overlap.h). A counter without stored states gets an empty
- * snapshot, because it must still skip erased ids. */
+/* Divides a set of rows among the eras, the periods between the stored states of earlier runs
+ * (data/counters/overlap.h). A counter without stored states is given an empty one and goes the same way, because
+ * the rows of erased ids must still be skipped. */
 static enum status divide_set(const struct followed_counts *c, struct dividing *d, struct text set, struct error *err)
 {
     struct counter_times *times = &d->x.layer->times[d->x.counter];
@@ -240,7 +247,8 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     bool is_first = isnan(times->folded);
     *found = counter_past_find(d->past->snapshots, d->x.cfg);
     if (is_first) times->era = (uint32_t)found->n;
-    /* A resumed job may have left out the snapshots whose rows it has read again. */
+    /* Uses only the oldest times->era stored states. Before it was resumed, the job may have left out newer ones,
+     * whose rows it has read again. */
     if (times->era < found->n) found->n = times->era;
     if (!found->n) found->v[found->n++] = counter_snapshot_empty();
     TRY(load_past(&c->pasts[d->x.counter], d->past->files, &d->overlap, err));
@@ -252,7 +260,8 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     return ST_OK;
 }
 
-/* Keeps the old rows of erased ids from counting, however late they come. */
+/* Keeps rows of ids that `mtps forget` has erased from adding events, if the rows date from before the erasure. Such
+ * rows may arrive at any later time. */
 static enum status skip_erased(const struct followed_counts *c, struct counting x, struct divided_set *out,
                                struct error *err)
 {

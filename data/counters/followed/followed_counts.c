@@ -1,6 +1,7 @@
-/* Counts deliveries, in the three layers of groups that parts.h describes. The values and the new states come from
- * counter_rows_run(). Each counter is run alone, so that the recorded rows of a pass still serve the other counters
- * when one is redefined. */
+/* Counts deliveries. Group states lie in three layers: committed, read but not yet committed, and the current
+ * delivery (parts.h). counter_rows_run() computes the values and the new states. Each counter's rows are recorded
+ * and counted apart, so that if one counter is redefined, a pass's recorded rows can still be replayed for the
+ * others. */
 #include "data/counters/followed/followed_counts.h"
 
 #include <assert.h>
@@ -91,7 +92,7 @@ enum status counting_put(struct counting x, uint64_t key, enum state_role role, 
     return group_log_put(&x.layer->groups, followed_key_in(role, key), followed_owner(x.counter, role), state, err);
 }
 
-/* Empties a layer of uncommitted groups, so that lookups find those of the layer below. */
+/* Discards the uncommitted group states in one layer (parts.h), so that lookups find those of the layer below it. */
 static void clear_layer(const struct followed_counts *c, struct followed_layer *l)
 {
     group_log_clear(&l->groups);
@@ -157,8 +158,8 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 {
     size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
-    /* A fingerprint of 0 is stored too, so that the recorded rows have the same size when a job resumes without the
-     * stored states of its hot start. */
+    /* A fingerprint is stored even if it is 0. Rows have none when a job resumes without the stored states of its
+     * hot start, and their records must have the same size as before. */
     counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 
@@ -189,7 +190,8 @@ static enum status take_state(void *arg, const struct counter_group *group, stru
     return counting_put(run->x, group->key, run->role, state, err);
 }
 
-/* Makes these events the counter's prior, and gives a copy of its state. */
+/* Stores the events in `first` as the state of the counter's prior, the value towards which its mean is smoothed.
+ * `out` gets a copy of that state. */
 static enum status learn_prior(struct counting x, struct counter_first_events *first, struct buffer *out,
                                struct error *err)
 {
@@ -200,9 +202,9 @@ static enum status learn_prior(struct counting x, struct counter_first_events *f
     return is_same ? ST_OK : counting_put(x, key, ROLE_OWN, (struct text){out->text, out->n}, err);
 }
 
-/* Counts a set of rows in one layer of groups (parts.h). The top layer gives the rows their values, and the others
- * take their events. A state that is kept aside after a jump in time (wrong_times.c) takes the events too, so that a
- * group loses nothing if it returns to it. */
+/* Counts a set of rows in one layer of group states (parts.h). In the top layer, that of the current delivery, the
+ * rows only get their values. In the others, their events are added to the states. A state that was kept aside after
+ * a jump in time (wrong_times.c) gets the events too, so that nothing is missing if the group returns to it. */
 static enum status run_set(struct followed_counts *c, struct counting x, const struct divided_set *d, struct text prior,
                            double horizon, struct error *err)
 {
@@ -297,7 +299,7 @@ enum status followed_counts_begin(struct followed_counts *c, const struct buffer
     if (!c->ended_bytes) clear_layer(c, &c->ended);
     if (changes.n > c->ended_bytes) {
         const struct text more = {changes.s + c->ended_bytes, changes.n - c->ended_bytes};
-        c->ended_bytes = 0; /* after a failure, c->ended is rebuilt */
+        c->ended_bytes = 0; /* if this fails, the next call rebuilds c->ended from the start */
         TRY(count_changes(c, &c->ended, more, err));
         c->ended_bytes = changes.n;
     }

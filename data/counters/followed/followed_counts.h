@@ -1,22 +1,20 @@
-/* The counters of a log that is followed: the states of their groups (data/counters/arithmetic/), from
- * one *delivery* to the next. If the deliveries come in the order of time, every row gets the value
- * that it has in the finished log.
+/* Keeps the counters of a followed log: the states of their groups (data/counters/arithmetic/), from one *delivery*
+ * to the next. If the deliveries come in the order of time, every row gets the same value as if the whole log were
+ * counted at once.
  *
- * Counting has two stages, because a pass may be set aside after it has been parsed.
- * followed_counts_begin() works out a delivery's values without changing the counts, and
- * followed_counts_commit() adds the deliveries of a pass once it is known to be trained on.
+ * Counting has two stages, because the guard may set a pass aside after it has been parsed. followed_counts_begin()
+ * computes a delivery's values without changing the counts. followed_counts_commit() adds the deliveries of a pass
+ * once it is certain to be trained on.
  *
- * After a hot start, they go on from data.counter_past (eras.c).
+ * After a hot start, the counters continue from the earlier runs' states in data.counter_past (eras.c). A row with a
+ * wrong time neither stops its group from counting nor resets it (wrong_times.c).
  *
- * A wrong time neither freezes nor empties a group (wrong_times.c).
+ * A group is forgotten well after its gap, window or half-life has made its state irrelevant, so no value changes.
+ * When the groups exceed data.join_memory, those whose last event is oldest are forgotten too. Both depend only on
+ * what has been committed. The work for a delivery grows with its rows, and not with the number of groups.
  *
- * Groups are forgotten when they are well past their gap, window or half-life, which changes no
- * value. Beyond data.join_memory, those that had an event least recently are forgotten too. Both
- * depend only on what has been committed. The work for a delivery follows its rows, and not the
- * number of groups.
- *
- * followed_counts_commit(), followed_counts_load() and followed_counts_erase() need the object to themselves. One thread may
- * save and visit while another begins deliveries. Any number of threads may call followed_counts_find(). */
+ * followed_counts_commit(), followed_counts_load() and followed_counts_erase() need the object to themselves. One
+ * thread may save and visit while another begins deliveries. Any number of threads may call followed_counts_find(). */
 #ifndef MTPS_DATA_COUNTERS_FOLLOWED_FOLLOWED_COUNTS_H
 #define MTPS_DATA_COUNTERS_FOLLOWED_FOLLOWED_COUNTS_H
 
@@ -30,12 +28,14 @@ void followed_counts_destroy(struct followed_counts *c);
 
 /* ---- counting ---- */
 
-/* Appends a row to a set of one counter's rows (data/counters/arithmetic/rows.h). */
+/* Appends what one counter has read of a row, its group, time and event, as a record to `set`
+ * (data/counters/arithmetic/rows.h). `tag` identifies the row to the caller. */
 void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter_row *row, uint64_t tag,
                              struct buffer *set);
 
-/* Computes the counter values of a delivery, without committing it. rows[data->n_counters] has each counter's set of
- * rows. `changes` has what followed_counts_end() has appended since the last commit. */
+/* Computes the counter values of a delivery's rows, without changing the committed counts. rows[data->n_counters]
+ * has each counter's set of rows. `changes` has the deliveries that were read since the last commit, as
+ * followed_counts_end() has appended them; the new rows see their events too. */
 enum status followed_counts_begin(struct followed_counts *c, const struct buffer *rows, struct text changes,
                                   struct error *err) MUST_USE;
 /* Returns a counter's value for a row of the current delivery, by the row's time and its group's key, which also
@@ -47,8 +47,9 @@ struct counter_value followed_counts_find(const struct followed_counts *c, uint6
 enum status followed_counts_end(const struct data_cfg *data, const struct buffer *rows, struct buffer *changes,
                                 struct error *err) MUST_USE;
 
-/* Adds the rows of a pass to the counters. `changes` is from followed_counts_end(), or empty if the pass is set
- * aside. Rows for a counter whose definition has changed since are ignored. ST_DATA if they are damaged. */
+/* Adds the rows of a pass to the counters for good. `changes` has those rows, from followed_counts_end(), or is
+ * empty if the guard has set the pass aside. Rows that were recorded for a counter whose settings have changed since
+ * are ignored. ST_DATA if `changes` is damaged. */
 enum status followed_counts_commit(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
 /* Like followed_counts_commit(), for passes that the guard has set aside, and that are accepted later. */
 enum status followed_counts_commit_accepted(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;

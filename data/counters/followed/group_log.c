@@ -44,7 +44,7 @@ void group_log_clear(struct group_log *l)
 
 uint64_t group_log_memory(const struct group_log *l)
 {
-    /* live_bytes includes each record's whole header, of which only the key counts. */
+    /* live_bytes includes each record's whole header, but only the key in it counts against the memory limit. */
     uint64_t headers = l->n_groups * sizeof(struct group_record);
     uint64_t keys = l->n_groups * sizeof(uint64_t);
     return l->live_bytes - headers + keys;
@@ -162,7 +162,8 @@ enum status group_log_compact(struct group_log *l, struct error *err)
 enum status group_log_tidy(struct group_log *l, struct error *err)
 {
     size_t waste = l->size - l->live_bytes;
-    /* Records of removed groups that must be kept are no reason to compact again and again. */
+    /* The log must also have grown since its last compaction. Records of removals may have to be kept, so they still
+     * count as waste afterwards, and would trigger one compaction after another. */
     bool has_grown = l->size - l->compacted > l->compacted / 4;
     bool is_due = waste > LEAST_TIDIED && waste > l->size / 3 && has_grown;
     return is_due ? group_log_compact(l, err) : ST_OK;

@@ -30,8 +30,8 @@ static inline struct text group_record_bytes(const struct group_record *r)
 /* Bookmarks in the log: offsets of records, which the caller moves and compaction adjusts. */
 enum group_place {
     PLACE_OLDEST,  /* no live record lies before this offset */
-    PLACE_SWEEP,   /* where the search for expired groups goes on */
-    PLACE_CHANGES, /* compaction keeps the records that remove a group from here on, if the log `keeps_removals` */
+    PLACE_SWEEP,   /* where the incremental search for expired groups continues */
+    PLACE_CHANGES, /* from here on, compaction keeps records of removals, if `keeps_removals` is set */
     GROUP_PLACES
 };
 
@@ -52,8 +52,8 @@ void group_log_close(struct group_log *l);
 /* Forgets all groups and keeps the memory. */
 void group_log_clear(struct group_log *l);
 
-/* Returns the bytes that the groups count against data.join_memory: their keys and their states. A group of a plain
- * count then has the 48 bytes that it has had in all releases. */
+/* Returns the bytes that the groups count against the limit data.join_memory: their keys and their states, without
+ * the records' headers. A group of a plain count so takes 48 bytes, as in all earlier releases. */
 uint64_t group_log_memory(const struct group_log *l);
 
 /* Returns the last record with this key, or NULL. It has no bytes if the group was removed. It is valid until the
@@ -67,7 +67,7 @@ const struct group_record *group_log_next(const struct group_log *l, uint64_t *a
 enum status group_log_put(struct group_log *l, uint64_t key, size_t owner, struct text bytes,
                           struct error *err) MUST_USE;
 
-/* Drops the records that have been replaced. */
+/* Compacts the log: drops each record that a later one with the same key has replaced. */
 enum status group_log_compact(struct group_log *l, struct error *err) MUST_USE;
 /* Compacts the log once replaced records take a third of it. The cost for each change is then constant. */
 enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
@@ -77,9 +77,9 @@ enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
 void group_log_mirror(struct group_log *l, struct buffer *copy);
 
 enum { GROUP_DROPPED = UINT16_MAX };
-/* Fills an empty log from a copy that group_log_mirror() has made, and restores its bookmarks from `places`. A
- * record whose `owner` tag is i gets the tag owners[i] of n, or is left out if that is GROUP_DROPPED. ST_DATA if the
- * copy is damaged. */
+/* Fills an empty log from a copy that group_log_mirror() has made, and restores its bookmarks (enum group_place)
+ * from `places`. owners[n] translates the records' `owner` tags, such as counter numbers that have changed: tag i
+ * becomes owners[i], and GROUP_DROPPED leaves the record out. ST_DATA if the copy is damaged. */
 enum status group_log_load(struct group_log *l, struct text copy, const uint16_t *owners, size_t n,
                            const uint64_t places[GROUP_PLACES], struct error *err) MUST_USE;
 

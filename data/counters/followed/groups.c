@@ -1,5 +1,6 @@
-/* Forgets, visits and erases the committed groups. What is forgotten follows from the order of the
- * live groups in their log, so a job that resumes or replays forgets the same ones. */
+/* Forgets, visits and erases the committed group states of a followed job's counters. Which groups are forgotten
+ * depends only on their order in the log of changes (group_log.h), so a job that resumes or replays forgets the same
+ * ones. */
 #include <assert.h>
 #include <math.h>
 #include <stdlib.h>
@@ -35,7 +36,8 @@ static const struct group_record *next_group(const struct group_log *l, uint64_t
     return r;
 }
 
-/* Stores a copy of a record's state under `key`. That group then counts as the most recently seen. */
+/* Stores a copy of the counter state in record `r` as the own state of the group `key`. That group then counts as
+ * the most recently seen. */
 static enum status put_copy(struct followed_counts *c, const struct group_record *r, uint64_t key, struct error *err)
 {
     char *copy = mem_array(r->size, 1);
@@ -49,8 +51,8 @@ static enum status put_copy(struct followed_counts *c, const struct group_record
 
 /* ---- forgetting ---- */
 
-/* Whether a group can be forgotten. It stays for one more gap or window, so that rows which are late by less find
- * it. */
+/* Whether a group's state has expired and can be forgotten. It is kept for one more `gap` or `window` after it stops
+ * mattering, so that rows which arrive late by less than that still find it. */
 static bool has_expired(const struct followed_counts *c, const struct group_record *r)
 {
     const struct counter_cfg *cfg = cfg_of(c, r);
@@ -60,9 +62,9 @@ static bool has_expired(const struct followed_counts *c, const struct group_reco
     return expiry + fmax(cfg->gap, cfg->window) < times->present;
 }
 
-/* Restores a group's state that was kept aside when the log jumped back in time (wrong_times.c), once the log has
- * reached that state's time again. The group's next row would do so too, but published versions must have the state
- * that training would use. */
+/* Restores a group's state that was kept aside when the log jumped back in time (wrong_times.c), if the log has
+ * reached that state's time again. Training would restore it anyway at the group's next row. It is done without
+ * waiting for one, so that published versions have the state that training would use. */
 static enum status unpark_if_due(struct followed_counts *c, const struct group_record *r, struct error *err)
 {
     const struct group_record parked = *r;

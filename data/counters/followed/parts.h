@@ -1,4 +1,4 @@
-/* What the files of the counts (followed_counts.h) share.
+/* Internal declarations of a followed job's counters (followed_counts.h), which these files implement:
  *
  *   followed_counts.c   deliveries: their values, their changes, committing
  *   wrong_times.c       each counter's clock, and groups whose time was wrong
@@ -6,8 +6,8 @@
  *   groups.c            forgetting, visiting and erasing the committed groups
  *   stored.c            saving and loading
  *
- * Groups lie in three *layers*, and the highest one that has a key decides. The lowest has what is
- * committed, the next the deliveries that have ended since, and the top one the delivery that is
+ * The groups' states lie in three *layers*, and a lookup takes the highest one that has the group. The lowest
+ * has what is committed, the next the deliveries that have been read since, and the top one the delivery that is
  * being read. A delivery is counted by the same steps in any layer. */
 #ifndef MTPS_DATA_COUNTERS_FOLLOWED_PARTS_H
 #define MTPS_DATA_COUNTERS_FOLLOWED_PARTS_H
@@ -22,9 +22,9 @@
 /* What time it is for one counter, by its own `time`. Checkpoints store it. */
 struct counter_times {
     struct log_clock clock;
-    double folded;  /* no group's totals include an event after this time; NaN at first */
-    double present; /* a time that both the clock and the last delivery have reached; or NaN */
-    double until;   /* the result of followed_counts_until() */
+    double folded;  /* the latest time up to which any group's events were folded into totals; NaN at first */
+    double present; /* a safe "now" for expiry: both the clock and the last delivery have reached it; or NaN */
+    double until;   /* the time of the latest counted row, ignoring wrong times; NaN if there is none */
     uint32_t has_parked;
     uint32_t era; /* how many stored snapshots of earlier runs the counter continues from */
 };
@@ -56,26 +56,28 @@ struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
     uint64_t *definitions; /* [data->n_counters] */
-    /* [data->n_counters] The counter_definition() under which each counter's stored groups are loaded. One that
-     * differs from `definitions` is reset after the counter's first delivery. */
+    /* [data->n_counters] For each counter, the counter_definition(), or hash of its settings, under which its groups
+     * were stored. It differs from `definitions` if a changed counter continues an earlier one, and is set equal
+     * after that counter's first delivery. */
     uint64_t *loaded_definitions;
     struct loaded_past *pasts; /* [data->n_counters] */
     struct followed_layer committed, ended, current;
-    size_t ended_bytes;  /* how many bytes of the uncommitted changes have been applied to `ended` */
+    size_t ended_bytes;  /* how many bytes of the pass's recorded rows have been counted into `ended` */
     bool is_accepting;   /* followed_counts_commit_accepted() is at work */
     double said_full;    /* clock_seconds() at the last notice that memory is full */
     struct buffer saved; /* the copy of the committed groups that followed_counts_save() gives out */
 
-    /* The distinct keys and times of the delivery that is being read, and their values. */
+    /* The counter values of the delivery that is being read. `moments` numbers its distinct pairs of group key and
+     * time, and `values` has the value for each. */
     struct key_set moments;
     struct counted_value *values; /* [moments.n] */
     size_t max_values;
     struct buffer items;
 };
 
-/* Which of a group's states a record holds. Beside its own, a group may have a *parked* one, kept aside when the log
- * jumps back in time (wrong_times.c), and one for each earlier run whose rows are being read again (eras.c). Each
- * has its own key and group_record.owner. */
+/* The kinds of counter state that one group can have. ROLE_OWN is the normal one. ROLE_PARKED is kept aside when the
+ * log jumps back in time (wrong_times.c). The others serve rows that an earlier run has counted and that are read
+ * again, one for each such run (eras.c). Each is stored under its own key and group_record.owner. */
 enum state_role { ROLE_OWN, ROLE_PARKED, ROLE_FIRST_ERA, ROLE_SECOND_ERA };
 enum { OWNERS_PER_COUNTER = ROLE_FIRST_ERA + COUNTER_MOST_SNAPSHOTS };
 
@@ -105,16 +107,18 @@ static inline uint64_t followed_group_of(const struct group_record *r)
     return followed_key_in(followed_role_of(r), r->key);
 }
 
-/* One counter, and the layer of groups (committed, ended or current) in which it is being updated. */
+/* One counter, with the layer of group states that is being updated: the committed one, that of deliveries read but
+ * not yet committed, or that of the current delivery. */
 struct counting {
     const struct counter_cfg *cfg;
     size_t counter;
     struct followed_layer *layer;
 };
 
-/* Returns a group's counter state, which is valid until x.layer changes. It is empty if there is none. */
+/* Returns a group's counter state of this kind (`role`), from x.layer or else the layers below. It is empty if there
+ * is none, and valid until x.layer changes. */
 struct text counting_find(struct counting x, uint64_t key, enum state_role role);
-/* Sets a group's counter state in x.layer. An empty state removes it. */
+/* Sets a group's counter state of this kind (`role`) in x.layer. An empty state removes it. */
 enum status counting_put(struct counting x, uint64_t key, enum state_role role, struct text state,
                          struct error *err) MUST_USE;
 
@@ -122,49 +126,55 @@ enum status counting_put(struct counting x, uint64_t key, enum state_role role, 
 
 /* Returns the period that a set of rows covers, without stray times. */
 struct time_span followed_period(struct text set);
-/* Handles jumps in the log's time for the groups of a delivery: it moves states that lie in the future back, and
- * restores those whose time has come again. Call it before followed_advance(). */
+/* Adapts the states of a delivery's groups to jumps in the log's time. A state whose times now lie in the future is
+ * shifted back. A state that was kept aside at an earlier jump is restored once the log reaches its time again. Call
+ * it before followed_advance(). */
 enum status followed_follow_jumps(struct counting x, struct text set, struct time_span period,
                                   struct error *err) MUST_USE;
-/* Advances a counter's clock by a delivery, and returns the time up to which its events may be folded into the
- * totals. */
+/* Advances a counter's clock over a delivery's time span. Returns the time up to which events may be folded into the
+ * groups' totals: the end of the span, or the clock's time if the span lies too far ahead to be believed. */
 double followed_advance(struct counter_times *t, struct time_span period);
 
 /* ---- eras.c ---- */
 
-/* Whether the counter has passed all rows of data.counter_past. */
+/* Whether the log has moved past the last row that earlier runs have counted (data.counter_past), so that the
+ * counter no longer needs their stored states. */
 bool followed_is_beyond_past(const struct followed_counts *c, const struct counter_times *t);
 
-/* A set of rows, divided by which of a group's states counts them (enum state_role). A zeroed struct is empty. */
+/* A set of rows, split by the kind of group state (enum state_role) from which each row is counted. Usually all are
+ * in sets[ROLE_OWN]. A zeroed struct is empty. */
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
     struct counter_first_events first; /* the events from which the prior is learnt, with those that the rows add */
 };
 void divided_set_close(struct divided_set *d);
-/* Divides a set of rows by which of a group's states counts them (enum state_role), before it is counted. With its
- * first rows, a counter takes over the states of earlier runs (data.counter_past). The result lacks the events that
- * those have already, and may point into the set. */
+/* Prepares a set of rows for counting, by splitting it by the kind of group state (enum state_role) that each row
+ * needs. At a counter's first rows, it also loads the states of earlier runs (data.counter_past). Events that those
+ * states have already are dropped. The result may point into `set`. */
 enum status followed_divide(struct followed_counts *c, struct counting x, struct text set, struct divided_set *out,
                             struct error *err) MUST_USE;
 
 /* ---- groups.c ---- */
 
-/* Forgets expired groups, and those beyond the memory limit, after n_rows rows have been committed. */
+/* Forgets groups whose states have expired, and the least recently seen ones while memory is over its limit. Call it
+ * after committing n_rows rows, which sets how many groups are checked for expiry. */
 enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct error *err) MUST_USE;
 
 /* ---- the blocks of changes ---- */
 
-/* The head of the recorded rows of one delivery and counter. The changes of a pass are a series of such blocks. */
+/* The header of one counter's recorded rows of one delivery. The `changes` that a pass commits are a series of such
+ * headers, each followed by its rows. */
 struct followed_block {
     uint64_t definition;
-    uint64_t n_released; /* items in an old format (common/upgrade); if 0, `bytes` of row records follow */
+    uint64_t n_released; /* entries in an old release's format (common/upgrade); if 0, `bytes` of records follow */
     uint64_t bytes;
     double unused;
 };
 typedef enum status followed_block_reader(struct followed_counts *c, struct counting x, bool is_released,
                                           struct text contents, struct error *err);
-/* Calls `read` with this layer for each block of a pass's changes whose counter is still configured. */
+/* Goes through the recorded rows of a pass, one block for each delivery and counter, and calls `read` for each block
+ * with this layer. Blocks of counters that are no longer configured are skipped. */
 enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer, struct text blocks,
                                  size_t released_size, followed_block_reader *read, struct error *err) MUST_USE;
 enum status followed_damaged(struct error *err);
