@@ -8,7 +8,8 @@
 
 #include "common/base/partition.h"
 
-/* Assigns lanes to workers. It holds each worker's proportion, so it fits any number of lanes. */
+/* Assigns lanes to workers. It stores each worker's proportion of the lanes, and not lane numbers, so one table
+ * serves for any number of lanes. */
 struct lane_table {
     size_t n_workers;
     /* [n_workers + 1], borrowed: before[w] is the sum of the proportions of workers 0 to w - 1. The last is above 0.

@@ -17,8 +17,9 @@ void log_cause_of_error(const struct error *err, const char *text);
 /* With MTPS_CAUSES=json, writes the JSON line that names the cause of a message that is no error. `text` is the
  * message, or its end. */
 void log_cause(const char *cause, const char *subject, const char *text);
-/* Marks advice in a coming log message that suits only the command line, and returns `text`. The Python package
- * replaces it by the advice of the same name in serve/python/mtps/advice.py. */
+/* Labels a piece of advice in the next log message that makes sense only on the command line, such as an option to
+ * add. Returns `text`. The Python package replaces that text by its own advice of the same `name`
+ * (serve/python/mtps/advice.py). */
 const char *log_remedy(const char *name, const char *text);
 
 #endif

@@ -1,5 +1,6 @@
-/* The clock follows one *track*: a series of deliveries whose times follow each other. A time that is far from it
- * begins or continues a *rival* track. A rival that lasts while the clock stands still becomes the clock's track. */
+/* The clock follows one *track*: a series of deliveries, each with a time close to that of the one before. A
+ * delivery whose time is far from that track begins or continues another, a *rival*. If a rival keeps advancing
+ * while the clock's own track gets no deliveries, the log has really jumped, and the clock switches to the rival. */
 #include "common/base/log_clock.h"
 
 #include <assert.h>
@@ -14,7 +15,7 @@ enum {
     LEAST_REACH_S = 2 * HOUR_S,
     PACES_IN_REACH = 3,
     PACES_REMEMBERED = 8,
-    WITNESSES = 3, /* deliveries whose times must agree before they are trusted */
+    WITNESSES = 3, /* a time is trusted once so many deliveries have agreed on it */
     /* When the times in a log jump, the clock follows only after the new times have advanced by 1 / PARTS_OF_JUMP of
      * the jump's length. That wait is at least LEAST_PROOF_S and at most MOST_PROOF_S. */
     PARTS_OF_JUMP = 8,
@@ -105,8 +106,8 @@ static bool continues(const struct log_clock *c, const struct time_track *rival,
     return rival->steps && same_side && step >= -reach && step <= fmax(reach, 2 * jump_to(c, rival));
 }
 
-/* Finds the series of far-off deliveries that the time continues, or begins a new one, and moves it to the front of
- * c->rivals. */
+/* For a delivery whose time is far from the clock, finds the series of such deliveries that it continues, or begins
+ * a new one. That series moves to the front of c->rivals. */
 static struct time_track *find_rival(struct log_clock *c, double time)
 {
     size_t i = LOG_CLOCK_RIVALS - 1;

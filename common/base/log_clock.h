@@ -27,9 +27,9 @@ static inline struct time_span time_spans_join(struct time_span a, struct time_s
 bool time_spans_share_half(struct time_span a, struct time_span b);
 
 void times_sort(double *times, size_t n);
-/* Returns the span that most of the sorted times lie in: their densest half, extended on both sides up to a gap that
- * is longer than that half, or than `slack`. Fewer than half of the times cannot move it far, however wrong they
- * are. */
+/* Returns the span of the sorted times without their outliers. It begins with the shortest interval that holds half
+ * of the times. That is extended on both sides, up to a gap that is longer than both this interval and `slack`. So a
+ * minority of wrong times cannot move it far. */
 struct time_span times_span(const double *sorted, size_t n, double slack);
 /* Returns the part of a span from times_span() in which the rows were logged, without a tail of late ones at either
  * end. It is the whole span if the times are few, or evenly spread. */
@@ -54,11 +54,12 @@ struct time_spans {
 
 /* ---- the clock ---- */
 
-/* A series of deliveries whose times follow each other. */
+/* A series of deliveries, each with a time close to that of the one before. `first` and `now` are its first and
+ * latest times. */
 struct time_track {
     double first, now;
     double pace;    /* the longest recent advance from one delivery to the next, in seconds */
-    uint64_t steps; /* the deliveries that have advanced this track; 0: the track is unused */
+    uint64_t steps; /* how many deliveries have advanced `now`; 0: the series is unused */
 };
 
 enum { LOG_CLOCK_RIVALS = 3 };
@@ -66,19 +67,19 @@ enum { LOG_CLOCK_RIVALS = 3 };
 /* The present time of a log. It is plain data, which checkpoints store. A zeroed clock has seen no delivery. */
 struct log_clock {
     struct time_track believed;
-    /* Series of deliveries whose times are far from the clock's, the most recently seen first. One that lasts
-     * becomes the clock. */
+    /* Recent series of deliveries whose times are far from the clock's, the most recently seen first. They may have
+     * wrong times, or the log may really have jumped. If one goes on for long enough, the clock switches to it. */
     struct time_track rivals[LOG_CLOCK_RIVALS];
-    double highest; /* the latest time that the clock has shown while log_clock_is_confirmed() */
-    /* A time for measuring ages. It advances with the clock, but never goes back, and does not count a period again
-     * after the clock has gone back. */
+    double highest; /* the latest time that the clock has ever shown while several deliveries agreed */
+    /* A monotonic time for measuring ages. It advances with the clock, but never goes back. After the clock has
+     * jumped back, the jump forward to where it was does not count as elapsed time. */
     double steady;
     double unbroken; /* the time up to which deliveries have come without a gap; for log_clock_follows_on() */
 };
 
 enum time_verdict {
     TIME_NEAR,
-    TIME_AHEAD, /* the time is far ahead of the clock, and has not moved it */
+    TIME_AHEAD, /* the time is far ahead of the clock, which ignores it for now */
     TIME_BEHIND,
     TIME_JUMPED /* times far from the clock have kept coming, and it now follows them */
 };

@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-/* Whether to warn of this subject now. It is false if an earlier call was true, and while the log
- * drops warnings, as it does when a job is tried out before it starts. */
+/* Returns true the first time that it is asked about a subject, so that the caller warns only once. It returns false
+ * while the log discards warnings, as during the dry run before a job starts. */
 bool log_once_is_due(const char *subject);
 
 #endif

@@ -29,8 +29,8 @@ void long_wait_change(struct long_wait *w, const char *what, ...) PRINTF_LIKE(2,
 /* Stops the warnings. Does nothing unless the wait has begun. */
 void long_wait_end(struct long_wait *w);
 
-/* Starts or stops warning of any call of os/file_calls.h that hangs, and of a memory limit that
- * makes the process read its own pages again and again. For the main thread. */
+/* Starts or stops a watchdog for the whole process. It warns if a file system call (os/file_calls.h) hangs, or if
+ * the process thrashes at its memory limit. Only the main thread may call this. */
 void long_wait_watch_files(bool on);
 
 #endif

@@ -62,8 +62,8 @@ static void run(void *arg, size_t thread)
     }
 }
 
-/* Runs a thread's iterations with a collection of warnings of its own, so that a warning for every row takes no
- * lock. */
+/* Runs one thread's iterations, and collects their warnings apart, to merge them at the end. A warning may come for
+ * every row, and would otherwise take a lock each time. */
 static void run_collecting(void *arg, size_t thread)
 {
     struct loop *l = arg;

@@ -7,7 +7,7 @@
 enum { PHASE_EVERY_S = 5 };
 
 struct phase {
-    const char *topic, *what; /* the words of the phase's log lines; borrowed */
+    const char *topic, *what; /* the log lines' topic, and the phase's description in them; borrowed */
     uint64_t total;           /* all of the work, in any unit; 0 keeps the phase silent */
     double began, told;
 };

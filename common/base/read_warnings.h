@@ -45,7 +45,7 @@ struct read_warnings {
     struct collected_warning *v;
     size_t n, capacity;
     bool failed; /* a warning was lost for lack of memory */
-    /* Says which paths' warnings are left out, or is NULL. Any thread may call it. */
+    /* A callback that returns true for a file whose warnings are to be dropped, or NULL. Any thread may call it. */
     bool (*ignores)(const void *arg, const char *path);
     const void *arg;
 };

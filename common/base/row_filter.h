@@ -10,8 +10,9 @@ struct row_filter { /* zeroed, it keeps every row */
     uint64_t min_count, min_step;
 };
 
-/* Returns the filter that keeps the embedding rows that have occurred min_count times, and within the last max_age
- * steps; 0 allows any age. `steps` includes those before a hot start. */
+/* Returns the filter that keeps an embedding row if its id has occurred at least min_count times, and at least once
+ * in the last max_age steps; 0 allows any age. `steps` is the current step, including those of earlier runs before a
+ * hot start. */
 static inline struct row_filter row_filter_at(uint64_t steps, uint64_t min_count, uint64_t max_age)
 {
     bool some_are_too_old = max_age && steps > max_age;

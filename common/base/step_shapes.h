@@ -34,7 +34,7 @@ const struct step_shape *step_shapes_at(const struct step_shapes *s, uint64_t st
 /* Returns the step since which the batch size, lanes and shuffle window have been as they are now. */
 uint64_t step_shapes_last_cut(const struct step_shapes *s);
 
-/* The rows of the steps [first, end), if all their batches are full. */
+/* Returns the number of data rows in the steps [first, end), assuming that all their batches are full. */
 uint64_t step_shapes_rows(const struct step_shapes *s, uint64_t first, uint64_t end);
 /* The number of steps, from `first` on, that so many rows take. */
 uint64_t step_shapes_steps(const struct step_shapes *s, uint64_t first, uint64_t rows);

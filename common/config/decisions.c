@@ -31,7 +31,7 @@ void decisions_put(const struct settings *s, struct decision d, const char *reas
 {
     char text[1024];
     va_list args;
-    if (!s->tree) return; /* the settings were not loaded, so they belong to no run */
+    if (!s->tree) return; /* settings that come from no file belong to no run */
     va_start(args, reason);
     vsnprintf(text, sizeof text, reason, args);
     va_end(args);

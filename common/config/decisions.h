@@ -27,7 +27,7 @@ struct decision {
     const char *key;       /* the key that overrides the decision, as --set takes it; NULL if none does */
     const char *of;        /* a task or feature, which replaces the * in `name` and `key` */
     const char *reason;    /* filled in by decisions_put() */
-    struct decision *next; /* filled in by decisions_put() */
+    struct decision *next; /* the next decision in the list; set by decisions_put() */
 };
 
 #define DECIDED_FLAG(value) .type = DECISION_FLAG, .flag = (value)

@@ -7,7 +7,7 @@
 #include "common/config/shape.h"
 
 struct large_batch {
-    size_t batch;          /* the large batch that some setting prevents; 0: none does */
+    size_t batch;          /* the batch size that `auto` would give if no setting prevented it; 0 if none does */
     struct buffer causes;  /* clauses that name the settings */
     struct buffer options; /* " --set KEY=VALUE" for each cause; together they give `batch` */
 };

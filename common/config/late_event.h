@@ -5,7 +5,8 @@
 
 #include "common/config/settings.h"
 
-/* The times of the events that can belong to a row, including both ends. */
+/* The interval of time in which an event must happen to belong to a row, as a purchase belongs to a click. It
+ * includes both ends. */
 struct event_window {
     double first, last;
 };

@@ -33,8 +33,8 @@ static const char *obstacle_of_model(const struct settings *s)
     return shape_why_fixed(s) ? "a smaller batch is untested with these optimisers" : NULL;
 }
 
-/* Names a setting that cuts the learning short after some steps, which would cover fewer rows with a smaller batch;
- * or NULL. */
+/* Looks for a setting, counted in steps, that ends or slows the learning, such as train.max_steps. With a smaller
+ * batch it would act after fewer rows. Returns a clause that names it, or NULL. */
 static const char *obstacle_of_steps(const struct settings *s, uint64_t steps)
 {
     const struct train_cfg *t = &s->train;
@@ -55,7 +55,8 @@ static uint64_t steps_of_run(const struct settings *s, uint64_t rows, size_t bat
     return (uint64_t)ceil(s->train.epochs * ceil((double)rows / (double)batch));
 }
 
-/* Names a phase of a hot start that is written in steps, and so prevents a smaller batch; or NULL. */
+/* Looks for a setting of the hot start that is counted in steps, and so would cover fewer rows with a smaller batch.
+ * Returns a clause that names it, or NULL. */
 static const char *obstacle_of_hot_start(const struct settings *s, uint64_t rows, size_t batch, size_t usual_batch)
 {
     enum { RUNS_OF_A_YEAR = 365 };

@@ -8,9 +8,10 @@
 
 #include "common/base/log.h"
 
-/* Whether the `where` of the training rows and of the test rows split one log by a hash, whoever wrote them. That
- * must include every such split of `mtps init` (serve/python/mtps/splits.py). Equal conditions only take a sample,
- * and conditions on dates suit other files too. */
+/* Whether the `where` of the training rows and that of the test rows split one log by a hash. This must recognise
+ * every such split that `mtps init` writes (serve/python/mtps/splits.py), and users' own too. Two equal conditions
+ * do not count, since they only take a sample. Conditions on dates do not either, since they make sense for other
+ * files too. */
 static bool are_split(const char *train, const char *eval)
 {
     if (!train || !eval || !strcmp(train, eval)) return false;

@@ -27,7 +27,8 @@ static size_t date_length(const char *text)
         part[n++] = strtol(text + at, NULL, 10);
         end = at + length;
     }
-    /* With only two numbers, as in 2024-03, only the month's leading zero shows that no subtraction is meant. */
+    /* Two numbers count as a date only if the month has a leading zero, as in 2024-03. 2024-11 may well be a
+     * subtraction. */
     if (n == 2) return sign != '.' && is_year(part[0]) && text[5] == '0' && is_day(part[1], 1) ? end : 0;
     if (is_year(part[0]) && is_day(part[1], part[2])) return end;
     return is_year(part[2]) && (is_day(part[0], part[1]) || is_day(part[1], part[0])) ? end : 0;

@@ -18,7 +18,8 @@ struct metric_example {
     float weight; /* above 0: the row counts as so many examples */
 };
 
-/* Weighted sums over all examples: of `of_example`, of the labels, and of 1. */
+/* The weighted sums over all examples from which a metric is computed: of its term for each example (`of_example`),
+ * of the labels, and of the weights themselves. */
 struct metric_totals {
     double sum, labels, weight;
 };
@@ -30,7 +31,7 @@ struct metric_entry {
     unsigned labels;       /* bits of enum loss_labels: tasks with such labels report the metric */
     bool needs_log_target; /* only tasks that learn log(1 + label) report the metric */
     enum metric_better better;
-    bool by_group;      /* a ranking task needs data.group for the metric */
+    bool by_group;      /* the metric is computed within groups, so a ranking task needs data.group */
     bool has_k;         /* the metric is reported as NAME@K, for each K of metrics.top_k */
     bool needs_classes; /* a metric by group is undefined unless every label is 0 or 1 */
 
@@ -53,7 +54,7 @@ extern const char *const metric_names[];
 size_t metric_find(const char *name);
 /* Whether a task with this loss reports the metric. */
 bool metric_fits(size_t metric, enum loss_kind loss);
-/* The value of a metric with `of_example`, which is NaN without examples. */
+/* Computes the final value of a metric that has `of_example` from its sums. NaN if there were no examples. */
 double metric_finish(size_t metric, struct metric_totals totals);
 
 #endif

@@ -16,7 +16,7 @@ enum { OPTIM_MAX_SLOTS = 2, OPTIMIZER_HELP_BYTES = 512 };
  * own `prepare` function sets what else its update reads. */
 struct optim {
     enum optimizer_kind kind;
-    float lr; /* adam: lr / (1 - beta1^t) */
+    float lr; /* the step's learning rate; for adam, divided by 1 - beta1^t */
     float eps;
     float batches; /* k, the base batches in the step */
     float rise;    /* adam: the factor by which a larger batch has raised lr */
@@ -29,9 +29,10 @@ struct optim {
 /* The help text and the keys that an optimiser has in one use: for the embedding tables and the wide part, or for
  * the network. */
 struct optimizer_use {
-    char help[OPTIMIZER_HELP_BYTES]; /* an array, so that the option table can point to it */
-    struct option_group keys;        /* fields of struct optimizer_cfg */
-    bool allows_auto_batch;          /* the optimiser's quality has been measured with raised batches */
+    char help
+        [OPTIMIZER_HELP_BYTES]; /* the help text; an array, so that its address is a constant for the option table */
+    struct option_group keys;   /* the optimiser's keys, which set fields of struct optimizer_cfg */
+    bool allows_auto_batch;     /* the optimiser's quality has been measured with raised batches */
 };
 
 struct optimizer_slot {
@@ -58,7 +59,7 @@ struct optimizer_entry {
     const struct optimizer_entry *rowwise_of;
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
-    bool counts_updates;  /* the state is valid only together with the number of updates */
+    bool counts_updates;  /* the state needs the number of updates, as Adam's bias correction does */
     bool raises_rate;     /* a raised batch multiplies lr by optim.rise, and train.rescale_beta2 applies */
     bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
 

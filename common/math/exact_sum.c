@@ -53,7 +53,8 @@ void exact_sum_add_product(struct exact_sum *s, double x, double y, uint32_t tim
     exact_sum_add(s, fma(x, y, -product), times);
 }
 
-/* The mantissas of each exponent are first added as integers. */
+/* For speed, the mantissas of all floats with the same exponent are first added as plain integers. Only those totals
+ * go into the exact sums. */
 void exact_sum_add_floats(struct exact_sum *sum, struct exact_sum *squares, const float *x, const uint32_t *times,
                           size_t n)
 {
@@ -101,7 +102,8 @@ double exact_sum_value(const struct exact_sum *s)
 
 double exact_sum_deviations(const struct exact_sum *sum, const struct exact_sum *squares, double n, double mean)
 {
-    /* squares - 2 mean sum + n mean^2, with the sum and the square as two doubles each */
+    /* Computes squares - 2 mean sum + n mean^2. The sum and mean^2 are each split into two doubles, so that no
+     * digits are lost. */
     struct exact_sum rest = *sum, total = *squares;
     double high = exact_sum_value(sum), square = mean * mean;
     exact_sum_add(&rest, -high, 1);

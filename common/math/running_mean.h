@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 enum {
-    /* For this many updates the running mean just copies the weight, which still moves too fast to be averaged. */
+    /* For the first so many updates, the mean just copies the weights, which still change too fast to be averaged. */
     RUNNING_MEAN_COPIES = 100,
     /* The count of updates stops here, where the mean spans about 1,000 updates. */
     RUNNING_MEAN_MOST = 10000

@@ -17,8 +17,8 @@ VECTOR_CLONES void tiny_flush_states(size_t n, const float *x, float *y)
     for (size_t i = 0; i < n; i++) y[i] = tiny_flush_state(x[i]);
 }
 
-/* Scoring calls this for every row that it reads, so the elements of the SIMD result are combined only after the
- * last row. It compares by a shift, which becomes vector code at any width. */
+/* Scoring calls this for every row that it reads, so it must be fast. The SIMD lanes of the result are combined only
+ * once, after the last row. It compares by subtracting and shifting, which the compiler can vectorise at any width. */
 VECTOR_CLONES bool tiny_in_rows(size_t n, size_t dim, const float *const *rows)
 {
     enum { LANES = 8 };

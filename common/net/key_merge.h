@@ -29,7 +29,7 @@ struct key_merge {
         size_t first, at, end;
         key_rank next; /* the key_rank of the key after `at`; hashed early, so that no comparison waits */
     } * lists;
-    key_rank *tree; /* [2 n] node i is the least of 2 i and 2 i + 1; list i is node n + i */
+    key_rank *tree; /* [2 n] a tournament: node i is the lesser of nodes 2 i and 2 i + 1; list i is leaf n + i */
 };
 
 /* The list that a key comes from, and its index there. */
@@ -87,7 +87,7 @@ ALWAYS_INLINE uint64_t key_merge_key(const struct key_merge *m)
     return (uint64_t)(m->tree[1] >> 32);
 }
 
-/* The first list that has the least key, or 0 at the end. */
+/* Returns the index of the first list that has the least key, or 0 once the merge has ended. */
 ALWAYS_INLINE size_t key_merge_list(const struct key_merge *m)
 {
     return (uint32_t)m->tree[1];

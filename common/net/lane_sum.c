@@ -1,6 +1,7 @@
-/* The lanes' gradients are added along a binary tree. The highest bit in which two lanes' numbers differ is the
- * level at which their subtrees meet. So a partial sum waits on a stack until the next term meets it at a higher
- * level than the previous one did. */
+/* Adds the lanes' gradients in the order of a fixed binary tree whose leaves are the lane numbers, so that the bits
+ * do not depend on who adds them. The subtrees of two lanes meet at the level of the highest bit in which their
+ * numbers differ. Partial sums wait on a stack. The current sum is added to the one on top if it meets that one at a
+ * lower level than it meets the next lane. */
 #include "common/net/lane_sum.h"
 
 #include <assert.h>
@@ -14,8 +15,8 @@ typedef float floats LOOSE_VECTOR_OF(VECTOR * sizeof(float));
 typedef float half LOOSE_VECTOR_OF(HALF * sizeof(float));
 typedef uint32_t words LOOSE_VECTOR_OF(VECTOR * sizeof(uint32_t));
 
-/* Rounds to bfloat16 if asked, as bfloat16_upper_of_number() does. A NaN that travelled as bf16, or that a sum made,
- * has no low bits, and so stays a NaN. */
+/* Rounds the floats to bfloat16 if `bf16` is set, as bfloat16_upper_of_number() does. NaN needs no special case: one
+ * that was sent as bf16, or that an addition has made, has zeros in its low bits, so rounding leaves it a NaN. */
 ALWAYS_INLINE void round_if(bool bf16, floats *x)
 {
     const words u = (words)*x;

@@ -19,7 +19,7 @@ struct link_spec {
     enum channel out, in;
     size_t n_tables, max_parts;
     const size_t *dim; /* [n_tables] */
-    bool copies;       /* if false, a message is borrowed until its reply arrives */
+    bool copies;       /* messages are copied when sent; if false, each must stay unchanged until its reply */
     bool bf16;
     struct threads *threads; /* the threads that share the copying of messages, or NULL */
 };

@@ -175,9 +175,9 @@ static enum status refuse_caller_with_mpi(long caller, struct error *err)
                       "remove the variables OMPI_*, PMI* and SLURM_* from its environment");
 }
 
-/* Refuses to reuse an MPI rank that an earlier process has had, such as the first command of a script, since Open
- * MPI 4 would abort. To detect that, each process leaves a file in the folder of mpirun's daemon, which removes it
- * at the end. */
+/* Fails if an earlier process has already used this MPI rank, as when mpirun starts a script that runs mtps twice.
+ * Open MPI 4 would abort then. To detect it, each process leaves a file in the folder of mpirun's daemon, which
+ * removes that folder at the end. */
 static enum status claim_rank(struct error *err)
 {
     const char *folder = getenv("PMIX_SERVER_TMPDIR"), *job = getenv("PMIX_NAMESPACE");

@@ -15,8 +15,8 @@
 enum status transport_outbox(struct transport *t, int peer, enum channel ch, size_t bytes, unsigned char **out,
                              struct error *err) MUST_USE;
 
-/* Adds to `c` the memory copies that pack a message into its send buffer, if that helps. *packed is where they
- * write, or NULL. */
+/* Queues in `c` the memory copies that pack a message into its send buffer, so that threads can share them, if that
+ * is worthwhile. *packed becomes that buffer, or NULL if the message will be packed only when it is sent. */
 enum status wire_pack_early(const struct wire_pieces *p, struct transport *t, struct inbox to, struct copies *c,
                             unsigned char **packed, struct error *err) MUST_USE;
 /* Sends a message to a peer. `packed` is what wire_pack_early() has given, or NULL. The memory copies which that

@@ -71,7 +71,7 @@ struct traffic {
     bool served;    /* the main thread was using the transport, so this thread did not poll */
 };
 
-/* The least time until the next poll, while messages are on their way. */
+/* Returns the least seconds between two polls while a message is being transferred or awaited. */
 static double busy_interval(const struct progress_thread *p, struct traffic last, double now)
 {
     if (p->prompt && !last.served && (last.moving || last.announced)) return PROMPT_INTERVAL;

@@ -13,7 +13,7 @@
 #include "common/base/hash.h"
 #include "common/net/wire.h"
 
-enum { SAME_KEYS_SLOTS = 1024 }; /* at most half of the slots are used; further lists are not shared */
+enum { SAME_KEYS_SLOTS = 1024 }; /* the size of the hash table; once it is half full, further lists are not matched */
 
 struct same_keys {
     size_t n_slots, n_used;

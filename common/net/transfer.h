@@ -8,15 +8,15 @@
 #include "common/net/transport.h"
 
 enum {
-    /* The bytes in flight between one rank and all its peers. Half of them keep a link of 10 Gbit/s busy for a round
-     * trip of 3 ms. */
+    /* The most bytes of a transfer that are in flight between one rank and all its peers. Half as many are enough to
+     * keep a link of 10 Gbit/s busy with a round trip of 3 ms. */
     TRANSFER_BYTES = 8 << 20,
     /* How many pieces of a large array may be in flight to one peer. A rank can buffer two messages of a peer, the
      * one that it reads and the next. So with two pieces a send never blocks on a rank that is itself waiting, which
      * could deadlock. */
     TRANSFER_WINDOW = 2,
-    /* The largest piece of an array for a peer on the same host, where there is no delay to hide. It stays in the
-     * cache. */
+    /* The largest piece of an array that is sent to a peer on the same host. There is no network latency to hide
+     * there, so pieces are small enough to stay in the processor's cache. */
     TRANSFER_NEAR_BYTES = 256 << 10
 };
 
@@ -37,7 +37,7 @@ enum dense_wanted {
     DENSE_SCORING
 };
 
-/* Waits until the last message to this peer and channel may be overwritten. */
+/* Waits until the last message to this peer and channel has left, so that its memory may be overwritten. */
 enum status transport_await_sent(struct transport *t, int peer, enum channel ch, struct error *err) MUST_USE;
 
 #endif

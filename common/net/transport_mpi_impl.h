@@ -55,7 +55,7 @@ struct mpi_inbox {
     size_t capacity;
     const unsigned char *data; /* the message: in head or in body */
     size_t bytes;
-    bool is_shared; /* data stands in a shared buffer of the sender */
+    bool is_shared; /* `data` points into the sender's shared memory */
     uint64_t buffer;
     MPI_Request *segments;
     size_t n_segments, max_segments;
@@ -79,17 +79,17 @@ struct mpi_transport {
     MPI_Comm comm;
     struct mpi_lane *lanes; /* [size * CHANNEL_ALL] */
     MPI_Request *heads;     /* [size * CHANNEL_ALL] receives of message heads, null where none is posted */
-    int *done;              /* [size * CHANNEL_ALL + 1] scratch of a poll */
-    MPI_Status *statuses;   /* scratch of a poll, as long as `done` */
+    int *done;              /* [size * CHANNEL_ALL + 1] the indices of completed requests, from MPI_Testsome() */
+    MPI_Status *statuses;   /* the statuses of those requests; as long as `done` */
     MPI_Request *tested;    /* the requests that a poll passes to MPI; as long as `done` */
     int *polled;            /* the indices of `lanes` in use, so that sleeping ranks do not slow a poll down */
     int n_polled;
     int *bodies; /* the indices of `lanes` whose messages' bodies are coming in */
     int n_bodies;
     long *pids;            /* [size] each rank's process id; 0 = on another host */
-    unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */
+    unsigned char *shares; /* [size] whether each rank can read this one's shared memory */
     struct wake wake;
-    int *wake_of;       /* [size] each rank's descriptor for wake_up(); -1 = none */
+    int *wake_of;       /* [size] the pipe that wakes each rank, for wake_up(); -1: none */
     uint64_t far_bytes; /* bytes received from ranks that share no memory with this one, as on other hosts */
     size_t far_step;    /* the bytes of the largest step message or reply from a rank without shared memory */
     bool woken;         /* remote messages come over sockets, and not RDMA, so each one wakes this rank */

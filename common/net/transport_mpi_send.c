@@ -64,7 +64,8 @@ static void cut(struct mpi_segmenter *c, const unsigned char *data, size_t bytes
     }
 }
 
-/* Cuts a message's pieces into segments. Those of fewer than `big` bytes are packed together first. */
+/* Cuts a message, given as pieces of memory, into the segments that MPI sends. Pieces of fewer than `big` bytes are
+ * first copied together into `packed`. */
 static void cut_pieces(struct mpi_segmenter *c, unsigned char *packed, const struct piece *v, size_t n, size_t big)
 {
     unsigned char *start = packed, *end = packed;

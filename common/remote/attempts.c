@@ -117,8 +117,9 @@ static enum status watch_upload(struct call *c, struct upload_process *u, struct
     return ST_OK;
 }
 
-/* Records how far an upload has come. Only an attempt that comes further than all before it restarts the time limit,
- * and allows remedies such as new access keys again. So a part that always fails still ends the upload. */
+/* Records an upload's progress. Progress beyond that of all earlier attempts restarts the time limit, and lets
+ * remedies such as new access keys be tried again. Repeating earlier progress does not, so an upload that always
+ * fails at the same part is given up in the end. */
 static void note_reach(struct call *c, struct upload_reach reach)
 {
     struct upload_reach *most = &c->furthest;
@@ -146,9 +147,9 @@ static enum status upload_large(struct call *c, struct rclone_reply *reply, stru
 
 /* ---- one attempt ---- */
 
-/* Makes rclone read the access keys again. It reads them only when it makes a client for a store, and keeps a client
- * that is in use for ever, so it must make new clients. Returns whether its keys may now be newer than those of a
- * request that started at `began`. */
+/* Makes rclone read the access keys again, by clearing its cache of clients. It reads keys only when it makes a
+ * client for a store, and would keep a busy client for ever. Returns whether its keys may now be newer than those of
+ * a request that started at `began`. */
 static bool renew_keys(double began)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

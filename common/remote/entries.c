@@ -130,7 +130,7 @@ const char *remote_parse_error(struct buffer *json)
     struct jsonin r;
     struct text key, message;
     if (!json->n) return "the request failed";
-    /* A failure in the middle of serving an object is plain text. */
+    /* rclone reports most failures as JSON, but one in the middle of sending an object as plain text. */
     if (!remote_is_json(json)) return json->text;
     jsonin_open(&r, json->text, json->n);
     jsonin_object(&r);

@@ -19,8 +19,9 @@ static const char *const configuration[] = {"CONFIG=", "CONFIG_", "PASSWORD_COMM
 static const char *const connection[] = {
     "CA_CERT=", "CLIENT_CERT=", "CLIENT_KEY=", "CLIENT_PASS=", "NO_CHECK_CERTIFICATE=",
     "TIMEOUT=", NULL};
-/* The prefixes of the back ends of rclone 1.73. A later one can be set up in rclone.conf, or with RCLONE_CONFIG_.
- * COPY_LINKS is an option of the local back end, which has no prefix. */
+/* The prefixes of the variables that configure each back end of rclone 1.73. A back end that a later rclone adds is
+ * not listed, but can be set up in rclone.conf, or with RCLONE_CONFIG_ variables. COPY_LINKS is an option of the
+ * local back end that has no prefix. */
 static const char *const back_ends[] = {
     "ALIAS_", "ARCHIVE_", "AZUREBLOB_", "AZUREFILES_", "B2_", "BOX_", "CACHE_", "CHUNKER_",
     "CLOUDINARY_", "COMBINE_", "COMPRESS_", "COPY_LINKS=", "CRYPT_", "DOI_", "DRIME_", "DRIVE_",

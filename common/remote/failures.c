@@ -113,8 +113,9 @@ static enum status explain_place(const struct remote_location *l, struct remote_
     return ST_OK;
 }
 
-/* Explains a refusal that old access keys can cause. ST_OK if the failure is none of those. An answer to HEAD has no
- * text, so there an expired token looks like a wrong setting. */
+/* Sets the error for a refusal that missing or expired access keys can cause. Returns ST_OK if the failure is of
+ * another kind. A reply to a HEAD request has no text, so there an expired token cannot be told from a wrong
+ * setting. */
 static enum status explain_keys(const struct remote_location *l, struct remote_failure f, struct error *err)
 {
     const char *keys = where_keys_are(l->parts.store);

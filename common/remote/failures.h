@@ -14,7 +14,7 @@ struct remote_failure {
 enum remote_cure {
     CURE_NONE,
     CURE_NEW_KEYS, /* rclone reads the keys again */
-    CURE_REPEAT    /* rclone may have learnt the bucket's region from the refusal */
+    CURE_REPEAT    /* just repeat the request: the refusal may have told rclone the bucket's region */
 };
 
 /* Classifies a failed request: gives a status of remote.h, its error, and what may cure it. With ST_IO, the error's

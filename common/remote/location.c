@@ -1,5 +1,6 @@
-/* rclone needs to be told to use a store's usual credentials. An option in a connection string
- * overrides rclone's variables, so each one is left out if the user has set its variable. */
+/* Translates an address into rclone's connection string. Its options tell rclone to use the store's usual
+ * credentials, which it does not by default. They would override rclone's environment variables, so each option is
+ * left out if the user has set its variable. */
 #include "common/remote/location.h"
 
 #include <assert.h>

@@ -91,7 +91,7 @@ static enum status call_on(const struct remote_location *l, const char *function
 /* ---- kinds of stores ---- */
 
 enum {
-    HAS_BUCKETS = 1,        /* the store has buckets; others have real folders, and show files while they are written */
+    HAS_BUCKETS = 1,        /* an object store with buckets; other stores have real folders, and show partial files */
     COMPUTES_CHECKSUMS = 2, /* the store reads a whole file for each checksum, as a disk or SFTP does */
     IS_ALL_OF_S3 = 4,       /* a path begins with the name of a bucket of S3 */
     ALL_TRAITS = 7

@@ -98,8 +98,8 @@ static enum upload_news read_statistics(struct upload_process *u, const char *te
     return UPLOAD_ADVANCED;
 }
 
-/* Gives up a multipart upload whose parts are lost. rclone would now begin the whole file again, without a pause and
- * with the old access keys. */
+/* Ends a multipart upload after rclone has discarded the parts sent so far. rclone itself would now begin the whole
+ * file again, without a pause and with the same access keys, which may be the cause. */
 static enum upload_news lose_parts(struct upload_process *u, const char *cause)
 {
     const char *end = strstr(cause, " - low level retry");

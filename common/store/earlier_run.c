@@ -211,7 +211,7 @@ bool earlier_run_last(const char *run_dir, char out[PATH_MAX])
 
 bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move, char out[PATH_MAX])
 {
-    enum { MOST_RUNS = 1000 }; /* after renames, the folders' earlier.txt may form a circle */
+    enum { MOST_RUNS = 1000 }; /* limits the search, since renamed folders can make the earlier.txt files a cycle */
     char run[PATH_MAX], place[PATH_MAX];
     struct error ignored;
     const char *part = below(run_dir, path);

@@ -16,7 +16,7 @@ struct pass_event {
     size_t lanes;
     bool accepted, aside;
     bool dropped;    /* a later rollback has dropped the pass */
-    bool configures; /* the pass is the first of a configuration that is not undone */
+    bool configures; /* the pass is the first with a new configuration, which no rollback has undone */
     /* The newest journal records about the pass, or NULL: its comparison with the served version, the guard's
      * finding, and its published version. */
     const struct journal_record *contest, *review, *version;
@@ -66,9 +66,9 @@ struct pass_event *history_find(const struct history *h, uint64_t pass);
 const struct pass_event *history_newest_learnt(const struct history *h);
 /* The first `erasure` record after record n, or NULL. */
 const struct journal_record *history_next_erasure(const struct history *h, uint64_t n);
-/* The text of the newest configuration that is not undone, or NULL if the journal has lost it. */
+/* Returns the text of the newest configuration that no rollback has undone, or NULL if the journal no longer has it. */
 const char *history_config(const struct history *h);
-/* The text of the newest configuration if a rollback has undone it, or NULL. */
+/* If a rollback has undone the newest configuration, returns its text; otherwise NULL. */
 const char *history_undone_config(const struct history *h);
 
 /* ---- files ---- */
@@ -113,7 +113,7 @@ enum status history_lacked_erasure(const struct history *h, struct ckpt *c, cons
 
 /* How the checkpoint differs from the model that the job serves. */
 enum ckpt_currency {
-    CKPT_CURRENT, /* also any checkpoint of a run that does not follow a log */
+    CKPT_CURRENT, /* it has the served model, or belongs to a run that follows no log */
     CKPT_HELD,    /* the guard has found its model unfit */
     CKPT_BEHIND,  /* since this checkpoint, the job has learnt more or has erased ids */
     CKPT_UNDONE   /* the checkpoint has learnt from passes that were rolled back */

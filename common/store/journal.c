@@ -351,7 +351,8 @@ enum status journal_rotate(struct journal *j, struct snapshot_record snapshot, u
     snapshot.last.n = 0;
     for (enum record_kind kind = 0; kind < N_RECORD_KINDS; kind++)
         if (j->last[kind]) last[snapshot.last.n++] = (struct newest_record){record_kind_name(kind), *j->last[kind]};
-    /* The snapshot omits the hashes of erased ids, which must go when their journal file does. */
+    /* The snapshot repeats the newest record of each kind, but without the hashes of erased ids. Those must
+     * disappear when their original journal file is deleted. */
     for (size_t i = 0; i < snapshot.last.n; i++)
         if (last[i].record.kind == RECORD_ERASURE) last[i].record.erasure.hashes.n = 0;
     uint64_t end = j->end;
@@ -362,7 +363,8 @@ enum status journal_rotate(struct journal *j, struct snapshot_record snapshot, u
     if (st == ST_OK) st = file_write_atomic(path, line.text, line.n, err);
     size_t bytes = line.n;
     buffer_close(&line);
-    /* The file may be there although it could not be synced, and would clash with the next record. */
+    /* After a failure the new file is removed. It may exist although it could not be synced, and would clash with
+     * the next record, which goes into the old file. */
     if (st != ST_OK) unlink(path);
     TRY(st);
     j->end = end;

@@ -20,9 +20,10 @@ enum { LOCK_SILENCE_S = 15 };
  * s, CephFS for 300 s, and NFS 3 until that host returns. */
 enum { LOCK_ORPHAN_WAIT_S = 360 };
 
-/* lock_take() locks a folder. It waits up to wait_s for a living job that has the lock to end; then ST_BUSY names
- * that job. Finding out that such a job is lost takes LOCK_SILENCE_S, and up to LOCK_ORPHAN_WAIT_S more while the
- * file system keeps its lock, whatever wait_s is. */
+/* lock_take() locks a folder. If a living job has the lock, it waits up to wait_s for that job to end, and then
+ * fails with ST_BUSY and the job's name. A holder that has died on another host takes longer, whatever wait_s is:
+ * LOCK_SILENCE_S to find out that it is dead, and up to LOCK_ORPHAN_WAIT_S more while the file system keeps its
+ * lock. */
 struct lock;
 enum status lock_take(const char *dir, double wait_s, struct lock **out, struct error *err) MUST_USE;
 /* Like lock_take(), with a lock file of another name than LOCK. A program that only locks that file is kept out too. */

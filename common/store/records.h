@@ -23,7 +23,7 @@ struct file_entry {
     bool complete; /* the file has no rows after these */
     struct file_range {
         uint64_t begin, first_row;
-    } range; /* the block of the file with the next row, so that earlier blocks need no parsing */
+    } range; /* where the block with the next unread row begins, so that a resume can seek there */
 };
 struct file_entries {
     struct file_entry *v;
@@ -50,7 +50,7 @@ struct side_version {
     uint64_t state; /* changes with the names, sizes or times of the side table's original files */
     uint64_t rows;
     bool open_line, folder_done;
-    double latest;             /* the time of its newest row; 0 if it is not dated */
+    double latest;             /* the time of the side table's newest row; 0 if its rows have no times */
     struct file_copies copies; /* one for each file, or none */
     /* Set if this version of the side table only adds a few new keys to an earlier version. `extends` is then that
      * version's side_watch_name(), and `extended_rows` its number of rows. Otherwise they are NULL and 0. */
@@ -64,8 +64,8 @@ struct event_batch {
     struct text_list files;
     struct file_entry file;
     uint64_t n;    /* the number of its events */
-    uint64_t used; /* the events that were joined to rows; in checkpoints only */
-    double last;   /* the time of the latest event */
+    uint64_t used; /* how many of its events were joined to rows; set only in checkpoints */
+    double last;   /* the time of the file's latest event */
     struct time_stretches stretches;
 };
 struct event_batches {
@@ -91,7 +91,7 @@ struct events_change {
 
 struct delivery_file {
     const char *path;
-    uint64_t from; /* the first row that is read */
+    uint64_t from; /* the first row of the file that belongs to the delivery */
     uint64_t end;  /* the rows that the file, which may grow, had when the delivery began; 0: unknown */
 };
 struct delivery_files {
@@ -165,8 +165,8 @@ struct start_record {
 struct pass_record {
     uint64_t number;
     uint64_t rows, bad_rows;
-    struct file_entries files; /* the pass's files, with those before them that had no rows */
-    uint64_t part;             /* the pass's index among those of its delivery */
+    struct file_entries files; /* the pass's files, and files without rows that came just before them */
+    uint64_t part;             /* a delivery may be split into several passes; this is the index among them */
     bool more;                 /* the delivery goes on in the next pass */
 
     struct join_changes joins;
@@ -178,12 +178,13 @@ struct pass_record {
 
     struct text_list new_ids;  /* features whose many unknown ids the guard took for new users or items */
     const char *rule;          /* the rule of the guard that the pass breaks, or NULL */
-    const char *aside;         /* why the pass is set aside, or NULL */
+    const char *aside;         /* why the guard has set the pass aside, or NULL */
     const char *finding;       /* what is wrong with the pass although it is learnt, or NULL */
     struct count_list accepts; /* earlier passes that were left out, and are learnt after this one */
 
     uint64_t lanes;
-    /* The configuration and its columns. Only the first pass of a configuration has them. */
+    /* The text of the configuration, and the data's columns. They are recorded only in the first pass after the
+     * configuration has changed. */
     const char *config;
     struct text_list columns;
 };
@@ -191,11 +192,11 @@ struct pass_record {
 /* Records that a data file is skipped, and not trained on, and why. */
 struct skip_record {
     const char *path, *why;
-    struct file_entries files; /* the files that count as read */
+    struct file_entries files; /* the skipped files, which count as read from now on */
     const char *copy_of; /* if the file is skipped as a duplicate, the existing file with the same text; or NULL */
 };
 
-/* From the time of this record on, a delivery waits for an event log. */
+/* Records that a delivery has begun to wait for the late events of an event log, at the time of this record. */
 struct wait_record {
     struct delivery_file first; /* the delivery's first file */
     double rows;                /* the timestamp of the delivery's last rows */
@@ -223,12 +224,13 @@ struct early_tables {
     size_t n;
 };
 
-/* Records that a version to be published has got its number. The version is written afterwards. */
+/* Records that a number has been assigned to a new published version. This record comes first, and the version is
+ * written afterwards. */
 struct version_record {
     uint64_t pass; /* the pass that led to the version; 0: none */
     uint64_t number, step;
     struct text_list withheld; /* the tasks that the version does not serve yet */
-    const char *job;           /* the job's id, which the versions name; NULL in older journals */
+    const char *job;           /* the job's id, which is stored in its versions; NULL in older journals */
     const char *replaces;      /* the id of the version that was being served, or NULL */
     uint64_t side_tables;      /* a hash of the version's side tables */
     uint64_t ranking;          /* a hash of the named scores; 0 without a retrieval task */
@@ -281,7 +283,7 @@ struct snapshot_record {
         struct newest_record *v;
         size_t n;
     } last;    /* the newest earlier record of each kind; journal_rotate() fills it in */
-    bool more; /* `files` goes on in the next record; the journal fills it in */
+    bool more; /* `files` continues in the next record; set by the journal */
 };
 
 enum record_kind {

@@ -46,7 +46,7 @@
 
 #define RUN_LOCK "LOCK"           /* keeps a second job out (lock.h) */
 #define RUN_FIRST_JOB ".job"      /* the Slurm job that began the run */
-#define RUN_FRESH ".fresh"        /* names the `mtps launch` that has already applied --fresh */
+#define RUN_FRESH ".fresh"        /* identifies the `mtps launch` that has applied --fresh, so its restarts resume */
 #define RUN_LEAVING ".leaving"    /* a run that --fresh is moving out (earlier_run.h) */
 #define RUN_EARLIER "earlier.txt" /* where --fresh has moved the earlier run */
 #define RUN_MIRROR "mirror.json"  /* which mirror has a copy (mirror/index.h) */

@@ -12,23 +12,25 @@ struct counter_released {
     uint64_t n;
     double last, value;
 };
-/* Appends a group's counter state of release 0.3.0 in today's form. The counter must pass counter_is_plain(). The
- * single values of `of` are not known, so a group with several has none of them until it gets a row. */
+/* Converts one group's counter state of release 0.3.0 to today's form, and appends it. The counter must pass
+ * counter_is_plain(). That release did not store the hashes of the separate `of` values, so a group with several of
+ * them lacks those until it gets a row. */
 void upgrade_counter_state(const struct counter_cfg *cfg, struct counter_released group, struct buffer *out);
 
 struct followed_counts;
 /* Loads a followed job's counters of release 0.3.0. That release stored all groups' states in one array, `head`. */
 enum status upgrade_load_counts(struct followed_counts *c, struct text head, struct error *err) MUST_USE;
 
-/* A counted row, as release 0.3.0 stored it among the changes to a counter. Those of one counter's block are in the
- * order of time. */
+/* One row in the recorded changes of a counter, as release 0.3.0 stored it. A counter's rows of one delivery are in
+ * the order of time. */
 struct released_row {
     uint64_t key;
     double time;
 };
 
 struct counting;
-/* Adds to a counter a block of struct released_row, as release 0.3.0 stored it. */
+/* Counts the rows that release 0.3.0 has recorded for one counter and delivery. `rows` is an array of struct
+ * released_row. */
 enum status upgrade_count_changes(struct counting x, struct text rows, struct error *err) MUST_USE;
 
 /* ---- releases up to 0.7.0 ---- */

@@ -16,8 +16,8 @@ enum status upgrade_version(struct arena *a, struct node *root, struct error *er
 /* Adds to a stored configuration the keys that its release did not write, with the values that give the same
  * behaviour today. That includes the keys of upgrade_version(). */
 enum status upgrade_stored(struct arena *a, struct node *root, struct error *err) MUST_USE;
-/* Where a default has changed, gives a key that the user's file `root` leaves out its value in `stored`, the
- * upgraded configuration of a checkpoint. is_same_run is false in a hot start. */
+/* Keeps a checkpoint's values for keys whose defaults have changed. Each such key that the user's file `root` leaves
+ * out gets its value from `stored`, the checkpoint's upgraded configuration. is_same_run is false in a hot start. */
 enum status upgrade_keep(struct arena *a, struct node *root, const struct node *stored, bool is_same_run,
                          struct error *err) MUST_USE;
 

@@ -1,4 +1,5 @@
-/* The conditions here describe the training of releases up to 0.13.0, so they do not follow later changes. */
+/* The conditions in this file reproduce how releases up to 0.13.0 read counters. Do not update them when today's
+ * training changes. */
 #include "common/upgrade/misread_counters.h"
 
 #include <string.h>

@@ -16,8 +16,8 @@ bool upgrade_is_cache_file(const char *name);
 /* A note that `mtps retrain` leaves in a run begins with a hash and a space. Returns a pointer to that space, or
  * NULL. In release 0.7.0 the hash was the output of cksum, two numbers with a space of their own between them. */
 const char *upgrade_end_of_hash(const char *note, size_t hash_length);
-/* Whether another build has made a run. The hash that `mtps retrain` has noted for it may then differ, even for the
- * same settings. */
+/* Whether a run was made by another build of mtps than this one. The hash of its settings that `mtps retrain` has
+ * noted may then differ from today's, even if the settings are the same. */
 bool upgrade_is_other_build(const char *stored, const char *own);
 
 #endif

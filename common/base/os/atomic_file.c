@@ -22,7 +22,7 @@ enum {
     /* How long a temporary file must stay unchanged to count as abandoned, if its writer's process cannot be seen
      * from here. */
     ABANDONED_S = 24 * 3600,
-    UNLOCKED_ABANDONED_S = 600, /* for temporary files of older releases, which did not lock them */
+    UNLOCKED_ABANDONED_S = 600, /* replaces ABANDONED_S for the files of older releases, which took no lock */
 };
 static const char ENDING[] = ".tmp", HEX[] = "0123456789abcdef";
 
@@ -179,7 +179,8 @@ static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
     if (!name->was_locked) return age_of(fd, dir) > UNLOCKED_ABANDONED_S;
     enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
-    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* the name tells no writer, so a free lock decides */
+    if (!name->holder && lock == FILE_LOCK_TAKEN)
+        return true; /* an older release's file, named without its writer: abandoned if not locked */
     enum holder_state state = holder_state(name->holder ? name->holder : "", lock);
     if (state == HOLDER_OUT_OF_SIGHT) return age_of(fd, dir) > ABANDONED_S;
     return state == HOLDER_GONE;

@@ -16,7 +16,7 @@
 struct child_stream {
     const char *path; /* a file to open; an output is created, or emptied */
     bool append;      /* the output at path is not emptied */
-    int fd;           /* if above 0, a descriptor in place of `path`; STDOUT_FILENO is the child's own */
+    int fd;           /* if above 0, a descriptor to use in place of `path`; STDOUT_FILENO: the child's stdout */
 };
 
 /* Describes a child process to start. Fields that are zero change nothing, but SIGPIPE always has its default

@@ -48,7 +48,8 @@ enum file_lock_result file_lock(int fd, enum file_lock_mode mode)
     enum file_lock_result second = by_fcntl(fd, mode);
     if (second == FILE_LOCK_TAKEN) return first;
     if (second == FILE_LOCK_UNSUPPORTED) return second;
-    /* Where flock() and fcntl() locks are one kind, as on SMB, our own flock() may be in the way. */
+    /* Releases our flock() lock and tries fcntl() again. On file systems that treat both as one kind of lock, such
+     * as SMB, the first may have blocked the second. */
     (void)flock(fd, LOCK_UN);
     return by_fcntl(fd, mode);
 }
@@ -56,7 +57,7 @@ enum file_lock_result file_lock(int fd, enum file_lock_mode mode)
 /* ---- holders ---- */
 
 struct holder {
-    uint32_t host; /* a hash of the host's name and boot id; equal values mean one kernel's locks */
+    uint32_t host; /* a hash of the host's name and boot id; processes with equal ones share a kernel */
     uint32_t pids; /* a hash of the boot id and the pid namespace; 0 if unknown */
     uint32_t pid;
     uint32_t born; /* the start time in ticks since the boot, because pids are used again */

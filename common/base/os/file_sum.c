@@ -13,7 +13,8 @@
 #include "common/base/phase.h"
 #include "common/base/smaller.h"
 
-/* A thread reads a range in order, so that the kernel reads ahead, and through a buffer that stays in its cache. */
+/* Each thread checksums RANGE_BYTES of the file at a time. It reads them in order, so that the kernel reads ahead,
+ * and in blocks of READ_BYTES, which stay in the processor's cache. */
 enum { READ_BYTES = 16 * FILE_SUM_PIECE, RANGE_BYTES = 32 * READ_BYTES };
 
 /* Sums the hashes of the pieces of FILE_SUM_PIECE bytes in `data`. `offset` is its position in the file, at the

@@ -39,8 +39,9 @@ static bool size_was_removed(void)
     return false;
 }
 
-/* Whether this process belongs to a Slurm batch script. Slurm names the step in the title of its daemon, and in the
- * control group, which a site cannot hide. */
+/* Whether this process belongs to a Slurm batch script, and not to a step of srun. It looks for "batch" in the
+ * process title of slurmstepd among its ancestors. If that process is hidden, it looks in the name of its own
+ * control group, which is always visible. */
 static bool is_in_batch_script(void)
 {
     char text[4096];

@@ -37,8 +37,8 @@ const struct launcher_start *launcher_start(void);
  * before any thread starts. MPI cannot be initialised afterwards. */
 void launcher_hide_from_children(void);
 
-/* These three functions return parts of launcher_start(). The size counts only the ranks of an MPI job, so it is 1
- * for LAUNCHER_COPY. */
+/* Return the launcher's kind, this process's rank and the number of ranks, as launcher_start() has them. The size
+ * counts only ranks of one MPI job, so it is 1 for processes that cannot talk to each other (LAUNCHER_COPY). */
 enum launcher_kind launcher_kind(void);
 long launcher_rank(void);
 long launcher_size(void);
@@ -64,8 +64,8 @@ char *launcher_command(void);
 
 /* The processes above this one, through any scripts. All numbers are 0 if mpirun is not among them. */
 struct launcher_ancestors {
-    long daemon;                     /* mpirun, or its daemon on this host */
-    long started;                    /* the daemon's child, which may be this process */
+    long daemon;  /* the pid of mpirun, or of its daemon on this host */
+    long started; /* the pid of the process that the daemon has started: this one, or a script above it */
     unsigned long long daemon_began; /* the daemon's start, in clock ticks since the boot */
 };
 struct launcher_ancestors launcher_ancestors(void);
@@ -76,8 +76,8 @@ struct launcher_host {
 };
 struct launcher_host launcher_host(void);
 
-/* The last process on this host that passes this rank's output on unchanged: mpirun or its daemon.
- * It is 0 if a script stands between them, or if mpirun tags or stores the output. */
+/* Returns the pid of mpirun, or of its daemon on this host, if that passes this rank's output on unchanged. It is 0
+ * if a script stands between them, or if mpirun tags or stores the output. */
 long launcher_forwarder(void);
 
 #endif

@@ -21,7 +21,7 @@ struct launcher {
     const char *rank, *size; /* names of variables; size is NULL if the launcher does not tell it */
     enum launcher_kind kind;
     enum condition condition;
-    bool connects; /* MPI can make one job of its processes */
+    bool connects; /* the launcher's processes can form one MPI job */
 };
 
 /* The known launchers. The first row that fits decides, so a launcher stands before those under which it may itself

@@ -22,7 +22,7 @@ enum slurm_place {
 struct launcher_facts {
     const char *const *environment; /* NAME=VALUE; ends with NULL */
     enum slurm_place place;
-    bool size_was_removed; /* a parent script's environment has the MPI job's size, which this process lacks */
+    bool size_was_removed; /* a parent script has unset the variable with the MPI job's size */
 };
 
 /* The variables that give the size of an MPI job. The list ends with NULL. */

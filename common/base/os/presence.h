@@ -15,7 +15,8 @@
 /* Whether this errno proves that a path does not exist. */
 bool presence_is_absent(int code);
 
-/* Test a path, and return false only if the file system has said so, never because a lookup failed. */
+/* Whether a path may exist, may be a folder, or may be the same file as another. Each returns false only if the file
+ * system has said no, and true if the lookup has failed. */
 bool presence_may_exist(const char *path);
 bool presence_may_be_dir(const char *path);
 bool presence_may_be_same(const char *a, const char *b);

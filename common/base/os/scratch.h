@@ -12,8 +12,8 @@
  * closed or the process is killed. ST_CANTCREATE leaves *fd at -1. */
 enum status scratch_open(const char *dir, int *fd, struct error *err) MUST_USE;
 
-/* Count the bytes in temporary files, whose peak `mtps plan` reports. A writer notes what it appends, and gives the
- * sum when it closes the file. */
+/* Keep track of the bytes in temporary files, whose peak `mtps plan` reports. A writer calls scratch_note_written()
+ * for each append. It passes the total to scratch_close(), which subtracts it again. */
 void scratch_note_written(uint64_t bytes);
 void scratch_close(int fd, uint64_t noted_bytes);
 uint64_t scratch_peak_bytes(void);

@@ -49,7 +49,8 @@ static bool is_on_own_disk(int fd)
     struct statfs fs;
     if (fstatfs(fd, &fs)) return false;
     const uint32_t type = (uint32_t)fs.f_type;
-    /* An overlay hides the type of what lies under it, but only a disk can list a file's blocks. */
+    /* An overlay file system, as in a container, does not tell what lies under it. So this asks for the file's
+     * blocks (FIEMAP), which only a disk can list. */
     if (type == OVERLAYFS_SUPER_MAGIC) return !ioctl(fd, FS_IOC_FIEMAP, &(struct fiemap){.fm_length = 1});
     return type == EXT4_SUPER_MAGIC || type == XFS || type == BTRFS_SUPER_MAGIC || type == F2FS_SUPER_MAGIC ||
            type == ZFS;

@@ -8,8 +8,9 @@
 
 enum { EXACT_DECIMALS = 12, MOST_DECIMALS = 54 };
 
-/* Rounds a magnitude below 1e9 to nine digits, of which *decimals stand behind the point. A float has 24 bits and
- * 5^12 has 28, so the product is exact up to 12 decimals. With more, it gives 0 where the rounding is in doubt. */
+/* Rounds a magnitude below 1e9 to nine significant digits, and returns them as an integer. *decimals of them stand
+ * behind the point. It multiplies by a power of ten, which is exact in a double up to 12 decimals: a float has 24
+ * bits, and 5^12 has 28. With more decimals, it returns 0 if the rounding is in doubt. */
 static uint32_t nine_digits(double magnitude, int *decimals)
 {
     static const double powers[MOST_DECIMALS + 1] = {

@@ -64,7 +64,8 @@ static size_t widest_cell(const struct text_table *t, size_t column)
     return widest;
 }
 
-/* Returns the width of the first column. Long names give way to the other columns, but keep a third of the line. */
+/* Returns the width of the first column, which has the rows' names. If the table is too wide, this column is
+ * narrowed first, but to no less than a third of the line. */
 static size_t width_of_names(const struct text_table *t, size_t width)
 {
     size_t names = widest_cell(t, 0), others = 0;
@@ -75,7 +76,8 @@ static size_t width_of_names(const struct text_table *t, size_t width)
 
 enum { MAX_BLOCK_COLUMNS = 64 };
 
-/* The columns that are printed side by side, if the whole table is too wide. The first has the rows' names. */
+/* One of the blocks into which a table that is too wide is split: the columns that are printed side by side. The
+ * first always has the rows' names. */
 struct column_block {
     size_t n;
     size_t column[MAX_BLOCK_COLUMNS], width[MAX_BLOCK_COLUMNS];

@@ -19,7 +19,8 @@ static enum status find_listed(struct settings *s, struct error *err)
     return ST_OK;
 }
 
-/* Finds the *decisive* tasks of data.negatives, whose labels make a row positive. Without sampling there are none. */
+/* Finds the tasks whose labels make a row positive, so that sampling negatives (data.negatives) never drops it. They
+ * are called *decisive*. Without sampling there are none. */
 static enum status check_negatives(struct settings *s, struct error *err)
 {
     struct negatives_cfg *c = &s->data.negatives;

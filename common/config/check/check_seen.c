@@ -1,5 +1,6 @@
-/* Finds the list counter of retrieve.seen, or adds the seen items. Afterwards the key has that
- * counter's name, or NULL if nothing counts as seen. */
+/* Chooses the counter that lists the items which each user has seen. It is the list counter that retrieve.seen
+ * names, or else one that is added here. Afterwards retrieve.seen has that counter's name, or is NULL if nothing
+ * counts as seen. */
 #include <string.h>
 
 #include "common/config/config.h"

@@ -9,7 +9,7 @@
 struct alignment {
     struct settings *s;
     bool *is_read;  /* [n_blocks] whether the current sequence reads the block */
-    size_t *groups; /* [n_counters] equal for the lists that are aligned with each other */
+    size_t *groups; /* [n_counters] a number that lists share if they are aligned with each other */
 };
 
 static bool is_kind(const struct block_cfg *b, const char *kind)

@@ -15,7 +15,7 @@ enum { MAX_SHOWN = 40 };
 struct argument_lexer {
     const char *at;
     char *to;  /* the argument being read */
-    char bad;  /* a character that only a shell understands */
+    char bad;  /* an unquoted character that needs a shell, such as |, if one was found */
     bool open; /* a quote is not closed */
 };
 

@@ -1,8 +1,9 @@
-/* The three conditions that split the rows: the `where` of data.train, data.eval and data.valid.
+/* Handles the three conditions that split the rows: the `where` of data.train, data.eval and data.valid.
  *
- * One that calls newest() is resolved on the data (data/prepared/read/newest.h). The tree then has
- * "WRITTEN #= RESOLVED", so a checkpoint or a bundle selects the same rows after the log has grown.
- * Rows are selected by the resolved text, and configurations are compared by the written one. */
+ * A condition may call newest() to select the latest rows. That is *resolved* on the data into a fixed condition
+ * (data/prepared/read/newest.h), so that a checkpoint or a bundle selects the same rows after the log has grown. The
+ * effective configuration then has both, as "WRITTEN #= RESOLVED". Rows are selected by the resolved text, and
+ * configurations are compared by the written one. */
 #ifndef MTPS_CONFIG_CHECK_SPLITS_H
 #define MTPS_CONFIG_CHECK_SPLITS_H
 

@@ -1,6 +1,7 @@
-/* A feature's `dim` is short for the `dim` of its table, so one value can be written in several places. Where they
- * disagree, the highest *layer* wins, as --set does over a file, and the others are removed. Values of one layer
- * that disagree stay, for check_features() to report. */
+/* Resolves conflicting embedding widths. A feature's `dim` is short for the `dim` of its table, so one width can be
+ * written in several places. If they disagree, the source with the highest precedence wins, such as --set over a
+ * file, and the other values are removed. If values of the same source disagree, they stay, and check_features()
+ * reports that. */
 #include "common/config/load/dims.h"
 
 #include <fnmatch.h>
@@ -121,7 +122,7 @@ static bool reads_table(struct arena *a, const struct node *feature, const char 
     return false;
 }
 
-/* Whether a feature reads the table, and has this key unless it is NULL. */
+/* Whether any feature reads the table. Unless `key` is NULL, only features that set this key count. */
 static bool has_reader(struct arena *a, const struct node *root, const char *table, const char *key)
 {
     const struct node *features = member(root, "features");

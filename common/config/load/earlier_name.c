@@ -4,7 +4,7 @@
 
 #include "common/config/config.h"
 
-/* The name behind "task/", or NULL. */
+/* Returns NAME for a text of the form "task/NAME", and otherwise NULL. */
 static const char *task_in(const struct node *text)
 {
     static const char prefix[] = "task/";

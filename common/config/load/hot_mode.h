@@ -10,7 +10,8 @@
 /* Chooses hot_start.mode for a new hot start. Call it after the other keys are inherited from `config`, the
  * checkpoint's configuration. */
 enum status hot_mode_choose(struct settings *s, const char *config, struct error *err) MUST_USE;
-/* Gives a run that goes on the hot_start.mode of its stored settings `then`, which may be NULL. */
+/* Makes a resumed run keep the hot_start.mode that it began with, from its stored settings `then`, which may be
+ * NULL. */
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* Whether the network of the checkpoint with the configuration `config` can be loaded into this model, and still

@@ -20,7 +20,7 @@
 #define HASH_BEGIN "hash(concat("
 #define HASH_END ")) % 1000000 < "
 #define FINDINGS "the data"      /* stands for a file's name in the origin of values that were inferred from the data */
-#define AS_NUMBER "%s_as_number" /* the second feature of a column that may hold ids or quantities */
+#define AS_NUMBER "%s_as_number" /* names an added feature that reads a column of possible ids as a quantity */
 enum { HASH_PARTS = 1000000 };
 
 static struct node *child(const struct node *map, const char *key)
@@ -270,7 +270,8 @@ enum status open_keys_note_newest(struct settings *s, const char *time, const ch
 struct filling {
     const struct settings *s;
     struct arena *arena;
-    const struct node *earlier, *found; /* the checkpoint's keys, and those inferred from the data; or NULL */
+    const struct node *earlier,
+        *found; /* the checkpoint's configuration, and the keys inferred from the data; or NULL */
     struct error *err;
 };
 
@@ -350,8 +351,8 @@ void open_keys_warn_of_kept(const struct settings *s)
 {
     const struct node *features = child(s->tree->found, "features");
     const struct node *tasks = child(s->tree->found, "tasks");
-    /* Warns only where the checkpoint has ids and the data suggests another kind. The reverse does no harm: a day
-     * with few rows may make numbers or lists look like ids. */
+    /* Warns only if the checkpoint reads a column as ids, and the new data suggests another kind. The reverse is no
+     * sign of a mistake: on a day with few rows, numbers or lists may well look like ids. */
     for (size_t i = 0; features && i < features->n; i++) {
         const char *name = node_get(features->items[i], "name")->text;
         const char *found = kind_of(features->items[i]);
@@ -505,8 +506,8 @@ static struct text find_hash(const struct node *root)
     return (struct text){0};
 }
 
-/* Writes the condition that selects this fraction of the rows for testing. *out stays NULL while nothing is known
- * about the rows. */
+/* Builds the `where` that selects this fraction of the rows for testing, by time or by a hash. *out stays NULL until
+ * the data or a checkpoint has shown how to split the rows. */
 static enum status share_condition(const struct filling *f, double share, const char **out)
 {
     *out = text_of(child(child(f->found, "data"), "newest"));

@@ -38,7 +38,8 @@ bool open_keys_has_decimal(const struct settings *s);
 /* Whether the key at this path was left out by the configuration file, and has been filled in from the data or a
  * checkpoint. */
 bool open_keys_is_found(const struct settings *s, const char *path);
-/* Where the configuration gives the test rows as a fraction, such as `holdout: 0.2`; or NULL. */
+/* If the configuration gives the test rows as a fraction, such as `holdout: 0.2`, returns the place in the file
+ * where it does; otherwise NULL. */
 const struct origin *open_keys_share(const struct settings *s);
 
 /* Notes the settings that were inferred from the data for a feature. `keys` is a mapping in flow-style YAML, such as
@@ -57,8 +58,8 @@ enum status open_keys_note_task(struct settings *s, const char *name, const char
  * checkpoint may still bring another loss. */
 enum status open_keys_note_message(struct settings *s, const char *task, const char *text, bool is_warning,
                                    struct error *err) MUST_USE;
-/* Notes that a hash chooses the test rows. `values` are arguments of concat(). Rows with the same values stay
- * together. */
+/* Records that the test rows are to be chosen by a hash of some columns, so that rows with the same values fall on
+ * the same side of the split. `values` lists those columns, as the arguments of concat(). */
 enum status open_keys_note_hash(struct settings *s, const char *values, struct error *err) MUST_USE;
 /* Notes that the newest rows are the test rows. `time` and `list`, which may be NULL, are the arguments of newest(). */
 enum status open_keys_note_newest(struct settings *s, const char *time, const char *list, struct error *err) MUST_USE;

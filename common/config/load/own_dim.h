@@ -17,9 +17,9 @@ enum { OWN_DIM_ADDED = 4 };
  * a task, or if `then` is NULL, it gets 0. */
 enum status own_dim_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
-/* Settles each task's own_dim for a hot start from the stored text `config`: old tasks keep theirs, also through
- * hot_start.rename, and new tasks get embeddings. This holds even if nothing is loaded, so that all modes train the
- * same model. */
+/* Settles each task's own_dim for a hot start, given the checkpoint's configuration `config`. Old tasks keep their
+ * width, even if hot_start.rename renames them, and new tasks get embeddings of their own. This holds even if no
+ * weights are loaded, so that every hot_start.mode trains the same model. */
 enum status own_dim_for_hot_start(struct settings *s, const char *config, struct error *err) MUST_USE;
 
 #endif

@@ -118,7 +118,8 @@ static enum status rewrite(const struct rewrite *w)
 {
     TRY(derived_assign(w->arena, w->root, fixed_changes, sizeof fixed_changes / sizeof *fixed_changes, w->err));
     struct node *model = node_get(w->root, "model");
-    /* Copies the main run's effective model.members, since a rule of rules.def may have reset the written number. */
+    /* Copies the ensemble's size from the main run's effective settings. The number that the user wrote may differ,
+     * because a rule of rules.def may have reset it. */
     if (w->main->model.members > 1) TRY(put(w, model, "members", config_node(w->main, "model.members")));
     TRY(copy_key(w, node_get(model, "bottom"), "layers"));
     TRY(copy_key(w, node_get(w->root, "train"), "epochs"));

@@ -14,7 +14,7 @@
 
 enum inheritance {
     INHERIT_RUN,    /* inherits from the same run: a resume, a replay, or scoring */
-    INHERIT_WEIGHTS /* inherits for a hot start, which has its own epochs and schedule */
+    INHERIT_WEIGHTS /* inherits for a hot start: all but the epochs and the schedule */
 };
 
 /* Loads the settings again, and fills some keys that the user's file leaves out from `config`, a checkpoint's stored

@@ -10,14 +10,15 @@
  * file. */
 enum status short_forms_expand(struct arena *a, struct node *layer, struct error *err) MUST_USE;
 
-/* Reads a task without a value, `like:`, as `like: {}`. Only a written null removes a task. */
+/* Turns a task that is written without a value, `like:`, into `like: {}`. YAML would read it as null, which removes
+ * a task; only an explicit `null` should do that. */
 enum status short_forms_keep_bare_tasks(struct arena *a, struct node *layer, struct error *err) MUST_USE;
 
 /* Adds the tasks' labels, the version and the data formats that follow from the configuration, once its files and
  * options are merged. */
 enum status short_forms_complete(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
-/* presets/model_sizes.c: adds the sizes that the model's type needs and the file leaves out. */
+/* Adds the default layer sizes that the model's type needs and the file leaves out (presets/model_sizes.c). */
 enum status model_sizes_add(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
 /* Refuses an expression with a constant that is valid, but that no user can have meant (constants.c). Values from

@@ -16,8 +16,8 @@ enum status vector_features_adapt(struct settings *s, struct node *root, struct 
  * second whether the named one has none. The data or a checkpoint may still make such a feature dense (open_keys.h). */
 bool vector_features_are_open(const struct settings *s);
 bool vector_feature_is_open(const struct settings *s, const char *name);
-/* Notes that the files of "train", "valid" or "eval" hold the feature's vectors themselves, as a column. The first
- * note counts. */
+/* Records that the data files of `source`, which is "train", "valid" or "eval", have the feature's vectors in a
+ * column of their own, and need no side table for them. Only the first such call for a feature counts. */
 enum status vector_feature_note_column(struct settings *s, const char *name, const char *source,
                                        struct error *err) MUST_USE;
 /* Decides for each feature of side table vectors without a written `kind` whether it looks them up by id or is

@@ -102,7 +102,8 @@ static bool is_replaced(const struct need_site *site)
     return is_in(site, site->command->scored) || scores_only_test_rows(site);
 }
 
-/* Whether the key's value names a file that the command line replaces by others. */
+/* Whether the key configures scored data, such as data.eval, that lists a file which the command line does not name.
+ * That file is then not read. */
 static bool names_other_files(const struct need_site *site)
 {
     const struct list_cfg *named = &site->command->files;
@@ -171,7 +172,8 @@ static bool takes(const struct node *own, const struct node *general)
     return !overrides(own, general, value_is_typed(general));
 }
 
-/* Whether some embedding table uses the key's value, which is an entry of `tables`. */
+/* Whether the key, an entry of `tables`, applies to any embedding table. That is in doubt only for tables.default,
+ * whose keys every table may override. */
 static bool some_table_takes(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -197,7 +199,8 @@ static bool has_shared_gate(const struct settings *s)
     return !preset_uses(&s->model, option_find(&option_task, "gate")) || s->model.expert_levels > 1;
 }
 
-/* Whether some task inherits the key, which is model.towers, model.gates, model.output or model.experts.own. */
+/* Whether some task uses the key, and does not override it with its own. The key is model.towers, model.gates,
+ * model.output or model.experts.own. */
 static bool some_task_takes(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -266,8 +269,8 @@ static bool is_only_wide(const struct settings *s, const struct feature_cfg *f, 
     return is_wide;
 }
 
-/* Whether anything but the blocks of model.type may give a feature embeddings, such as retrieval or a task's
- * own_dim. A hot start gives an added task its own embeddings. */
+/* Whether features may get embeddings from anything but the blocks of model.type, such as retrieval or a task's
+ * own_dim. `own_dim: auto` counts in a hot start, which gives an added task embeddings of its own. */
 static bool has_other_embeddings(const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks && !preset_lacks_embeddings(&s->model); k++)

@@ -24,7 +24,8 @@ struct place {
     struct option_effect effect;
 };
 
-/* A key that has a value. */
+/* A key of the configuration that is being checked for having an effect, with its value and its row in the option
+ * table. */
 struct key {
     const struct option *o;
     const struct node *map, *value;
@@ -174,8 +175,8 @@ static const char *name_of(const struct search *x, const struct key *list, size_
     return text ? text : "";
 }
 
-/* Looks for keys without effect in each element of a list of features, tasks or the like. The conditions of `tables`
- * are tested for each entry, because they concern only one of them. */
+/* Looks for keys without effect in each element of a list of features, tasks or the like. For `tables`, each entry
+ * is also tested as a whole, since one table may be without effect while the others are not. */
 static void visit_elements(struct search *x, const struct key *list)
 {
     for (size_t i = 0; i < list->value->n; i++) {

@@ -160,9 +160,9 @@ static bool is_id_feature(const struct settings *s, const char *name)
     return false;
 }
 
-/* Removes absent features from model.interactions, with a warning. `mtps init` lists id features there, and a user
- * who drops one edits only `features`. So a removed feature takes its products with it, as it does its entry of
- * `tables`. */
+/* Removes features that do not exist from model.interactions, with a warning instead of an error. `mtps init` lists
+ * id features there, and a user who drops one usually edits only `features`. Its entry in `tables` is tolerated in
+ * the same way. */
 static enum status drop_absent_interactions(struct settings *s, struct error *err)
 {
     const struct list_cfg written = s->model.interactions;

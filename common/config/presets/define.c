@@ -172,7 +172,8 @@ static enum status add_input(const struct writer *w, struct list_cfg except, con
     return add(w, (struct entry){"cross", "cross", options, .of = NAMES(w, "input")});
 }
 
-/* Adds the bottom network. A bottom without layers is its input. */
+/* Adds the input and the bottom network over it, and sets *x to the name of the result. A bottom without layers just
+ * passes its input on. */
 static enum status add_bottom(const struct writer *w, const char **x)
 {
     const struct mlp_cfg *mlp = &w->model->bottom;
@@ -233,8 +234,9 @@ static enum status add_pairs(const struct writer *w)
     return add(w, (struct entry){"interaction_pairs", "pairs", .of = features});
 }
 
-/* Makes each task's logit the block `network`, plus a weighted sum of the pairs' products. The weights start at 1:
- * embeddings start near 0, and with weights of 0 as well, neither would get a gradient. */
+/* Makes each task's logit the output of the block `network`, plus a weighted sum of the feature pairs' products if
+ * there is model.interactions. Those weights start at 1. The embeddings start near 0, so with weights of 0 neither
+ * they nor the weights would get a gradient. */
 static enum status set_logits(const struct writer *w, const char *network)
 {
     if (!has_interactions(w)) return set_outputs(w, NAMES(w, network));
@@ -297,7 +299,8 @@ static enum status add_level(const struct writer *w, struct level *l)
     return ST_OK;
 }
 
-/* Adds the levels of experts. Every level but the last has a shared gate, if shared experts are there to read it. */
+/* Adds the stacked levels of experts, and the towers over them. In PLE, each level but the last also has a shared
+ * gate, whose output the next level's shared experts read, if there are any. */
 static enum status add_levels(const struct writer *w, struct level l, size_t n_levels)
 {
     TRY(add_input(w, (struct list_cfg){0}, &l.task_input));
@@ -454,7 +457,8 @@ static enum status define_aitm(const struct writer *w)
     return set_logits(w, "head");
 }
 
-/* Completes the type `blocks`. The user's blocks are there already. */
+/* Defines the model type `blocks`. The user's own blocks have been added already, so this adds only a tower for each
+ * task that names no output. */
 static enum status define_blocks(const struct writer *w)
 {
     struct definition *d = w->out;

@@ -55,7 +55,7 @@ bool preset_needs_one_dim(const struct model_cfg *model);
 bool preset_lacks_cross(const struct model_cfg *model);
 /* Whether the type ignores model.interactions. */
 bool preset_lacks_interactions(const struct model_cfg *model);
-/* only[i]: nothing but the wide part of wide_deep reads feature i. */
+/* Sets (*only)[i] to whether feature i is read by nothing but the wide part of wide_deep. */
 enum status preset_wide_only(struct arena *a, const struct model_cfg *model, const struct preset_features *features,
                              bool **only, struct error *err) MUST_USE;
 /* Whether every logit of the model is just the similarity of a user's vector and an item's vector, as in two_tower.
@@ -74,7 +74,7 @@ enum status preset_check_features(const struct settings *s, const struct preset_
 /* check_wide.c: checks which features the two parts of wide_deep read. */
 enum status preset_check_wide(const struct settings *s, const struct preset_features *features,
                               struct error *err) MUST_USE;
-/* interactions.c: the features of model.interactions, in order of name. */
+/* Lists the features that model.interactions multiplies, sorted by name (interactions.c). */
 enum status preset_interactions(struct arena *a, const struct model_cfg *model, const struct preset_features *features,
                                 struct list_cfg *out, struct error *err) MUST_USE;
 /* Checks that two_tower has both the user's and the item's tower, with vectors of one width (check_sides.c). */

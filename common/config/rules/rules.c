@@ -26,8 +26,8 @@ static bool is_counted_list(const struct settings *s, const struct feature_cfg *
     return false;
 }
 
-/* Whether a task sets layers of its own. Otherwise it inherits the model's, so only the YAML tree shows the
- * difference, and not the settings. */
+/* Whether a task sets layers of its own, such as a tower. This looks at the YAML tree, because in the settings a
+ * task that sets none has a copy of the model's. */
 static bool has_own_layers(const struct settings *s, const struct task_cfg *t)
 {
     const struct node *written = node_get(config_node(s, "tasks"), t->name);
@@ -131,8 +131,8 @@ static bool set_owner(struct owner *o, const char *list, const char *name, struc
     return true;
 }
 
-/* Fills in `o` for the feature, task or the like with the index o->index in this scope. Returns false after the last
- * one. */
+/* Iterates over the things that a rule applies to, such as all features or all tasks: fills in `o` for number
+ * o->index in this scope. Returns false after the last one. */
 static bool find_owner(const struct check *c, enum scope scope, struct owner *o)
 {
     const size_t i = o->index;
@@ -169,8 +169,8 @@ static void put_label(const struct check *c, enum trait t, struct buffer *out)
         if (*label != '`') buffer_add(out, label, 1);
 }
 
-/* Returns where the configuration sets the key behind a trait. The file is NULL if the configuration does not have
- * it. */
+/* Returns where the configuration sets the key that a rule's condition `t` is about, for the error message. If that
+ * is not known, it returns the place of the feature, task or job. */
 static struct origin place_of(const struct check *c, enum trait t, const struct owner *o)
 {
     char key[64];
@@ -179,8 +179,9 @@ static struct origin place_of(const struct check *c, enum trait t, const struct 
     return config_node(c->s, key)->at;
 }
 
-/* Adds the rule's hint to the error. In a hot start, it suggests data.valid.files before data.valid.fraction,
- * because the checkpoint may have learnt the training rows. That cannot be checked here, where no rows are read. */
+/* Adds the rule's hint to the error. In a hot start, a hint that offers data.valid.fraction suggests
+ * data.valid.files first. Validation rows that are split off the training files may have been learnt by the
+ * checkpoint already, and that cannot be checked here, where no rows are read. */
 static enum status add_hint(const struct check *c, const struct rule *r)
 {
     const char *offer = strstr(r->hint, OFFER_FRACTION);

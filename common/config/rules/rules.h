@@ -17,8 +17,8 @@ enum trait {
     N_TRAITS
 };
 
-/* When a rule about incompatible settings is applied. Checkpoints and bundles are loaded too, so a new refusal at
- * RULES_LOADING can lock stored models out. */
+/* The moment at which a rule about incompatible settings is checked. The settings in checkpoints and bundles go
+ * through loading too, so a new rule at RULES_LOADING can make stored models unusable. */
 enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTING };
 
 /* What the caller knows about a job beyond its settings, for the rules of what does not go together. */
@@ -42,7 +42,7 @@ enum status rules_check_settings(const struct settings *s, struct error *err) MU
 /* A key that a training ignores because of another setting, by a rule of rules.def with the effect SKIPPED_WITH. */
 struct skipped_key {
     const struct node *value; /* the key's value, or NULL */
-    const char *text, *hint;  /* the text lasts only for the call */
+    const char *text, *hint;  /* the message and its hint; `text` is valid only during the callback */
 };
 typedef enum status skipped_key_fn(void *arg, const struct skipped_key *key);
 /* Calls `found` for each key that training ignores, until a call fails. */

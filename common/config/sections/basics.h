@@ -28,7 +28,7 @@ struct values_cfg {
     enum decimal_sign decimal; /* this and the later fields apply only to READ_NORMALIZED */
     enum date_order dates;
     bool hex_ids;          /* 12e4 is an id of its own, not 120000 */
-    bool typed;            /* numbers and timestamps of typed formats are ids by value, not by spelling */
+    bool typed;            /* in formats with types, like Parquet, equal numbers or times are the same id */
     bool matches_spelling; /* values match as text: `missing: -1` misses -1.0, and the id 17,0 is not 17 */
 };
 

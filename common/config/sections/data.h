@@ -45,15 +45,15 @@ enum slot_order { SLOT_NAME_FIRST, SLOT_VALUE_FIRST };
 
 struct feature_cfg;
 
-/* Turns each item of a list into a row (data/raw/convert/raw_items.h). In a side table, it gives the items'
- * statistics. */
+/* The settings of `items`, which explodes a list column: each of its items becomes a row of its own
+ * (data/raw/convert/raw_items.h). In a side table, those rows are aggregated into statistics for each item. */
 struct items_cfg {
     bool given;
-    const char *of, *split;        /* the column with the list, and the separator of its items */
-    const char *name;              /* the name of the new column that holds each row's item */
-    struct pairs_cfg in;           /* {NEW: LIST}: adds a column NEW, which is 1 if the column LIST has the item too */
-    const char *count;             /* side tables: the column with the number of rows, or NULL */
-    double smooth;                 /* side tables: the pseudo-rows with the overall rate that each key gets */
+    const char *of, *split; /* the column with the list, and the separator of its items */
+    const char *name;       /* the name of the new column that holds each row's item */
+    struct pairs_cfg in;    /* {NEW: LIST}: adds a column NEW, which is 1 if the column LIST has the item too */
+    const char *count;      /* side tables: the name of a new column that counts each item's rows; or NULL */
+    double smooth;          /* side tables: each item's `in` rates get so many pseudo-rows with the overall rate */
     const struct source_cfg *rows; /* the underlying source with the lists, while its items are read as rows */
 };
 
@@ -122,11 +122,11 @@ struct join_cfg {
     struct source_cfg source;
     struct list_cfg keys;           /* columns present in the main rows and in the side table */
     struct text_cfg key;            /* filled in: the names of the key columns, with ", " between them */
-    struct text_cfg as_of;          /* the time from which a row of the side table holds */
-    bool replaces;                  /* of several files with one key, the last gives the row */
+    struct text_cfg as_of;          /* gives the time from which a row of the side table is valid */
+    bool replaces;                  /* if several files have the same key, the row of the last file wins */
     bool never_hides, always_hides; /* older models: whether a row that fails `where` hides its key's earlier rows */
     struct events_cfg events;
-    const char *kept; /* [n_kept] list statistics stored with a model, in place of the files; or NULL */
+    const char *kept; /* [n_kept] the `items` statistics stored with a model, used instead of files; or NULL */
     size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */
 };
 
@@ -148,7 +148,7 @@ struct counter_cfg {
     enum counter_gives gives;
     struct text_cfg where, sum, mean, value;
     struct text_cfg once_per; /* repeats of this value count once */
-    size_t last;              /* length of a list */
+    size_t last;              /* a list counter keeps so many of the latest values */
     size_t others;            /* list without times: a training row gets so many of its group's values at random */
     double smooth, prior;     /* the smoothing and the prior of a mean */
     bool prior_from_log;
@@ -164,7 +164,7 @@ struct counter_cfg {
     struct origin at;
 };
 
-/* Whether a counter gives rows or seconds, with no other key but name, of, time and gap. */
+/* Whether a counter is a count or a number of seconds, and uses no keys but `name`, `of`, `time` and `gap`. */
 static inline bool counter_is_plain(const struct counter_cfg *c)
 {
     return c->kind == COUNTER_COUNT && c->gives != COUNTER_SESSION && !c->where.text && c->window == 0 &&
@@ -191,7 +191,7 @@ struct valid_cfg {
 
 struct slot_cfg {
     enum slot_order order;
-    const char *separator; /* between items of a row */
+    const char *separator; /* the text between the values of a row */
     struct list_cfg fixed; /* the names of the positional values that precede a row's slots */
 };
 
@@ -200,7 +200,7 @@ struct negatives_cfg {
     double keep;               /* the fraction of the files' negatives that training uses */
     double sampled;            /* the fraction of the log's negatives that the files hold */
     struct list_cfg tasks;     /* the tasks whose labels make a row positive; empty = all with bce */
-    struct sizes_cfg decisive; /* filled in: the indices of `tasks` */
+    struct sizes_cfg decisive; /* filled in: the indices of the tasks whose labels make a row positive */
 };
 
 struct data_cfg {
@@ -224,7 +224,7 @@ struct data_cfg {
     double bad_rows_max;              /* the limit of bad rows: a count, or a share if bad_rows_is_share */
     bool bad_rows_is_share;
     const char *cache;       /* folder of prepared files */
-    bool verify;             /* read raw files whole to see whether they have changed */
+    bool verify;             /* detect changed data files by reading them in full */
     uint64_t join_memory;    /* bytes that side tables may take */
     size_t dictionary_limit; /* distinct values of a one_hot feature that are counted at once */
     bool shuffle;            /* false: training rows come as the files have them */

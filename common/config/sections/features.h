@@ -24,9 +24,9 @@ struct transform_cfg {
 };
 enum { MAX_TRANSFORMS = 8 };
 
-/* One entry of `features:`. names holds more than one name, or patterns, for a
- * group (`names:`); numeric ranges (a0..17) are expanded already, globs (*, ?)
- * are expanded by schema_build() against the header. */
+/* One entry of `features`. With the key `names` it defines a group of features, and `names` then has several names
+ * or patterns. Ranges such as a0..17 are expanded already. Patterns with * or ? are matched against the data's
+ * columns later, by schema_build(). */
 struct feature_cfg {
     struct list_cfg names;
     bool is_group;
@@ -44,7 +44,7 @@ struct feature_cfg {
     enum pool pool;
     struct attention_cfg attention; /* the options of `pool: attention` */
     const char *table;              /* the embedding table's name; NULL = the feature's name */
-    size_t dim;                     /* the width of its table, copied into settings.tables; 0 = the table says */
+    size_t dim;                     /* the embedding width, which is copied to its table; 0: the table's own */
     enum key_kind key;
     size_t width; /* the length of a dense vector; 1 otherwise */
     struct transform_cfg transform[MAX_TRANSFORMS];
@@ -78,13 +78,13 @@ struct optimizer_cfg {
     double beta1, beta2;        /* the decay rates of adam's moments */
     double eps;
     double beta, l1, l2; /* the parameters of ftrl */
-    double weight_decay; /* decoupled; dense part only */
+    double weight_decay; /* decoupled weight decay, as in AdamW; only for the dense part */
     double batches;      /* how many base batches one step has (shape.h); 0 stands for 1 */
     bool rescales_beta2; /* adam: beta2 acts once for each base batch; dense part only */
 };
 
-/* `tables:` after merging `default`; one entry per name written. Tables used by
- * features and not written take `default`. */
+/* The settings of one embedding table: an entry of `tables`, merged with `tables.default`. A table that has no entry
+ * uses `default` itself. */
 struct table_cfg {
     const char *name; /* "default" for the default entry, always element 0 */
     size_t dim;

@@ -25,7 +25,7 @@ struct freeze_cfg {
 
 struct new_task_cfg {
     uint64_t only_new, ramp, open; /* steps with loaded weights frozen, of the loss's ramp, of opening gates */
-    const char *gate;              /* how a new task's gate begins: "uniform", or as that of the named task */
+    const char *gate;              /* a new task's gate starts "uniform", or like that of the task with this name */
 };
 
 struct hot_start_cfg {

@@ -39,8 +39,8 @@ struct popularity_cfg {
     struct list_cfg of;
     double weight; /* the weight of the predicted popularity in the score */
 };
-/* The Euclidean length of the popularity regression's input. Its weights are then small enough for Adam's usual rate
- * to reach them in a few hundred steps. */
+/* The Euclidean length to which the input of the regression that predicts an item's popularity is scaled. With so
+ * long an input, the regression needs only small weights, which Adam's usual rate reaches in a few hundred steps. */
 enum { POPULARITY_INPUT_LENGTH = 12 };
 #define POPULARITY_BLOCK "retrieve/popularity"
 
@@ -54,10 +54,10 @@ struct retrieve_cfg {
     struct mlp_cfg side[N_SIDES]; /* the layers of the user and item towers; `of` is filled in */
     size_t negatives;             /* negative items drawn in each step; 0 with all_negatives */
     bool all_negatives;
-    double sampling; /* items are drawn by their count to this power */
+    double sampling; /* negatives are drawn in proportion to an item's count to this power */
     double temperature;
     bool normalize, bias;
-    const char *bias_feature; /* filled in: the added feature whose rows are the biases, or NULL */
+    const char *bias_feature; /* filled in: the feature added to hold each item's bias, or NULL */
     struct popularity_cfg popularity;
     struct text_cfg seen;       /* name of the list counter with the user's seen items */
     bool keep_seen;             /* lists may repeat seen items, unless a request drops them */
@@ -74,7 +74,7 @@ struct task_cfg {
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta, tweedie_power;
-    bool standardize;         /* standardise the labels of mse and huber, if their size is unusual */
+    bool standardize;         /* standardise the labels of mse and huber, if they are very large or small */
     bool standardize_is_auto; /* `standardize: auto`: `weight` may be meant for the unscaled loss */
     double list_weight;       /* the weight of the listwise loss over the rows of one data.group; 0: none */
     struct list_cfg output; /* the blocks whose sum is the logit; loading fills in the model's if the task names none */
@@ -83,7 +83,7 @@ struct task_cfg {
     size_t own;           /* filled in: the task's own experts (cgc, ple) */
     bool has_own;         /* `own` is given, even if it is 0 */
     size_t own_dim;       /* the width of the task's own embeddings; 0: it has none */
-    bool own_dim_is_auto; /* `own_dim: auto`, which a checkpoint settles (load/own_dim.h) */
+    bool own_dim_is_auto; /* `own_dim: auto`: the width depends on the checkpoint (load/own_dim.h) */
     struct retrieve_cfg retrieve;
     struct origin at;
 };
@@ -108,7 +108,7 @@ enum model_type {
 const char *model_type_name(enum model_type type);
 
 struct side_cfg {
-    struct list_cfg features; /* names and patterns; ranges are expanded */
+    struct list_cfg features; /* the tower's features, as names and patterns; ranges are expanded */
     struct mlp_cfg mlp;       /* the tower's layers, of which the last gives the user's or item's vector */
 };
 
@@ -134,9 +134,9 @@ struct block_cfg {
     const char *name;
     struct open_cfg kind; /* the block's kind, whose value is a mapping of options */
     struct list_cfg of, except;
-    struct list_cfg tasks; /* the tasks of `for`, unless the block is for all tasks */
+    struct list_cfg tasks; /* the tasks that `for` lists, which each get the block; unused if it is for all */
     bool for_all_tasks;
-    size_t count; /* the number of copies; 0: one block, without a number in its name */
+    size_t count; /* the number of copies of the block; 0: just one, with no number in its name */
     struct origin at;
 };
 

@@ -27,8 +27,8 @@ static bool is_below(const char *path, const char *where)
     return !n || (!strncmp(path, where, n) && path[n] == '.');
 }
 
-/* Turns tables.TABLE.dim into tables.default.dim, which applies to every table. False when the
- * path contains a name that only the configuration knows. */
+/* Turns a key's path in the option table into one that --set accepts as it is: tables.TABLE.dim becomes
+ * tables.default.dim. False if the path has another placeholder, such as TASK, whose name is not known here. */
 static bool settable(const char *path, char out[KEY_PATH])
 {
     static const char table[] = "tables.TABLE.";
@@ -84,8 +84,9 @@ void key_search(const char *where, const char *word, struct key_search *out)
     if (out->n > 1 && is_below(out->path[0], "train") && is_below(out->path[out->n - 1], "pretrain")) out->n--;
 }
 
-/* The names that other tools have for our keys, for suggestions. A key without a dot is suggested in each mapping
- * that has it, and a whole path in the sections and at the top level. The first row that fits is taken. */
+/* Synonyms for suggestions: each row has one of our keys, and the names that other tools use for it. A key without a
+ * dot is suggested in any mapping that has it. A full path is suggested for a word at the top level or directly in a
+ * section. The first row that fits is taken. */
 static const struct {
     const char *key, *words;
 } other_words[] = {

@@ -5,7 +5,8 @@
 #include "common/base/containers/buffer.h"
 #include "common/config/tree/node.h"
 
-/* Whether the reader of the scalar replaces ${NAME} in it. It does so in the values of a file, but not in keys. */
+/* Where a scalar is written, which decides whether ${NAME} in it would be read as a variable. It would in the values
+ * of a configuration file, but not in its keys. */
 enum yaml_place { YAML_LITERAL, YAML_WITH_VARIABLES };
 
 /* Writes a scalar node so that it reads back as the same node. flow_parse() reads the result too. */

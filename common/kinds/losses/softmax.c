@@ -1,5 +1,6 @@
-/* The loss of retrieval. Training compares an item with its negatives (model/retrieval/softmax.h), so one example
- * has no loss of its own. Code that sums a value for every task gets a squared error. */
+/* The entry for the loss of retrieval. The real loss compares an item with its negatives
+ * (model/retrieval/softmax.h), so a single example has none. The entry gives a squared error as a placeholder, for
+ * code that sums a loss for every task. */
 #include "common/kinds/loss.h"
 
 const struct loss_entry loss_entry_softmax = {

@@ -4,8 +4,8 @@
 
 #include "common/kinds/metric.h"
 
-/* The mean of 1 / the first positive's rank over all orders of some tied rows, which
- * follow `ahead` negatives. A huge row weight would make the sum endless, so it stops
+/* Returns the expected reciprocal rank of the first positive among `tied` rows with equal scores, if they are put in
+ * random order. `ahead` negatives have higher scores. A huge row weight would make the sum very long, so it stops
  * where all further terms add less than 1 / MOST_TERMS. */
 static double tied_reciprocal_rank(double ahead, double positives, double tied)
 {

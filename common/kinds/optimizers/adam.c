@@ -92,7 +92,7 @@ static const char *other_meaning(const struct optimizer_cfg *now, const struct o
     return now->beta2 != then->beta2 ? "beta2" : NULL;
 }
 
-/* Scales the moments, so that they give the same means under the new bias corrections. */
+/* Rescales Adam's stored moments when its betas change, so that their bias-corrected values stay the same. */
 static void convert(const struct optim *now, const struct optim *then, double *factor)
 {
     const double root = (double)then->root_scale / (double)now->root_scale;

@@ -11,8 +11,8 @@
 /* The block size along the inner dimension of a product. So many elements of a few rows of the left matrix are
  * packed at a time, and then serve all columns of the result. */
 enum { DEPTH = 1024 };
-/* The most columns of the result whose partial sums are kept at once: on the stack, and in scratch space. The latter
- * is no power of two, so that the rows of the sums spread over the sets of the caches. */
+/* For how many columns of the result partial sums are kept at once: FEW_COLUMNS on the stack, or MANY_COLUMNS in
+ * scratch space. The latter is no power of two, so that the rows of sums do not all map to the same cache sets. */
 enum { FEW_COLUMNS = 128, MANY_COLUMNS = 2048 + 32 };
 
 const struct bf16_kernels *const bf16_kernels_all[] = {
@@ -165,7 +165,8 @@ bool bf16_kernels_self_test(const struct bf16_kernels *kernels)
         for (size_t j = 0; j < N; j++) {
             double sum = 0;
             for (size_t p = 0; p < K; p++) sum += (double)a[i * K + p] * (double)b[p * N + j];
-            /* The tolerance allows K roundings of sums that are at most K * 0.6 * 0.6. */
+            /* The tolerance is the worst rounding error of K additions in f32, where each sum is at most K * 0.6 *
+             * 0.6. */
             if (!(fabs((double)c[i * N + j] - sum) <= K * (K * 0.36) * 0x1p-24)) return false;
         }
     return true;

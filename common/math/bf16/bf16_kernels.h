@@ -82,7 +82,8 @@ struct bf16_passes {
     /* Packs x[rows, n] into panels of BF16_PANEL columns by pairs of rows, padded with zeros to whole pairs and
      * whole panels. */
     void (*pair_rows)(size_t rows, size_t n, struct bf16_source x, struct bf16_panels to);
-    /* Stores columns [j, j + n) of the result rows of `t` from their sums[m, n], with bias, ReLU and mask. */
+    /* Writes columns [j, j + n) of the result for the rows that `t` covers. It takes their sums[m, n], and applies
+     * the bias, ReLU and mask. */
     void (*finish)(const struct bf16_strip *t, size_t j, size_t n, const float *sums, size_t ld);
 };
 
@@ -118,7 +119,8 @@ struct bf16_kernels {
     bool tiles;         /* the kernels need each row of the left matrix contiguous (pair_step 2) */
     bool own_order;     /* the kernels do not add a sum's terms one by one in the order of k */
     bool (*runs_here)(void);
-    /* Returns why a processor that has the instructions may not use them, or NULL. May be NULL. */
+    /* Returns the reason why the system does not let these kernels run although the processor has their
+     * instructions, or NULL. The pointer itself may be NULL. */
     const char *(*obstacle)(void);
     /* A thread calls these before its first multiply() of a product, and after its last. May be NULL. */
     void (*begin)(void);

@@ -73,7 +73,8 @@ enum {
     BLOCK = 2 * TILE /* rows and columns of the result that the AMX tiles hold at once */
 };
 
-/* Loads a block of sums. A row stride of 0 broadcasts one row. */
+/* Loads a block of partial sums into the AMX tiles 0 to 3. With a row stride `ld` of 0, every row gets the same
+ * values. */
 static void load_sums(const float *from, size_t ld)
 {
     __asm__ volatile("" : : "r"(from) : "memory"); /* gcc 12 does not know that loading an AMX tile reads this memory */

@@ -50,8 +50,8 @@ const char *gemm_name(void);
 /* Returns the rows [i, i + m) and columns [j, j + n) of a product. If b is packed, j must be
  * a multiple of GEMM_COLUMNS, and so must n unless the part ends at the last column. */
 struct gemm gemm_part(const struct gemm *g, size_t i, size_t m, size_t j, size_t n);
-/* Returns the part of a product that has the range [p, p + k) of the inner dimension, without `packed`. Its sums
- * continue from what the earlier ranges have left in c. */
+/* Returns the part of a product that covers only [p, p + k) of the inner dimension. Its sums continue from what the
+ * earlier parts have left in c, so the parts must run in order. It does not use `packed`. */
 struct gemm gemm_terms(const struct gemm *g, size_t p, size_t k);
 
 /* ---- a right matrix that many products share ---- */
@@ -79,8 +79,8 @@ void gemm_select_blas(void (*run)(const struct gemm *g));
 /* Whether gemm_run() uses BLAS. The bits of a result then depend on the processor and on the other rows. */
 bool gemm_is_blas(void);
 
-/* The steps around a product that other code computes: gemm_begin copies g->start, if there is one, to the result,
- * and gemm_end applies bias, relu and mask. */
+/* For a product that other code, such as BLAS, computes: gemm_begin() first copies g->start, if there is one, to the
+ * result, and gemm_end() afterwards applies bias, relu and mask. */
 void gemm_begin(const struct gemm *g);
 void gemm_end(const struct gemm *g);
 

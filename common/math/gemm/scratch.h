@@ -15,7 +15,7 @@ void gemm_lend_scratch(float *scratch);
 /* Returns the scratch memory that this thread has given to gemm_lend_scratch(), or NULL. */
 float *gemm_scratch(void);
 
-/* What a product has not yet taken of the thread's scratch space. */
+/* The part of the thread's scratch space that is still free. */
 struct scratch {
     float *next, *end;
 };

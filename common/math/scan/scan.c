@@ -22,9 +22,9 @@
 
 enum {
     MAX_CODE = 127,
-    TILE_BLOCKS = 16, /* blocks of items that are tested before the score to beat is updated */
+    TILE_BLOCKS = 16, /* blocks of items that are tested between two updates of the k-th best score */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
-    HEAD_BLOCKS = 2048, /* the first blocks of items, whose score bounds are kept for scan_head() */
+    HEAD_BLOCKS = 2048, /* so many first blocks of items are scanned best first, by scan_head() */
     HEAD_SAMPLE = 1024, /* sets the size of the sample of score bounds in guess_floor() */
     MOST_STRIDE = HEAD_BLOCKS * SCAN_BLOCK / HEAD_SAMPLE
 };
@@ -357,10 +357,10 @@ struct scanning {
     size_t k;
     struct scan_test test;
     const struct scan_kernel *kernel;
-    struct scan_hit to_beat; /* at least k hits so far are as good as this one; its score begins at -INFINITY */
+    struct scan_hit to_beat; /* a lower bound on the k-th best hit so far; its score begins at -INFINITY */
     double offset;           /* add this to the kernel's bound to get a true upper bound of an item's score */
-    /* The items whose score bounds were high enough. They are scored in f32 after the next blocks are tested, when
-     * the prefetch has brought their vectors. */
+    /* The items that may be among the best by their int8 score bounds, and await their exact score in f32. They are
+     * scored only after the next blocks are tested, which gives the prefetch of their vectors time to finish. */
     uint32_t waiting[TILE];
     size_t n_waiting;
     enum status status; /* the result of query->dots */
@@ -390,14 +390,14 @@ static void encode_query(struct scanning *s, int8_t *codes)
                 rounding * (length * (double)(x->farthest + x->most_centre) + (double)x->most_bias);
 }
 
-/* So many hits may gather before all but the best k are dropped. */
+/* Returns how many hits may be collected before all but the best k are dropped. */
 static size_t most_hits(size_t k)
 {
     return k + k / 2;
 }
 
-/* Raises the threshold that the upper bound of an item's score must exceed. An item that ties with the k-th best may
- * still win, so the threshold lies just below that score. */
+/* Drops all but the best k hits, and raises the threshold that an item's score bound must exceed to match. The
+ * threshold lies just below the k-th best score, because an item that ties with it may still win. */
 static void raise_floor(struct scanning *s)
 {
     s->to_beat = keep_best(s->work, s->k);
@@ -476,7 +476,7 @@ static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
     return w->bounds[find_kth(w->keys, n_keys, rank) * stride];
 }
 
-/* Sets the bits of the items with lower < bound <= upper. */
+/* Sets bit i of passed[b] if the score bound of item i in block b is above `lower` and at most `upper`. */
 VECTOR_CLONES static void test_bounds(const float *bounds, size_t n_blocks, float lower, float upper, uint16_t *passed)
 {
     for (size_t b = 0; b < n_blocks; b++, bounds += SCAN_BLOCK) {

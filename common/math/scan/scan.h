@@ -23,7 +23,8 @@ struct scan_items {
     size_t n, dim;        /* n < 2^32, and 1 <= dim <= SCAN_MAX_DIM */
     const float *vectors; /* [n, dim]; NULL if they are not in memory (scan_index_begin) */
     const float *biases;  /* [n] */
-    /* The vectors of the first n_shared items may be here instead. Their rows of `vectors` are then not read. */
+    /* Optionally, a separate array with the vectors of the first n_shared items. Their rows of `vectors` are then
+     * not read. */
     const float *shared; /* [n_shared, dim] */
     size_t n_shared;
 };
@@ -42,9 +43,9 @@ enum status scan_index_create(const struct scan_items *items, struct scan_index 
  * not its arrays. */
 enum status scan_index_extend(const struct scan_index *base, const struct scan_items *items, struct scan_index **out,
                               struct error *err) MUST_USE;
-/* Begins an index of items whose f32 vectors are not kept in memory. It either extends `base`, or that is NULL and
- * `sample` has some typical items. The caller then calls scan_index_put() for all items from scan_index_first_own()
- * on. */
+/* Begins an index that is filled item by item, for items whose f32 vectors are not kept in memory. It extends
+ * `base`. If that is NULL, `sample` must have some typical items. The caller then calls scan_index_put() for all
+ * items from scan_index_first_own() on. */
 enum status scan_index_begin(const struct scan_index *base, const struct scan_items *sample,
                              const struct scan_items *items, struct scan_index **out, struct error *err) MUST_USE;
 size_t scan_index_first_own(const struct scan_index *index);

@@ -34,8 +34,8 @@ enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
  * files, and so would not find their damage in time. */
 enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *), void *arg, char **path,
                                   struct error *err) MUST_USE;
-/* Gives the SHA-256 of an open file, of which a->sha256 is the expected one, or is empty. The file is not read if this
- * process has found that hash in it before. */
+/* Gives the SHA-256 of an open file of counters' states. a->sha256 is the expected hash, or is empty. If this
+ * process has already verified that the file has this hash, it is not read again. */
 enum status ckpt_hash_attached(const struct ckpt_attachment *a, const char *name, char out[SHA256_HEX],
                                struct error *err) MUST_USE;
 /* Copies the bytes of an open file to a new one. */

@@ -5,7 +5,7 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_COPIES "/epoch_start" /* the suffix of a table with the rows that each epoch restores */
+#define CKPT_COPIES "/epoch_start" /* ends the name of a table's copy from which each epoch restarts */
 
 /* If `table` is the copy of a hot start's loaded rows (evict.each_epoch), returns the index of the model's table
  * that it belongs to. Otherwise returns `table`. */

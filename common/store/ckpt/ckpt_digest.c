@@ -7,7 +7,7 @@
 
 enum {
     MAX_PARTS = 64,             /* parallel parts of a table */
-    PART_ROWS = CKPT_CHUNK_ROWS /* parts of a table with fewer rows take longer to open than to read */
+    PART_ROWS = CKPT_CHUNK_ROWS /* the fewest rows of a parallel part: fewer take longer to open than to read */
 };
 
 static size_t count_parts(uint64_t rows)

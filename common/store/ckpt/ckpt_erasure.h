@@ -47,7 +47,8 @@ struct erased_ids ckpt_erased_ids(struct ckpt *c);
  * number. ids.until must not be NULL. */
 enum { CKPT_ERASED_ARRAYS = 3 };
 size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[CKPT_ERASED_ARRAYS]);
-/* Returns the time after which the rows of an erased id count again, or NaN if it is not erased. */
+/* Returns the time after which the data rows of an erased id are taken for new ones, and are used again. NaN if the
+ * id is not erased. */
 double erased_until(const struct erased_ids *ids, uint64_t fingerprint);
 /* Returns the fingerprint of an erased id. id_hash is hash_id() of the id's text. */
 uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash);

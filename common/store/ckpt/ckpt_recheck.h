@@ -1,5 +1,5 @@
-/* Checks of committed checkpoints by the job that builds on them or copies them. A checkpoint that
- * fails one is marked as skipped, so that retention keeps sound ones in its place. */
+/* Verifies saved checkpoints again, for a job that builds increments on them or copies them. A damaged one is marked
+ * as skipped. It then does not count among the newest that are kept, so sound ones are not deleted in its favour. */
 #ifndef MTPS_STORE_CKPT_CKPT_RECHECK_H
 #define MTPS_STORE_CKPT_CKPT_RECHECK_H
 

@@ -1,5 +1,6 @@
-/* The parts of ckpt_attach.c for a job that copies the files of counters ahead of the checkpoint that needs them. Such
- * a copy is a *spare*. Spares wait in a temporary folder beside the checkpoints, where any worker can write them. */
+/* Copies the files of counters' states in advance, for the next checkpoint that cannot hard-link them
+ * (ckpt_attach.h). Such a copy is a *spare*. Spares wait in a temporary folder beside the checkpoints, where any
+ * worker can write them. ckpt_attach.c has the code. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_SPARES_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_SPARES_H
 

@@ -19,9 +19,9 @@ struct order {
     uint32_t readers[];      /* [n_files] the worker that verifies each file, or NOBODY */
 };
 
-/* The workers that verify checkpoint files for this thread. It is no argument, because checkpoints are opened deep
- * inside code that knows nothing of other workers. Only the thread that owns the transport may use them, so each
- * thread has its own. */
+/* The workers that help this thread to verify checkpoint files. This is a variable and not an argument, because
+ * checkpoints are opened deep inside code that knows nothing of other workers. It is thread-local, because only the
+ * thread that owns the transport may talk to them. */
 static _Thread_local struct leading {
     const struct team *team; /* NULL outside ckpt_team_lead() */
     enum status status;

@@ -1,7 +1,9 @@
-/* Lets the other workers read a checkpoint's large files for the leader, while it alone looks for a sound checkpoint.
+/* Lets the other workers help the leader to verify a checkpoint's large files, while the leader alone searches for a
+ * sound checkpoint.
  *
- * They only vouch for files. One that they cannot open, or find damaged, is left to the leader. So the outcome and the
- * messages are those of one process, even if the hosts do not share the folder. */
+ * They can only confirm that a file is sound. One that they cannot open, or find damaged, is read by the leader
+ * itself. So the outcome and the messages are the same as with one process, even if the hosts do not share the
+ * folder. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_TEAM_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_TEAM_H
 

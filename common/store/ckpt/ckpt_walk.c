@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
-/* The rows that are read at a time from each list of keys that is merged. There may be many lists, and touching
- * fresh memory costs more than additional calls. */
+/* How many rows are read at a time from each checkpoint of a chain while they are merged. It is small, because there
+ * may be many such buffers, and first touching their memory costs more than further reads do. */
 enum { MERGED_ROWS = 4096 };
 
 /* One sorted list of keys: the rows of one checkpoint, or the keys that it removed. */

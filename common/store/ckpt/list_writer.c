@@ -33,7 +33,7 @@ struct open_list {
     uint64_t widths[CKPT_COLUMNS];
     size_t rows, chunk_rows; /* rows written, and rows of an HDF5 chunk, which is 0 until the layout is chosen */
     struct h5_data *data[CKPT_COLUMNS]; /* each column's HDF5 dataset, if the list has chunks */
-    struct words offsets, pieces;       /* the index entries so far, laid out as in struct row_list */
+    struct words offsets, pieces;       /* the index so far: the chunks' offsets and the pieces' keys and checksums */
     char *buffers[CKPT_COLUMNS];
     size_t n_buffered, capacity; /* the rows in the buffers, and the room for them */
 };
@@ -194,7 +194,7 @@ static enum status add_chunk(struct list_writer *w, struct error *err)
     struct open_list *l = &w->list;
     uint64_t offsets[CKPT_COLUMNS];
     if (w->cached_bytes > CACHED_BYTES) {
-        release_cache(w); /* now, because no page before the new chunk will be written again */
+        release_cache(w); /* a good moment: no page before the new chunk will be written again */
         w->cached_bytes = 0;
     }
     for (size_t i = 0; i < l->n_columns; i++) {

@@ -12,8 +12,8 @@ struct piece_cursor {
     size_t n_keys;
 };
 
-/* A scan of one table's rows in a checkpoint's file. The caller sets all fields, and gives `read` and `prefetched`
- * the same value. */
+/* A scan of one table's rows in a checkpoint's file. The caller sets all fields. The two cursors, `read` and
+ * `prefetched`, must start out equal. */
 struct piece_scan {
     struct indexed_file *file;
     const struct row_list *list;

@@ -15,7 +15,8 @@ enum {
     LIST_COLUMNS = 6 /* keys, last_step, count, weights and two arrays of optimiser state */
 };
 
-/* The words that end an index, in their order. */
+/* The positions of the last words of a file's index: its number of lists, the checksum of the bytes that hold no
+ * rows, its length, and the magic number. */
 enum { TAIL_LISTS, TAIL_REST_CHECK, TAIL_LENGTH, TAIL_MAGIC, TAIL_WORDS };
 #define SPARSE_INDEX_MAGIC UINT64_C(0x315844495350544d) /* "MTPSIDX1" */
 
@@ -23,7 +24,7 @@ enum { TAIL_LISTS, TAIL_REST_CHECK, TAIL_LENGTH, TAIL_MAGIC, TAIL_WORDS };
  * stored in HDF5 chunks, and checksummed in pieces of PIECE_ROWS rows. No piece lies in two chunks. */
 struct row_list {
     size_t rows, n_columns, chunk_rows, n_pieces;
-    size_t first_piece;      /* the pieces, of PIECE_ROWS rows, that the file's earlier lists have */
+    size_t first_piece;      /* the file-wide number of this list's first piece of PIECE_ROWS rows */
     const uint64_t *widths;  /* [n_columns] bytes of a row */
     const uint64_t *offsets; /* [chunks, n_columns] the file offset of each column in each HDF5 chunk */
     const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] every PIECE_ROWS rows' first key and checksums */

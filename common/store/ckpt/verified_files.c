@@ -10,7 +10,7 @@
 
 enum {
     CAPACITY = 1024, /* files remembered; then the oldest entry is overwritten */
-    MIN_AGE_S = 2    /* a newer file is not remembered: it could change again within one timestamp */
+    MIN_AGE_S = 2    /* a younger file is not remembered: it could change and keep its timestamp */
 };
 
 struct verified_file {

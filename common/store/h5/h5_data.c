@@ -214,7 +214,7 @@ enum status h5_data_create_unwritten(struct h5 *f, const char *name, enum dtype 
 
 enum status h5_data_grow(struct h5_data *d, size_t rows, uint64_t *offset, struct error *err)
 {
-    assert(rows > 0 && rows >= d->rows); /* the library would fill what is cut off */
+    assert(rows > 0 && rows >= d->rows); /* the dataset must not shrink, or HDF5 would write fill values */
     const hsize_t size[2] = {rows, d->cols};
     const hsize_t last_chunk[2] = {(rows - 1) / d->chunk_rows * d->chunk_rows, 0};
     haddr_t address = 0;
@@ -230,8 +230,8 @@ enum status h5_data_grow(struct h5_data *d, size_t rows, uint64_t *offset, struc
     return h5_leave(ST_OK);
 }
 
-/* Bytes that all elements must take in the file; 0 when the layout or a filter
- * is none of ours. Chunks are stored whole, each with its checksum. */
+/* Returns the bytes that a dataset of this shape must take in the file. Chunks are stored whole, each with its
+ * checksum. It is 0 if the dataset has a layout or a filter that mtps never writes. */
 static uint64_t expected_storage(hid_t creation, const hsize_t *size, int rank, size_t element)
 {
     assert(rank == 1 || rank == 2); /* read_shape() has refused any other rank */
@@ -273,7 +273,8 @@ static uint64_t contiguous_offset(const struct h5_data *d)
 /* Checks a dataset's extents against what is really stored, before anybody allocates for them. */
 static enum status check_storage(struct h5_data *d, const hsize_t *size, int rank, struct error *err)
 {
-    /* Contiguous values are read without the library, so no filter or other file can come into play. */
+    /* A contiguous dataset needs no further check. Its values are read straight from the file, without HDF5, so no
+     * filter or external file that it names is ever used. */
     d->offset = contiguous_offset(d);
     if (d->offset) return ST_OK;
     hid_t creation = H5Dget_create_plist(d->id);

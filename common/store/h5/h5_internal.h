@@ -21,7 +21,7 @@
 /* HDF5's handle, as in hdf5.h, so that this header compiles alone. The compiler checks that they agree. */
 typedef int64_t hid_t;
 
-/* The library may crash, or blame the file, if it cannot get about this much memory. */
+/* The free memory that HDF5 needs, roughly. With less, it may crash, or report a sound file as damaged. */
 enum { H5_WORK_BYTES = 8 << 20 };
 
 struct h5 {
@@ -32,7 +32,7 @@ struct h5 {
     hid_t group;      /* the HDF5 group used last, kept open so that long names are looked up once a group */
     char group_name[H5_NAME_LIMIT];
     struct h5_names names; /* the sorted names of all datasets when the file was opened */
-    struct {               /* how the last dataset was made: the next one may be alike */
+    struct {               /* the property lists of the last new dataset, reused if the next is alike */
         hid_t creation, access;
         uint64_t chunk[2];
         int rank; /* 0: no dataset has been made */
@@ -54,7 +54,7 @@ struct h5_data {
     size_t rows, cols; /* cols 0 = one-dimensional */
     size_t chunk_rows; /* rows in a chunk; 0 unless chunks hold whole rows and a checksum */
     uint64_t offset;   /* where contiguous values lie in a file that was opened, or 0 */
-    bool fixed;        /* has its final size from the start */
+    bool fixed;        /* the dataset has its final size from the start, and cannot grow */
     char name[];
 };
 

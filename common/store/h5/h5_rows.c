@@ -13,7 +13,7 @@
 #include "common/base/os/full_io.h"
 #include "common/store/h5/fletcher.h"
 
-enum { DIRECT_BYTES = 16 << 10 }; /* chunks from this size on count as large */
+enum { DIRECT_BYTES = 16 << 10 }; /* chunks from this size on bypass HDF5's filter */
 
 /* Writes the rows [first, first + rows) from `from`, or reads them into `to`, through the library. */
 static herr_t transfer_rows(const struct h5_data *d, size_t first, size_t rows, const void *from, void *to)

@@ -199,7 +199,8 @@ static enum status commit(struct copier *c, struct frontier at, struct error *er
 
 /* ---- hauls ---- */
 
-/* Forgets the objects that the address has lost, so that their files are uploaded again. */
+/* Forgets the uploaded objects that have turned out to be missing from the store, or damaged, so that their files
+ * are uploaded again. */
 static void forget_lost_objects(struct copier *c)
 {
     size_t n_lost = 0;
@@ -212,7 +213,8 @@ static void forget_lost_objects(struct copier *c)
     }
 }
 
-/* Takes the results of a finished upload. A checkpoint that the job has deleted or replaced meanwhile is no failure. */
+/* Collects the results of the background upload, if it has ended. It is no failure if the job has deleted or
+ * replaced the checkpoint meanwhile. */
 static void end_haul(struct copier *c)
 {
     struct haul *h = &c->haul;
@@ -273,8 +275,8 @@ enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, 
 {
     const struct mirror_tenure *t = c->tenure;
     enum status st = ST_NOINPUT;
-    /* Reads whether training has ended before listing the files, so that the list has the last checkpoint of a
-     * training that has ended. */
+    /* Whether training has ended is read before the files are listed. In the other order, the index could call the
+     * run finished and yet lack its last checkpoint. */
     const enum mirror_training training = atomic_load(c->training);
     end_haul(c);
     for (int i = 0; st == ST_NOINPUT && i < SCAN_ATTEMPTS; i++) st = store_small_files(c, err);

@@ -28,7 +28,7 @@ struct fetch {
     char root[PATH_MAX];          /* the address without /checkpoints and a checkpoint's name */
     bool is_inner;                /* the address went on with /checkpoints */
     struct checkpoint_name named; /* the checkpoint that the address names, if any */
-    struct index_name index;      /* the mirror's index; "" if the files were uploaded as they are */
+    struct index_name index;      /* the mirror's index; "" if the address is no mirror, but a plain copy of a run */
     bool is_unfinished;           /* the mirror's index says that the run is unfinished */
     struct mirror_files files;
 };

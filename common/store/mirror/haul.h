@@ -1,6 +1,6 @@
-/* A haul is the slow work on a mirror: it deletes what the copy no longer needs, and uploads one
- * checkpoint. It has a thread of its own, so that the journal never waits behind it. Internal to
- * this folder. */
+/* A *haul* is the slow part of updating a mirror: it deletes the objects that are no longer needed, and uploads one
+ * checkpoint. It runs on a thread of its own, so that uploads of the journal never wait for it. Internal to this
+ * folder. */
 #ifndef MTPS_STORE_MIRROR_HAUL_H
 #define MTPS_STORE_MIRROR_HAUL_H
 

@@ -19,8 +19,9 @@ struct mirror_spec {
     const struct lock *lock; /* the lock on the run directory */
     const char *config;      /* the job's configuration; NULL: the mirror keeps the one that it has */
     const char *job;         /* the id of the Slurm job that this process belongs to, or NULL */
-    /* May refuse an existing mirror by its configuration, before the job that writes it is disturbed. It is not
-     * asked if the mirror was made from this run directory. May be NULL. */
+    /* A callback that gets the configuration of an existing mirror, and may refuse it with an error. It is called
+     * before the takeover, so a job that is still writing that mirror is not disturbed. It is not called if the
+     * mirror was made from this run directory. May be NULL. */
     enum status (*accepts)(void *arg, const char *config, struct error *err);
     void *arg;
     /* Set if the job was restarted automatically. It then fails instead of taking the mirror over, if the run has
@@ -43,7 +44,8 @@ enum status mirror_address_of(const char *run_dir, char **out, struct error *err
 /* Replaces mirror_spec.config. It must come before the first mirror_update(). */
 enum status mirror_set_config(struct mirror *m, const char *config, struct error *err) MUST_USE;
 
-/* Says how far this job has come, so that readers of the mirror can tell an unfinished run (unfinished_run.h). */
+/* How far this job has come with its training. The mirror records that, so that its readers can tell an unfinished
+ * run (unfinished_run.h). */
 enum mirror_training {
     MIRROR_UNTRAINED, /* this job has not trained yet: the mirror stays finished or unfinished, as it was */
     MIRROR_TRAINING,
@@ -60,8 +62,8 @@ enum status mirror_check(struct mirror *m, struct error *err) MUST_USE;
 /* Waits until the mirror has the journal as it is now, with all that its passes need, and any job that takes the
  * mirror over will see that. During an outage of the store it fails at once. */
 enum status mirror_secure_journal(struct mirror *m, struct error *err) MUST_USE;
-/* Waits until the mirror has the journal and all checkpoints, and has lost whatever the run directory has deleted.
- * Unlike mirror_secure_journal(), it makes a new attempt even during an outage of the store. */
+/* Waits until the mirror matches the run directory: it has the journal and all checkpoints, and no longer has what
+ * was deleted there. Unlike mirror_secure_journal(), it makes a new attempt even during an outage of the store. */
 enum status mirror_secure_all(struct mirror *m, struct error *err) MUST_USE;
 
 /* struct mirror_pins names the checkpoints that the job must not delete yet: they are being uploaded, or a resume

@@ -1,5 +1,6 @@
-/* Object stores cannot rename, so the objects are copied, and then the index that lists them. Only then does an
- * empty index replace the old one. The new run's first clean-up deletes the originals. */
+/* Moves a mirror's run to another address. Object stores cannot rename, so the objects are copied, and then the
+ * index that lists them. Only then does an empty index replace the old one. The new run's first clean-up deletes the
+ * originals. */
 #include "common/store/mirror/retire.h"
 
 #include <inttypes.h>
@@ -39,7 +40,8 @@ static enum status put_index(const char *address, struct index_name name, struct
     return st;
 }
 
-/* Copies an object to the new address. One that is lost already stays lost, and must not prevent the new run. */
+/* Copies an object to the new address. An object that is missing is skipped, since damage to the old run must not
+ * keep the new one from starting. */
 static enum status copy_object(const struct retiring *r, const char *object, struct error *err)
 {
     char from[PATH_MAX], file[PATH_MAX], to[PATH_MAX];

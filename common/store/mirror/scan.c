@@ -204,8 +204,8 @@ static enum status add_listed(struct scan *s, const char *folder, const struct m
     return add_file(s, name, NULL, err);
 }
 
-/* Keeps listing the mirror's sound copy of a checkpoint whose local files were damaged after the upload, until the
- * job deletes it. */
+/* For a checkpoint whose local files were damaged after it was uploaded, lists the files that the mirror has of it.
+ * So that sound copy stays in the mirror until the job deletes the checkpoint. */
 static enum status keep_copy(struct scan *s, const char *step, struct error *err)
 {
     const struct mirror_files *known = s->known;

@@ -10,9 +10,9 @@ enum { MIRROR_PIECE_BYTES = 256 << 10 };
 /* Lists the files that a resume needs in the empty list *out, sorted. A file that `known` has with the same contents
  * keeps its object in the mirror, and is not read again if its mirror_stamp() is the same too.
  *
- * The job can resume from the listed files, also without any number of its newest checkpoints but the oldest.
- * Checkpoints that are known to be damaged are left out. The call fails if the job deletes something meanwhile, and
- * is then worth another try. Close *out also after a failure. */
+ * The job can resume from the listed files. It still can if any number of the newest checkpoints are left out,
+ * provided that the oldest stays. Checkpoints that are known to be damaged are not listed. The call fails if the job
+ * deletes something meanwhile, and is then worth another try. Close *out also after a failure. */
 enum status mirror_scan(const char *run_dir, const struct mirror_files *known, struct mirror_files *out,
                         struct error *err) MUST_USE;
 

@@ -9,30 +9,31 @@
 /* Lets the caller of a long wait show that it works, and end the wait by an error. */
 struct mirror_pulse {
     enum status (*beat)(void *arg,
-                        struct error *err); /* shows progress during a wait, which an error ends; may be NULL */
+                        struct error *err); /* called during a wait; an error from it ends the wait; may be NULL */
     void *arg;
 };
 
 struct transfer {
     const char *run_dir, *address;
     const atomic_bool *stop;   /* ends the transfer soon with an error; may be NULL */
-    struct mirror_pulse pulse; /* called in the calling thread, after each of its files */
+    struct mirror_pulse pulse; /* a progress callback, called by the calling thread after each file that it moves */
 };
 
 /* Uploads each file to the object that it names. A file that is not uploaded gets NULL as its object. ST_NOINPUT if
  * a file is no longer as it was listed. */
 enum status transfer_upload(const struct transfer *t, struct mirror_files *files, struct error *err) MUST_USE;
 
-/* Downloads these files into the run directory, and keeps those that it has already. An object that is missing or
- * damaged is ST_NOINPUT, unless it is of a checkpoint or a pass and `tolerant` is set. Such a file is left out with
- * a warning, since the job can do without it, as after damage on its disk. */
+/* Downloads these files into the run directory, except those that it has already. A missing or damaged object gives
+ * ST_NOINPUT. With `tolerant`, one that belongs to a checkpoint or a pass is skipped with a warning instead, since
+ * the job can do without it, just as it could if it were damaged on disk. */
 enum status transfer_download(const struct transfer *t, struct mirror_files *files, bool tolerant,
                               struct error *err) MUST_USE;
 
 /* Removes the objects of the list. */
 enum status transfer_remove(const struct transfer *t, struct mirror_files *files, struct error *err) MUST_USE;
 
-/* Deletes from the run directory's mirrored folders whatever the sorted list lacks, and always the journal. */
+/* Deletes the files in the run directory's mirrored folders that the sorted list lacks, to prepare for a restore.
+ * The journal is always deleted, since the restore writes it anew. */
 enum status transfer_prune(const char *run_dir, const struct mirror_files *files, struct error *err) MUST_USE;
 
 #endif

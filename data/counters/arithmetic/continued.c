@@ -22,16 +22,16 @@ static bool same_expressions(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* Whether a list counter's length has only been raised, so that its stored latest items still serve. The aligned
- * lists of a sequence must keep their lengths. */
+/* Whether a list counter has only been made longer, so that it can continue from its stored items. That is not
+ * allowed for a list that is aligned with others in a sequence. */
 static bool has_grown(const struct counter_cfg *now, const struct counter_cfg *then)
 {
     return then->last && now->last > then->last && !counter_is_untimed(now) && !now->beside.n;
 }
 
-/* Returns a setting that differs between two counters and changes what their states store, so that no rename can
- * keep those states; or NULL. `smooth` and `prior` apply only when a value is computed, but a prior that is learnt
- * has a state of its own. */
+/* Returns the name of a setting that differs between two counters and changes what their states contain, or NULL.
+ * Not even hot_start.rename can keep the states then. `smooth` and `prior` do not count, because they apply only
+ * when a value is computed, except that `prior: auto` has a state of its own. */
 static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!same_expressions(&a->of, &b->of)) return "of";

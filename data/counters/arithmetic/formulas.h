@@ -50,7 +50,8 @@ ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap, struct 
     return time == t.last ? t.sum : counter_seconds_since(t.last, time);
 }
 
-/* walk.c: counter_walk_value() for times[n] that ascend, if counter_has_totals(). n <= TOTALS_ROWS. */
+/* Computes one group's counter values at n times, as counter_walk_value() would, but together. times[n] must ascend,
+ * n is at most TOTALS_ROWS, and the counter must pass counter_has_totals(). It is defined in walk.c. */
 void counter_walk_values(struct counter_walk *w, const double *times, const double *priors, size_t n, double *values);
 
 #endif

@@ -8,7 +8,7 @@
 enum {
     CODE_LITERAL = 0, /* the word follows in full, and is cached in the register that the code names */
     CODE_REGISTER = 64,
-    CODE_NAME = 128,  /* stands for the hash of one of the group's `of` values */
+    CODE_NAME = 128,  /* CODE_NAME + k stands for the hash of the group's k-th `of` value */
     CODE_WHOLE = 136, /* CODE_WHOLE + k stands for the double k */
     CODE_HIGH = 224,  /* CODE_HIGH + k stands for the integer (k + 1) * 2^32 */
     CODE_NEVER = 255  /* stands for -INFINITY */
@@ -121,7 +121,8 @@ static struct text skipped(struct text bytes, size_t n)
     return (struct text){bytes.s + n, bytes.n - n};
 }
 
-/* Reads a count. Every count is of things that follow it, so it is no larger than the bytes that are left. */
+/* Reads a count, stored as a varint. It counts things that follow it, so one that exceeds the remaining bytes is
+ * malformed. */
 static inline bool take_number(struct text *bytes, uint64_t *out)
 {
     *out = 0;

@@ -8,16 +8,16 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/state.h"
 
-/* A group's counter state, with a *mark* for each pending event: the fingerprint of the event's row
- * (data/counters/snapshots.h). */
+/* A group's counter state, with a *mark* for each event that it stores one by one. The mark is the fingerprint of
+ * the event's row, by which a later run recognises that row (data/counters/snapshots.h). */
 struct marked_state {
     struct text state;
     const uint64_t *marks; /* [n_marks] the fingerprint of each event's row, or 0 */
     size_t n_marks;        /* 0 if no event has a fingerprint */
 };
 
-/* Hashes a group's name, which is the n hashes of its `of` values. With counter_key_begin() as `seed`, that gives
- * its key in that counter. With 0, it gives the hash that all counters of the group share. */
+/* Hashes a group's *name*, the n hashes of its `of` values. With a counter's counter_key_begin() as `seed`, the
+ * result is the group's key in that counter. With 0, it is a hash of the group that is the same for all counters. */
 static inline uint64_t group_hash(uint64_t seed, const uint64_t *name, size_t n)
 {
     for (size_t k = 0; k < n; k++) seed = counter_key_add_part(seed, name[k]);

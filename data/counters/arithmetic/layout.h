@@ -51,7 +51,7 @@ struct counter_layout {
     const struct counter_bucket *buckets;
     const struct counter_recent *recent;
     const struct counter_pending *pending;
-    struct text ids; /* the ids of a list, with the zeros after them */
+    struct text ids; /* a list counter's packed ids, including the padding after them */
 };
 /* Finds the sections of a group's counter state, which must not be a prior's. An empty state gives an empty head,
  * and no key parts. */
@@ -80,8 +80,8 @@ static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 double counter_decay(const struct counter_cfg *cfg, double seconds);
 /* walk.c: folds the events that are known before a time into the group's totals or list. */
 void counter_walk_fold(struct counter_walk *w, double before);
-/* walk.c: takes the group's next event that is not yet in its totals or list. False if none is known before the
- * time. */
+/* Takes the group's next event that is not yet folded into its totals or list. False if no such event is known
+ * before the time `before`. It is defined in walk.c. */
 bool counter_walk_next(struct counter_walk *w, double before, struct counter_event *out);
 /* prior.c: whether a state that begins with the head of a prior is well-formed. */
 bool counter_prior_is_valid(struct text state);

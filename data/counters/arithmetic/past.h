@@ -26,12 +26,13 @@ struct counter_past {
     struct text snapshots;
     counter_skips *skips; /* tells which rows have erased ids, and do not count; NULL: no id is erased */
     const void *arg;
-    double until;        /* no earlier run has counted a row after this time, and `skips` skips none */
+    double until;        /* the latest time of any row that an earlier run has counted, or that `skips` skips */
     uint64_t hash;       /* a hash of the earlier runs' states; 0 if they change no counter's value */
-    struct text columns; /* the columns that rows' fingerprints (reader.h) cover in the newest stored states */
+    struct text columns; /* the columns that were hashed into the row fingerprints of the newest states */
     const struct state_files *files; /* the files that hold the stored counter states */
     struct counter_stand_in stand_in;
-    /* Whether the counter states that a hot start took over from earlier runs are missing, as they are in a bundle. */
+    /* Set if the counters once continued from earlier runs' states, through a hot start, but those states are not
+     * available here, as in a bundle. */
     bool lacks_earlier_runs;
     struct counter_keeper *keeper; /* a request to store the states when the files are next counted; or NULL */
 };

@@ -38,7 +38,8 @@ double counter_prior(const struct counter_cfg *cfg, struct text state, double ti
     if (!counter_learns_prior(cfg)) return cfg->prior;
     size_t n_known = 0, end;
     const struct counter_moment *m = moments_of(state, &end);
-    /* The search tries the prior's latest time first, since nearly all rows are later than it. */
+    /* A binary search for the events that are known before `time`. It tries the last entry first, since nearly all
+     * rows are later than all of the prior's events. */
     for (size_t i = end - 1; n_known < end; i = (n_known + end) / 2) {
         if (m[i].time + cfg->settles < time)
             n_known = i + 1;
@@ -83,7 +84,8 @@ static int compare_moments(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
-/* Sorts the totals of events by time, joins those of one time, and drops those that are later than the prior needs. */
+/* Sorts the entries by time, and merges those with the same time. It drops the entries after the first
+ * COUNTER_PRIOR_ROWS events, which the prior does not need. */
 static void compact(struct counter_first_events *f)
 {
     struct counter_moment *m = f->moments;

@@ -33,7 +33,7 @@ struct read_counter {
     uint64_t seed;
     size_t time, *of, where, value;
     size_t *beside;    /* [cfg->beside.n] the `value` of each aligned list; NO_TERM if a column is absent */
-    size_t first_part; /* where its `of` values begin among those of all counters */
+    size_t first_part; /* the index of the counter's first `of` value in the array of all counters' values */
     bool lacks_events;
     size_t *logs, n_logs; /* the indices in data->joins of the event logs that the counter reads */
 };
@@ -186,8 +186,9 @@ static int owner_of(const struct raw_columns *known, const char *name)
     return -1;
 }
 
-/* Notes that a counter reads a column of an event log. Such a column is an outcome, so it may decide the event that
- * a row adds for later rows, but not the row's own group or time. */
+/* Records that a counter reads a column of an event log. Such a column is an outcome, like a label. It may decide
+ * what the row adds to the counter for later rows. It must not be read by `of` or `time`, because the row's own
+ * counter value would then leak its outcome. */
 static enum status add_log(struct counter_reader *r, size_t i, size_t column, size_t join, struct error *err)
 {
     struct read_counter *c = &r->counters[i];
@@ -322,12 +323,12 @@ enum { KEPT_INPUT_BYTES = 40 };
 struct term_result {
     uint64_t row;    /* the number of the row for which the expression was last evaluated */
     bool is_present; /* the result is not missing; a condition is true */
-    bool is_missing; /* tells a missing condition from a false one */
+    bool is_missing; /* the result is missing, and not just a false condition */
     double number;   /* the result, if it is a number or a time */
     uint64_t part;
     struct buffer id;
-    /* The text that the expression's only column had at the last evaluation, or empty. It spares evaluating again,
-     * since neighbouring rows often share their time, user or kind. */
+    /* For an expression of one column: that column's text at the last evaluation, or empty. If the next row has the
+     * same text, the result is reused. Neighbouring rows often have the same time, user or kind of event. */
     char input[KEPT_INPUT_BYTES];
     size_t n_input;
 };
@@ -444,8 +445,8 @@ static enum status convert(const struct values_cfg *values, enum term_type type,
     return to_id(values, v, out, err);
 }
 
-/* Evaluates an expression quickly if it is just a column that holds a whole number in its shortest spelling, and
- * otherwise returns false. Most are such, and mean the same under any configuration. */
+/* A fast path for an expression that is just a column, whose text is a whole number without leading zeros; otherwise
+ * it returns false. Most ids and times are such numbers, and no setting changes how they are read. */
 static bool convert_digits(const struct term *t, const struct raw_field *fields, struct term_result *out)
 {
     int64_t number;
@@ -603,8 +604,9 @@ static enum status read_aligned(struct counter_reading *x, const struct read_cou
     return ST_OK;
 }
 
-/* Reads the event of a counter with `once_per`, which carries a hash of that value. All missing values have one
- * hash. The old rows of an erased id give no event, because the group's state would remember that id's hash. */
+/* Reads the event of a counter with `once_per`. The event carries a hash of that value, and all missing values share
+ * one hash. A row of an erased id from before the erasure gives no event, because the group's state would then
+ * contain that id's hash. */
 static enum status read_once(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                              struct error *err)
 {

@@ -21,7 +21,8 @@ struct counter_reader_spec {
     /* Whether rows may lack the columns that only a counter's events read, such as labels. A counter that lacks one
      * then gets no events. */
     bool events_optional;
-    /* Gives all rows the time COUNTER_UNTIMED, as they have for a list without times. */
+    /* Ignores the counters' `time`, and gives every row the time COUNTER_UNTIMED, as a list counter without times
+     * does. */
     bool ignores_time;
     /* The names of the columns that are hashed into a row's *fingerprint*, by which a later run recognises a row
      * that is counted already. Each name ends with a zero byte. Rows get no fingerprint if this is empty, or if they
@@ -55,9 +56,9 @@ void counter_reading_destroy(struct counter_reading *x);
 /* Returns the scratch memory of a reading's expressions, for expr_watch.h. */
 struct expr_scratch *counter_reading_scratch(struct counter_reading *x);
 
-/* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has for each event
- * log the time of the row's event, INFINITY if the row has none, or NaN if that is not known. If `happened` is NULL,
- * all outcomes are known at the row's own time. Both arrays are borrowed. */
+/* Starts reading a row. `fields` has the text of each of the reader's columns. happened[data->n_joins] has, for each
+ * joined event log, when the row's event happened: INFINITY if it has none, or NaN if that is not known. If
+ * `happened` is NULL, all outcomes count as known at the row's own time. Both arrays are borrowed. */
 void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields, const double *happened);
 
 /* A row's fingerprint has two halves. The *identity* hashes its columns without the labels, so it stays when these

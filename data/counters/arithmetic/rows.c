@@ -22,7 +22,7 @@ enum {
     LEAST_TIMES = 4,    /* a group with fewer distinct times is not worth vector code */
     ROWS_AHEAD = 12,    /* rows whose records are prefetched */
     SHORT_RUN = 16,     /* up to so many rows are sorted by insertion */
-    MOVES_PER_EVENT = 8 /* the moves after which an insertion sort gives up */
+    MOVES_PER_EVENT = 8 /* the insertion sort gives way to qsort() after so many moves for each event */
 };
 
 struct stored_event {
@@ -188,7 +188,7 @@ struct timed_row {
 /* The working memory of one counter for the current group. */
 struct counter_lane {
     bool is_list, has_totals, learns_prior;
-    double prior; /* a mean's prior, unless it is learnt */
+    double prior; /* the fixed prior of a mean; unused with `prior: auto` */
     uint64_t seed;
     struct counter_group group;
     struct counter_event *events;
@@ -204,7 +204,7 @@ struct rows_run {
     struct timed_row *rows; /* [n_rows] ordered by group */
     size_t n_rows;
     size_t *ends;            /* [groups.n] where each group's rows end */
-    struct timed_row *spare; /* for sorting a group */
+    struct timed_row *spare; /* scratch for sorting one group's rows by time */
     size_t max_spare;
     struct counter_lane *lanes;   /* [family.n] */
     struct counter_value *values; /* [family.n] */

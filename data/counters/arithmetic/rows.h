@@ -1,13 +1,12 @@
-/* Works out the values of a set of rows from the states before them and their own events, and the
- * states after them. A delivery of a followed log is such a set, and so is each part of a finished
- * log. The result does not depend on the order of the rows. The time is linear in their number,
- * apart from sorting each group by time.
+/* Counts a *set* of rows: from the groups' states before them, it computes each row's counter values and the groups'
+ * new states. A delivery of a followed log is such a set, and so is each part of a finished log. The result does not
+ * depend on the order of the rows. The time is linear in their number, apart from sorting each group by time.
  *
- * Counters with the same `of` and `time` have the same groups. They form a *family*, whose rows
- * are stored and sorted once. One counter alone is a family too.
+ * Counters with the same `of` and `time` have the same groups. They form a *family*, whose rows are stored and
+ * sorted once. One counter alone is a family too.
  *
- * A set is a series of *records*, one for each row. Records have no pointers, so they may be sent
- * to another worker or written to a file, and sets may be joined end to end. */
+ * A set is a series of *records*, one for each row. Records have no pointers, so they may be sent to another worker
+ * or written to a file, and sets may be joined end to end. */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_ROWS_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_ROWS_H
 
@@ -49,11 +48,11 @@ struct counter_row counter_record_row_of(struct counter_family family, size_t i,
 /* Returns when the event that a row gives the family's counter i became known, or NaN if it gives none. That is
  * event.known of counter_record_row_of(), without unpacking the rest. */
 double counter_record_known(struct counter_family family, size_t i, const struct counter_record *r);
-/* Returns what the counter has read of a record's row, if the record is for that counter alone. It points into the
- * record. */
+/* Unpacks the group, time and event from a row's record that was made for this counter alone. The result points into
+ * the record. */
 struct counter_row counter_record_row(const struct counter_cfg *cfg, const struct counter_record *r);
 
-/* One group of one counter. */
+/* Identifies one counter's state for one group, such as one user's click count. */
 struct counter_group {
     size_t counter; /* the counter's index among those that share the group */
     uint64_t key;
@@ -66,15 +65,17 @@ struct counter_rows_spec {
      * must already have added these rows' events to it, with counter_rows_first_events(). NULL if no counter has
      * `prior: auto`. */
     const struct text *priors;
-    /* Gives a group's counter state from before these rows. The states of all counters for one group must be valid
-     * together, until the next group or the next take_state(). NULL: all are empty. */
+    /* A callback that returns a group's counter state from before these rows. What it returns for the counters of
+     * one group must all stay valid until the next group, or the next call of take_state(). NULL: all states are
+     * empty. */
     struct text (*find_state)(void *arg, const struct counter_group *group);
     /* Receives values[family.n], the counter values of one row, which are valid during the call. The rows of a group
      * come together, in the order of time. NULL: no values are computed. */
     enum status (*take_values)(void *arg, const struct counter_record *row, const struct counter_value *values,
                                struct error *err);
-    /* Receives the new counter state of a group to which the rows add events; it is valid during the call. It comes
-     * after the group's values, and find_state() is asked again before it. NULL: no states are computed. */
+    /* A callback that receives a group's new counter state, if the rows add events to it. The state is valid during
+     * the call. It is called after the group's values are given, and after another call of find_state(). NULL: no
+     * states are computed. */
     enum status (*take_state)(void *arg, const struct counter_group *group, struct text state, struct error *err);
     double horizon; /* events known after this time stay pending, and are not folded into the totals */
     void *arg;
@@ -85,7 +86,8 @@ struct counter_rows_spec {
 enum { COUNTER_ROW_BYTES = 80, COUNTER_EVENT_BYTES = sizeof(struct counter_event) };
 enum status counter_rows_run(const struct counter_rows_spec *spec, struct text set, struct error *err) MUST_USE;
 
-/* Adds the events that a set of rows has for one counter to `first`, from which that counter's prior is learnt. */
+/* counter_rows_first_events() adds one counter's events in a set of rows to `first`, which collects the log's first
+ * events for `prior: auto`. */
 struct counter_first_events;
 void counter_rows_first_events(struct counter_family family, size_t counter, struct text set,
                                struct counter_first_events *first);

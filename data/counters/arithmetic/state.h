@@ -40,7 +40,8 @@ struct counter_event {
     struct text id; /* the id that a list gets, which is not empty; borrowed */
 };
 
-/* Returns the *code* of a value of `once_per`: as many bits of its hash, counter_part(), as a double holds. */
+/* Turns the hash of a `once_per` value, from counter_part(), into the number that its event carries: the 53 high
+ * bits, which a double holds exactly. */
 static inline double counter_code(uint64_t part)
 {
     return (double)(part >> 11);
@@ -72,9 +73,10 @@ struct text counter_items_next(struct text *items);
 
 enum { COUNTER_WINDOW_STEPS = 24 };
 
-/* The number and sum of the events that became known in one of the COUNTER_WINDOW_STEPS steps of a counter's window. */
+/* A counter's window is divided into COUNTER_WINDOW_STEPS equal steps of time. A bucket has the number and sum of
+ * the events that became known in one step. */
 struct counter_bucket {
-    double step; /* floor(known / (window / COUNTER_WINDOW_STEPS)) */
+    double step; /* the step's number: floor(known / (window / COUNTER_WINDOW_STEPS)) */
     double n, sum;
 };
 
@@ -95,7 +97,7 @@ struct counter_walk {
     double last, n, sum; /* as in struct counter_head: the latest folded event's time, and the count and sum */
     double decayed_seconds, decay;
     struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
-    struct counter_recent recent[COUNTER_RECENT_VALUES]; /* the oldest first */
+    struct counter_recent recent[COUNTER_RECENT_VALUES]; /* the latest `once_per` values, the oldest first */
     size_t n_folded;   /* the number of window buckets, `once_per` values or list items held */
     struct buffer ids; /* a list counter's packed ids; the current list begins at first_id */
     size_t first_id;
@@ -127,8 +129,9 @@ struct counter_addition {
     /* [cfg->of.n] The hashes of the group's `of` values (key.h). It may be NULL if the group's state has them
      * already. */
     const uint64_t *parts;
-    /* Events that are known after this time are not folded into the totals, but stay pending. Otherwise one wrong
-     * time in the future would freeze the group. INFINITY if all times are believed. */
+    /* Events that are known after this time are not folded into the totals, but stay pending. Otherwise a single
+     * wrong time far in the future would become the time of the totals, and spoil the group's values until then.
+     * INFINITY if all times are trusted. */
     double horizon;
 };
 /* Adds events to a group's state, and appends the new state to `out`, which must not hold `state`. Events that are
@@ -137,15 +140,15 @@ struct counter_addition {
 enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                               const struct counter_addition *add, struct buffer *out, struct error *err) MUST_USE;
 
-/* Appends a group's state without its pending events, so only its totals or list. That is empty if all events are
- * pending. */
+/* Appends a copy of a group's state that has only its totals or list, without the events that are still stored one
+ * by one (pending). It appends nothing if all events are pending. */
 void counter_state_folded_part(const struct counter_cfg *cfg, struct text state, struct buffer *out);
 
 struct counter_cut {
     double before;  /* drop the pending events whose rows have this time or a later one */
     double horizon; /* fold the remaining pending events into the totals up to this time */
 };
-/* Whether counter_state_cut() would leave a group's state as it is. */
+/* Whether a group's state has nothing to drop or to fold at `cut`, so that counter_state_cut() would not change it. */
 bool counter_state_is_settled(const struct counter_cfg *cfg, struct text state, struct counter_cut cut);
 /* Rewinds and compacts a group's state, and appends the result, which may be empty. Of its pending events, which are
  * stored one by one, it drops those of rows from cut.before on, and folds the rest into the totals up to
@@ -172,7 +175,8 @@ void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, si
 void counter_items_add(struct buffer *items, struct text id);
 void counter_list_end(struct buffer *out);
 
-/* Adds `seconds` to all times of a state, in place. A window moves by whole steps. */
+/* Shifts all times in a group's state by `seconds`, in place. The buckets of a window shift by a whole number of
+ * their steps. */
 void counter_state_move(const struct counter_cfg *cfg, void *state, double seconds);
 
 /* ---- looking at states ---- */

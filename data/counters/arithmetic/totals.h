@@ -27,7 +27,7 @@ struct totals_rows {
     size_t n;
     double last[TOTALS_ROWS], count[TOTALS_ROWS], sum[TOTALS_ROWS];
     const double *times;
-    const double *priors; /* counter_prior() at the rows' times; only a mean reads them */
+    const double *priors; /* the prior at each row's time, from counter_prior(); only a mean needs them */
 };
 /* Fills values[rows->n] with the counter's value for each row, with the same bits as counter_walk_value(). */
 void counter_totals_values(const struct counter_cfg *cfg, const struct totals_rows *rows, double *values);

@@ -84,7 +84,7 @@ static double step_of(const struct counter_cfg *cfg, double time)
     return floor(time / counter_step_length(cfg));
 }
 
-/* The index of the first bucket that lies in the window of a row in this step. */
+/* Returns the index of the oldest bucket that is still within the window of a row whose time lies in this step. */
 static size_t first_in_window(const struct counter_walk *w, double step)
 {
     size_t i = 0;
@@ -131,7 +131,8 @@ static double decay(struct counter_walk *w, double seconds)
     return w->decay = counter_decay(w->cfg, seconds);
 }
 
-/* Returns the fraction of the group's total weight that the half-life leaves at this time. */
+/* Returns the factor by which the half-life has shrunk the group's totals by this time. It is 0 if the group starts
+ * anew, as after a gap. */
 static double kept_at(struct counter_walk *w, double time)
 {
     return starts_anew(w, time) ? 0 : decay(w, time - w->last);
@@ -314,7 +315,8 @@ void counter_walk_fold(struct counter_walk *w, double before)
     if (w->pending != w->pending_end || (w->events != w->events_end && w->events->known < before)) fold_some(w, before);
 }
 
-/* Copies a stored list's items into the walk. The ids after them, of pending events, are not copied. */
+/* Copies the items of a stored list into the walk. The ids of pending events follow them in `ids`, and are not
+ * copied. */
 static void begin_list(struct counter_walk *w, struct text ids)
 {
     w->pending_ids = ids;
@@ -354,7 +356,8 @@ void counter_walk_close(struct counter_walk *w)
 
 /* ---- values ---- */
 
-/* The weight and the sum of the folded events, as a row at this time sees them. */
+/* Returns the count and the sum of the folded events for a row at this time, after applying the counter's window,
+ * gap or half-life. */
 static struct counter_bucket totals_at(struct counter_walk *w, double time)
 {
     struct counter_bucket total = {0};

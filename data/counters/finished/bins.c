@@ -9,8 +9,8 @@
 #include "data/counters/finished/pieces.h"
 
 enum {
-    /* Limits on the bytes of row records and stored states that a thread counts at once. More is slower, since it
-     * leaves the processor's cache. */
+    /* Limits on the bytes of rows and stored states that a thread counts at once. Larger amounts are slower, because
+     * they no longer fit the processor's cache. */
     LEAST_RANGE_BYTES = 16 << 10,
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
@@ -297,7 +297,7 @@ static bool has_expired(const struct bin_worker *w, const struct counter_cfg *cf
     return state.n && isfinite(horizon) && counter_state_expiry(cfg, state) < horizon;
 }
 
-/* Gives the new state of a group to which no row has added an event, from its stored one. */
+/* Gives the new state of a group to which no row has added an event. It is the stored state, cut as job->cut says. */
 static enum status carry_over(struct bin_worker *w, size_t group, size_t counter, struct marked_state *out,
                               struct error *err)
 {

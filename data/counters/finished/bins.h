@@ -1,6 +1,7 @@
-/* One thread's work on a *bin*: the row records of all groups whose hashes lie in one interval. It reads the stored
- * counter states of just that interval, and walks through each group once, which gives both the rows' values and the
- * new states. A bin that is too large for the thread's memory is first divided into narrower *ranges* of hashes. */
+/* Counts one *bin* on one thread. A bin has the rows of all groups whose hashes lie in one interval. The thread
+ * reads the stored counter states of just that interval, and goes through each group's rows once, which gives both
+ * the rows' values and the new states. A bin that is too large for the thread's memory is first divided into
+ * narrower *ranges* of hashes. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_BINS_H
 #define MTPS_DATA_COUNTERS_FINISHED_BINS_H
 
@@ -25,7 +26,7 @@ struct bins_job {
     struct redelivery again;
     bool *is_surveyed; /* [plan->n] whether to check the counter's rows for repeats, by bin_survey() */
     struct counter_cut cut;
-    bool has_marks; /* the new states store the row fingerprint of each pending event */
+    bool has_marks; /* the new states keep row fingerprints, by which later runs detect repeats */
 
     /* The outputs. `values` gets the rows' counter values. The groups' new states go to a file through `writer`, or
      * else to the callback `take`. Each of the three may be NULL. */
@@ -61,9 +62,9 @@ struct bin_worker {
     struct key_set old_groups;
     struct buffer idle; /* stored groups that get no new rows, kept encoded instead of in `stored` */
     struct group_decoder decoder;
-    uint64_t *words; /* the decoded states of one group without rows */
+    uint64_t *words; /* scratch for decoding the states of a stored group that gets no new rows */
     size_t max_words;
-    size_t group;                /* the index of the group that was looked up last */
+    size_t group;                /* caches the index in stored[0] of the group that was looked up last */
     size_t alone;                /* the counter being counted alone, as its rows overlap stored states; or SIZE_MAX */
     struct marked_state *states; /* [plan->n] each counter's state for one group */
     struct counter_walk walk;

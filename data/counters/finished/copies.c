@@ -27,7 +27,8 @@ enum status counter_copies_expect(struct counter_copies *c, struct counter_pause
     return ST_OK;
 }
 
-/* Hashes a row's groups and times. Returns 0 if it has no group in the period of the evaluated rows. */
+/* Hashes a row's group and time in every counter. Returns 0 if none of those times lies in the period of the
+ * evaluated rows, so that the row cannot be repeated there. */
 static uint64_t hash_row(const struct counter_copies *c, const struct counter_plan *plan,
                          const struct counter_row *rows)
 {

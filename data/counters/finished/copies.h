@@ -28,8 +28,9 @@ void counter_copies_close(struct counter_copies *c);
 enum status counter_copies_expect(struct counter_copies *c, struct counter_pause *pauses, size_t n,
                                   const struct team *team, struct error *err) MUST_USE;
 
-/* Appends the hash of a row from the files counted before the evaluated ones to a thread's list, if an evaluated row
- * may repeat it. rows[plan->n] are what each counter has read of the row. */
+/* For a row of the files that are counted first, appends its hash to a thread's list if its time lies in the period
+ * of the evaluated rows, so that one of those may repeat it. rows[plan->n] are what each counter has read of the
+ * row. */
 void counter_copies_list(const struct counter_copies *c, const struct counter_plan *plan,
                          const struct counter_row *rows, struct buffer *list);
 /* Adds the row hashes that one thread has gathered with counter_copies_list(). */

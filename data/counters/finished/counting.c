@@ -167,7 +167,8 @@ static enum status merge_prior(void *arg, UNUSED size_t from, struct text state,
     return ST_OK;
 }
 
-/* Gives the leader the events that all processes have gathered for a prior. Collective. */
+/* Merges every process's first events of the log, from which a mean's prior is computed, into the leader's `first`.
+ * Collective. */
 static enum status gather_events(const struct team *team, struct counter_first_events *first, struct error *err)
 {
     struct buffer state = {0};
@@ -334,8 +335,9 @@ static void add_repeats(void *own, void *all)
     ((struct repeats *)all)->n_old += ((const struct repeats *)own)->n_old;
 }
 
-/* Warns if only a few rows repeat those that an earlier run has counted. Files are read again in bulk, so a few
- * repeats among many late rows may be different rows that look alike. */
+/* Warns if only a few rows were taken for repeats of rows that an earlier run has counted. Real repeats come in
+ * bulk, when a file is read again. A few among many late rows may be different rows that only look alike, and that
+ * now go uncounted. */
 static enum status warn_of_few_repeats(const struct file_counting *g, size_t i, struct error *err)
 {
     const struct counter_plan *plan = g->job.plan;

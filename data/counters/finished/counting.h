@@ -9,10 +9,10 @@
 struct counter_keeper {
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    struct text columns;   /* the columns that the stored fingerprints of rows cover */
+    struct text columns;   /* the columns that are hashed into the stored row fingerprints */
     uint64_t most_pending; /* about so many latest events stay unfolded, to detect repeats; 0: as few as possible */
     const char *folder;    /* a folder for the state files, which all processes share */
-    bool is_named;         /* the state files get names; only a single process can do without */
+    bool is_named;         /* the state files get names in `folder`; only a single process may leave them unnamed */
     bool is_for_bundle;    /* the states are for a bundle: they get no row fingerprints, and `columns` is unused */
     struct state_watcher *watcher; /* sees this process's state file as it is written; or NULL */
 

@@ -85,8 +85,8 @@ static enum status open_counting(struct file_counting *g, struct counter_plan *p
     return team_agree(g->assignment->team, st == ST_OK ? file_counting_open(g, err) : st, err);
 }
 
-/* Scans the files that are counted first, and only add events. Collective. If a file turns out to be split within a
- * row, the files are read again, each as one range. */
+/* Scans the earlier files, such as the training files before a test, whose rows add events but need no values.
+ * Collective. If a file turns out to have been split within a row, the files are read again without splitting them. */
 static enum status scan_history(struct file_counting *g, struct counter_history *history, struct error *err)
 {
     struct counter_timeline *timeline = g->records.timeline;

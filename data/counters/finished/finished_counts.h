@@ -45,7 +45,7 @@ struct finished_counts_row {
     struct raw_field *fields;
     const char *fault; /* why the row is bad, or NULL */
 };
-/* Gives the counters of the row at row->file, row->range and row->line. */
+/* Gives a row's counter values. The row is identified by its place: row->file, row->range and row->line. */
 enum status finished_counts_get(const struct finished_counts *c, struct finished_counts_cursor *cursor,
                                 const struct raw_row *row, struct finished_counts_row *out, struct error *err) MUST_USE;
 
@@ -63,8 +63,8 @@ struct finished_counts_states {
     bool past_is_own;     /* the stored states come from this run's own files, and count as its rows for usual_end */
     const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg *where; /* selects the rows of the first source that count; or NULL */
-    /* Either `take` or `keeper` gets the final counter states. `take` is called in one process for each group that
-     * has events, and for each prior. */
+    /* Either `take` or `keeper` gets the final counter states. `keeper` stores them in files. `take` is called for
+     * each group that has events, and for each mean's prior, each in just one process. */
     counter_state_taker *take;
     struct counter_keeper *keeper;
     /* A callback for progress, or NULL. It is like that of struct raw_assignment, but `bytes` is always 0. */
@@ -72,7 +72,7 @@ struct finished_counts_states {
     void *arg;
 };
 /* Computes the counter states after all rows of the sources. Unless `times` is NULL, times[spec->n] gets the times
- * of each counter's rows, all but `folded`. Collective. */
+ * of each counter's rows, such as the first and the latest; the member `folded` is not set. Collective. */
 enum status finished_counts_final_states(const struct finished_counts_states *spec, struct snapshot_times *times,
                                          struct error *err) MUST_USE;
 

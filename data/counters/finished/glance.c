@@ -20,7 +20,7 @@ struct glancing {
     uint64_t own_columns; /* hash_columns() of the open file */
     bool finds_outcomes;
     struct glance_spec spec;
-    char path[2 * PATH_MAX]; /* a copy, since the reader outlives the caller's text */
+    char path[2 * PATH_MAX]; /* a copy of spec.path, which the open reader needs for longer */
     size_t *which, n;        /* the indices of the counters to read: one for each distinct `of` and `time` */
     size_t n_all;            /* the length of `which`: n, plus the counters that glance_rows.outcomes is about */
     struct counter_reader *reader;

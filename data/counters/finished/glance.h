@@ -11,7 +11,7 @@ enum { GLANCE_HEAD_ROWS = 256 };
 struct glance_rows {
     double head_middle; /* the median time of the file's first rows */
     double first, last;
-    uint64_t n, n_earlier, n_later; /* all rows, those before glance_spec.from, and those from glance_spec.until on */
+    uint64_t n, n_earlier, n_later; /* row counts: all, before glance_spec.from, and from glance_spec.until on */
     uint64_t n_opening;             /* the number of rows whose time is at most glance_spec.opening */
     uint32_t outcomes;              /* glance_bit() of each counter for which some row has its `where` and value */
 };

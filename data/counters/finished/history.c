@@ -77,8 +77,9 @@ bool counter_files_are_distinct(const struct raw_ranges *all)
     return is_new;
 }
 
-/* Packs a list of file ranges for the other processes: the numbers of files and of ranges, the ranges of the files
- * that are not yet in `seen`, and the path of every file with its zero byte. */
+/* Packs a list of byte ranges of files into a message for the other processes. It has the number of files and of
+ * ranges, then the ranges, and then each file's path with its zero byte. The ranges of files that `seen` has already
+ * are left out. */
 static enum status pack_ranges(struct raw_ranges *r, struct text_set *seen, struct buffer *out, struct error *err)
 {
     uint64_t counts[] = {r->n_files, 0}, file = UINT64_MAX;

@@ -1,5 +1,6 @@
-/* Scans the files whose rows add events to counters, but need no values: those that are counted before evaluated
- * files (data.eval_counters), and those whose final states a bundle gets. */
+/* Scans files whose rows only add events to the counters, and need no values themselves. They are the files that are
+ * counted before evaluated ones (data.eval_counters), such as the training files before a test, and the files whose
+ * final states go into a bundle. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_HISTORY_H
 #define MTPS_DATA_COUNTERS_FINISHED_HISTORY_H
 

@@ -19,7 +19,7 @@ struct counter_lines {
     struct range_rows *ranges;
     size_t n_ranges, max_ranges;
     struct error faults[BAD_ROWS_SHOWN];
-    size_t n_faults; /* the errors of bad rows so far, which may be more than `faults` holds */
+    size_t n_faults; /* the number of bad rows' errors so far; `faults` holds only the first ones */
 };
 void counter_lines_close(struct counter_lines *l);
 
@@ -40,9 +40,9 @@ void counter_lines_finish(struct counter_lines *l);
 struct counter_lines_cursor {
     size_t thread; /* the thread that has read the range */
     const char *file;
-    uint64_t begin; /* where the range begins */
+    uint64_t begin; /* the byte offset at which the current range of the file begins */
     uint64_t at, from, to;
-    const struct stored_line *page; /* cached rows, or NULL */
+    const struct stored_line *page; /* the page of line numbers that was read last, or NULL */
     size_t page_index;
     struct buffer room;
 };

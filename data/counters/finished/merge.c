@@ -28,8 +28,8 @@ struct counter_merge {
     size_t max_groups;
     struct buffer parts;                 /* [overlap.keys.n][of.n] */
     struct counter_first_events *unseen; /* gets the events that the newest stored states lack; or NULL */
-    struct spool eras;                   /* the rows, with a bin for each era (overlap.h) */
-    size_t era;                          /* the period between two stored states (overlap.h) that is being counted */
+    struct spool eras; /* the rows, with a bin for each period between two stored states (overlap.h) */
+    size_t era;        /* the period between two stored states (overlap.h) that is being counted */
 
     struct buffer room, record, state;
 };

@@ -26,8 +26,9 @@ struct counter_merge_spec {
  * in counter_merge_run(), the bin may also have groups whose rows are all later than those states. */
 enum status counter_merge_survey(const struct counter_merge_spec *spec, struct overlap_evidence *evidence,
                                  struct counter_first_events *unseen, struct error *err) MUST_USE;
-/* Counts a bin's groups for one counter, continuing from each earlier run's stored state in turn. `rows` is for that
- * counter alone, and receives either values or states. A state may be empty. */
+/* Counts a bin's rows for one counter, where they overlap what earlier runs have counted. Each row continues from
+ * the stored state that precedes its time. `rows` must be for that counter alone, and receives either the values or
+ * the new states. A new state may be empty. */
 enum status counter_merge_run(const struct counter_merge_spec *spec, const struct counter_rows_spec *rows,
                               struct error *err) MUST_USE;
 

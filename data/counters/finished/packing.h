@@ -6,8 +6,8 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/text/text.h"
 
-/* Returns the size of the fewest leading records that have at least `least` bytes, or of all records if they have
- * fewer. */
+/* Returns where to cut off the first `least` bytes of the records without splitting one: the first boundary between
+ * records at or after `least`, or else their end. */
 size_t records_reaching(struct text records, size_t least);
 
 /* Packs records, which are aligned to 8, and appends a multiple of 8 bytes. */

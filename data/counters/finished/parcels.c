@@ -9,7 +9,7 @@
 #include "data/counters/finished/packing.h"
 
 enum {
-    SENT_BYTES = 4096,    /* the bytes that are given to the exchange at once */
+    SENT_BYTES = 4096,    /* the bytes of parcels that are handed to the record exchange at once */
     STRETCH_BYTES = 16384 /* the bytes of parcels that a thread unpacks at once */
 };
 

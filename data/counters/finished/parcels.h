@@ -1,6 +1,6 @@
 /* Records travel between processes in *parcels*, which are compressed batches of them. Only a process's first thread
- * may talk to the others, so it just copies parcels: all threads pack them before, and all threads unpack them
- * afterwards. */
+ * may talk to other processes. So that it is no bottleneck, it only copies finished parcels, and all threads share
+ * the compressing and the unpacking. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PARCELS_H
 #define MTPS_DATA_COUNTERS_FINISHED_PARCELS_H
 
@@ -30,7 +30,8 @@ struct parcel_inbox {
     void *arg;
     struct buffer parcels;
 };
-/* Adds received parcels to an inbox. It is the `take` of a record exchange, with the inbox as its argument. */
+/* Adds received parcels to an inbox. Use it as the callback `take` of a struct record_exchange, with the inbox as
+ * its argument. */
 team_take parcel_inbox_add;
 /* Unpacks the parcels that are still in the inbox, and frees it. Collective, after the record exchange has ended
  * with the status `st`. */

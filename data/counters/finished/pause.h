@@ -1,6 +1,6 @@
-/* Warns if evaluated rows begin so long after the rows that their counters continue from, that the
- * counters are stale (data/counters/arithmetic/freshness.h). Rows without labels do not renew the
- * counters of labels, so for those the end of the rows matters too. */
+/* Warns if counters are stale when a model is evaluated (data/counters/arithmetic/freshness.h). That happens if the
+ * evaluated rows begin long after the rows that their counters continue from. It also happens by the end of the
+ * evaluated rows if these have no labels, since counters of labels then get no new events. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PAUSE_H
 #define MTPS_DATA_COUNTERS_FINISHED_PAUSE_H
 

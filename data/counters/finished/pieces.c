@@ -1,6 +1,6 @@
-/* A sample sort on disk. Pivots divide a set into bins, which are divided again until they fit. Rows
- * that equal a pivot have a bin of their own, which may be cut anywhere, so each division makes
- * progress. */
+/* Sorts rows on disk by a sample sort. Sampled pivots divide the rows into bins, which are divided again until they
+ * fit into memory. Rows that equal a pivot get a bin of their own, which needs no sorting and may be cut anywhere.
+ * So the division ends even if many rows have the same group and time. */
 #include "data/counters/finished/pieces.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
-/* Runs a set of rows (data/counters/arithmetic/rows.h) that may be larger than memory.
+/* Counts a set of rows (data/counters/arithmetic/rows.h) that may be larger than memory.
  *
- * Such a set is cut into *pieces* in the order of key and time. Only one group can then reach from
- * a piece into the next, and its states are carried over. The values and states are those of the
- * whole set, and each group's states are taken once. */
+ * The set is sorted by group and time, and cut into *pieces* that fit. Only one group can then reach from a piece
+ * into the next, and its states are carried over. The results are the same as for the whole set at once, and
+ * take_state() gets each group's states only once. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PIECES_H
 #define MTPS_DATA_COUNTERS_FINISHED_PIECES_H
 

@@ -1,5 +1,5 @@
-/* What all steps of counting a finished log share: the counters, the memory, and the *families* of counters that
- * have the same groups. */
+/* The plan that all steps of counting a finished log share: which counters to compute, and how to divide the memory.
+ * Counters with the same `of` and `time` have the same groups, and are counted together as a *family*. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PLAN_H
 #define MTPS_DATA_COUNTERS_FINISHED_PLAN_H
 
@@ -37,7 +37,7 @@ struct counter_plan {
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
     const char *dir;     /* the folder for temporary files that this host's disk cannot take */
-    struct text columns; /* the columns that rows' fingerprints cover; at first those of the stored states */
+    struct text columns; /* the columns hashed into row fingerprints; at first those of the stored states */
 };
 /* Plans the counting of which[n], which are indices into data->counters. They continue from the stored states of
  * earlier runs in `past`. Close the plan even if this fails. */
@@ -52,8 +52,8 @@ static inline const struct counter_snapshot *counter_plan_newest(const struct co
 
 /* How the memory limit data.join_memory is divided among the steps of counting, in sixteenths. */
 enum counter_memory {
-    MEMORY_OF_RECORDS = 4, /* the records of the rows whose groups this process counts */
-    MEMORY_OF_PIECES = 4,  /* the records and states that are being worked on */
+    MEMORY_OF_RECORDS = 4, /* the scanned rows whose groups this process counts */
+    MEMORY_OF_PIECES = 4,  /* the rows and states that the threads are counting right now */
     MEMORY_OF_VALUES = 4,  /* the counter values of the rows that this process has read */
     MEMORY_OF_ITEMS = 2,   /* the ids of list counters, which the overlapping lists of rows share */
     MEMORY_OF_LINES = 1,   /* the line numbers of the rows */
@@ -78,7 +78,8 @@ static inline uint64_t counter_round_bytes(const struct counter_plan *plan)
     return counter_memory(plan, MEMORY_OF_MESSAGES) / 4;
 }
 
-/* A record's tag holds the process that has read the row, and the row's number in that process. */
+/* A row's *tag* says where to send its counter values. Its low bits are the row's number in the process that has
+ * read it, and the bits above are that process. */
 enum { COUNTER_TAG_ROW_BITS = 44 };
 static inline uint64_t counter_tag(size_t member, uint64_t row)
 {

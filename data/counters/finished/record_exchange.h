@@ -22,7 +22,7 @@
 struct record_exchange {
     const struct team *team;
     uint64_t memory; /* bytes that a process may receive in one round */
-    team_take *take; /* is given whole records, whose sizes are multiples of 8 */
+    team_take *take; /* receives whole records, whose sizes are multiples of 8 */
     void *arg;
     struct buffer *out;    /* [team size] the records to send to each process */
     struct buffer *filled; /* the buffer that record_exchange_to() last returned; it then had `filled_from` bytes */

@@ -31,7 +31,7 @@ struct scan {
     struct expr *where;      /* selects the rows that count; or NULL */
     bool *repeated, *cut;    /* [n_files] */
     bool *learns_prior;      /* [plan->n] */
-    struct bad_rows ignored; /* bad rows, which are reported later, when the rows are read for use */
+    struct bad_rows ignored; /* bad rows; not reported here, since the later read of the rows does that */
     struct raw *raw;
     struct record_exchange exchange;
     struct parcel_inbox inbox;
@@ -57,7 +57,7 @@ struct scanner {
     double range_done;
     struct counter_records seen; /* the time spans and priors' events of this thread's rows; it stores no rows */
     struct counter_timeline timeline;
-    struct buffer listed; /* the rows' hashes, for spec->copies */
+    struct buffer listed; /* this thread's row hashes, for finding repeats (spec->copies) */
 
     /* The records of the rows that this thread has read and not yet stored or sent, by family of counters and by bin
      * of group hashes. */
@@ -92,7 +92,8 @@ enum status counter_records_open(const struct counter_plan *plan, size_t n_threa
     return spool_share(&out->spool, plan->n_families * COUNTER_BINS, n_threads, err);
 }
 
-/* The times of some rows, and the smallest fingerprint among the earliest of them. */
+/* The time span of some rows, and the smallest fingerprint among those of the earliest time, which identifies the
+ * first row. */
 struct extent {
     struct time_span span;
     uint64_t first_row;
@@ -361,7 +362,8 @@ static enum status pass_bins(struct scanner *t, struct error *err)
         if (!t->bins[i].n) continue;
         TRY(pass_bin(t, i, err));
         buffer_clear(&t->bins[i]);
-        /* Frees an oversized bin. In a log that is sorted by group, each bin in turn may take most rows. */
+        /* Frees a buffer that has grown far beyond its share. In a log that is sorted by group, each bin in turn may
+         * get most of the rows, and all would end up that large. */
         if (t->bins[i].capacity > 8 * s->turn_bytes / n) buffer_close(&t->bins[i]);
     }
     return ST_OK;
@@ -394,10 +396,11 @@ static enum status send_turn(struct scan *s, struct scanner *t, struct error *er
     return a->progress ? a->progress(a->arg, t->file_bytes, t->n_rows, err) : ST_OK;
 }
 
-/* Announces the memory that counting this process's rows will take, judging by the first rows read. */
+/* Estimates from the first rows how much memory counting all of this process's rows will take, and announces that
+ * (common/base/os/memory_use.h). */
 static void expect_counting(const struct scan *s)
 {
-    enum { COUNTED_BYTES = 64 }; /* measured for a row and a counter */
+    enum { COUNTED_BYTES = 64 }; /* the measured memory for each row and counter */
     const struct raw_assignment *a = s->spec->assignment;
     double rows = 0, read = 0, all = 0;
     for (size_t i = 0; i < a->n_own; i++) all += (double)a->all->v[a->own[i]].bytes;

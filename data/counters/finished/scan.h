@@ -33,9 +33,9 @@ struct counter_records {
     const struct counter_plan *plan;
     size_t n_threads;
     struct spool spool; /* the records; those of plan->families[f] are in the bins from f * COUNTER_BINS on */
-    struct counter_first_events *first; /* [plan->n] this process's earliest events, for the priors */
-    /* [plan->n_families] The times of the rows that this process has read, and after counter_records_finish() of all
-     * processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
+    struct counter_first_events *first; /* [plan->n] this process's earliest events, for means with `prior: auto` */
+    /* [plan->n_families] The first and last time of the rows that this process has read, or after
+     * counter_records_finish() of all processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
     struct counter_pause *pauses; /* [plan->n_families] the times around the gap before the evaluated rows */
     uint64_t *first_rows; /* [plan->n_families] identifies the earliest row: the least fingerprint at its time */
@@ -48,7 +48,8 @@ struct counter_records {
 enum status counter_records_open(const struct counter_plan *plan, size_t n_threads, struct counter_records *out,
                                  struct error *err) MUST_USE;
 void counter_records_close(struct counter_records *r);
-/* Gives every process the times of all processes' rows. Collective, after the last scan. */
+/* Merges the times that each process has noted of its rows, such as `spans`, so that all have those of the whole
+ * log. Collective, after the last scan. */
 enum status counter_records_finish(struct counter_records *r, const struct team *team, struct error *err) MUST_USE;
 
 struct counter_scan_spec {
@@ -58,7 +59,7 @@ struct counter_scan_spec {
      * NULL: the rows only add events. */
     struct counter_lines *lines;
     bool events_optional;         /* rows may lack the columns that only counters' events read, such as labels */
-    const double *before;         /* without `lines`: only rows before this time count; or NULL */
+    const double *before;         /* if rows only add events (no `lines`): only those before this time count; or NULL */
     const struct text_cfg *where; /* if rows only add events (no `lines`): selects those that count; or NULL */
     /* Keeps evaluated rows that repeat earlier files' rows from counting twice, or is NULL. A scan of the earlier
      * files, which has no `lines`, stores its rows' hashes here. In the scan of the evaluated rows, a row whose hash

@@ -20,12 +20,13 @@ enum {
     BYTES_AHEAD = 64,
     LEAST_FILLED = 24 << 10,
     PACKED_AT_ONCE = 256 << 10,
-    /* The kernel lets one thread at a time write to a file. So many files keep a disk busy. */
+    /* The most temporary files of a spool. The kernel lets only one thread at a time write to a file, so it takes
+     * several to keep a disk busy. */
     MOST_FILES = 8
 };
 
 struct extent {
-    uint64_t at, stored, n; /* `stored` bytes of the file give n bytes */
+    uint64_t at, stored, n; /* the offset and size in the file, and the size after unpacking */
 };
 
 struct spool_bin {
@@ -53,7 +54,7 @@ static void close_buffers(struct spool *s, struct spool_bin *b)
     b->max_filled = b->filled_bytes = 0;
 }
 
-/* Buffer i of the n_filled + 1 that a bin has in memory. */
+/* Returns the i-th of a bin's buffers in memory: its n_filled full ones, and then the one being appended to. */
 static struct text buffer_at(const struct spool_bin *b, size_t i)
 {
     const struct buffer *buffer = i < b->n_filled ? &b->filled[i] : &b->tail;
@@ -165,8 +166,8 @@ static bool is_full(const struct spool *s)
     return used > s->memory && used > LEAST_MEMORY;
 }
 
-/* Writes bins to disk in turn until memory is free. The bin whose turn it is has grown for the longest time, so the
- * chunks are large. */
+/* Writes bins to disk, round robin, until the spool is within its memory limit. The next bin in that order has had
+ * the longest time to grow, so the writes are large. */
 static enum status make_room(struct spool *s, struct error *err)
 {
     enum status st = s->files ? ST_OK : make_files(s, 1, err);
@@ -191,7 +192,8 @@ NEVER_INLINE bool widen_tail(struct spool *s, struct spool_bin *b, size_t n)
         b->tail = (struct buffer){0};
         wanted = smaller(b->filled_bytes, PACKED_AT_ONCE);
     } else if (!b->tail.capacity && b->n_extents) {
-        /* A bin that has filled a buffer will probably fill the next, so that one starts large. */
+        /* This bin has been written to disk before, so it will probably grow large again. Its new buffer therefore
+         * starts large. */
         wanted = smaller(s->memory / s->n_bins / 2, PACKED_AT_ONCE);
     }
     const size_t before = b->tail.capacity;

@@ -1,6 +1,6 @@
-/* Numbered *bins* of bytes that only grow, in bounded memory. When the memory is used up, the bins
- * take turns to move to a temporary file (common/base/os/spill_file.h). A bin is then a series of *chunks*, each of
- * which has whole records, or else the bytes of whole calls of spool_add().
+/* A *spool* holds numbered *bins*, byte buffers that are only appended to, within a limit on memory. When the memory
+ * is used up, the bins are written to a temporary file in turn (common/base/os/spill_file.h). A bin is then a series
+ * of *chunks*. No chunk ends within a record, or for bins without records, within the bytes of one spool_add().
  *
  * Any number of threads may read a spool to which nobody adds, and load or drop bins that no other reads. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
@@ -44,7 +44,8 @@ enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk, st
                              struct error *err) MUST_USE;
 enum status spool_read(const struct spool *s, size_t bin, struct buffer *room, struct text *out,
                        struct error *err) MUST_USE;
-/* Loads a bin that will be read several times from disk. It does not count against the spool's memory limit. */
+/* Loads a bin from disk into memory, for a caller that will read it several times. That memory does not count
+ * against the spool's limit. */
 enum status spool_load(struct spool *s, size_t bin, struct error *err) MUST_USE;
 
 #endif

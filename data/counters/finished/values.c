@@ -1,6 +1,6 @@
-/* Values travel and are stored as records: a struct value_record, a union value_cell for each
- * counter of the family, and the bytes of its lists, each padded to a multiple of 8. In a message
- * those bytes are only the ids that are new to the receiver. */
+/* A row's counter values are sent and stored as one record for each family of counters with the same groups. It has
+ * a struct value_record, a union value_cell for each counter, and the bytes of its lists, each padded to a multiple
+ * of 8. In a message, those bytes are only the ids that are new to the receiver. */
 #include "data/counters/finished/values.h"
 
 #include <assert.h>
@@ -17,12 +17,12 @@
 
 enum {
     MOST_BINS = 1024,     /* values first go into at most so many bins, so that each spills in large chunks */
-    PARCEL_BYTES = 16384, /* the bytes of records in a parcel */
+    PARCEL_BYTES = 16384, /* records are compressed for sending in batches of about so many bytes */
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
     BYTES_AHEAD = 1024,   /* the prefetch distance when a block's records are listed */
-    TRIMMED_BYTES = 65536 /* the bytes of unused list ids from which on they are freed */
+    TRIMMED_BYTES = 65536 /* list ids that no row uses are freed once they take so many bytes */
 };
 
 #define IN_RECORD UINT64_MAX
@@ -70,7 +70,7 @@ static size_t padded(size_t n)
     return (n + sizeof(uint64_t) - 1) / sizeof(uint64_t) * sizeof(uint64_t);
 }
 
-/* The size of a record up to the bytes of its lists. */
+/* Returns the size of a row's record of values without the ids of its lists. */
 static size_t fixed_bytes(const struct planned_family *f)
 {
     size_t n_cells = f->family.n + f->n_lists * (LIST_CELLS - 1);
@@ -195,7 +195,7 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
     return ST_OK;
 }
 
-/* Makes `record` the stored form of a message's record, which has lists. */
+/* Stores the lists of a received record `r`, and writes into `record` the form of `r` that refers to them. */
 static enum status keep_lists(struct counter_values *v, size_t from, const struct value_record *r,
                               struct buffer *record, struct error *err)
 {
@@ -310,7 +310,8 @@ static enum status pack_for(const struct counter_values *v, struct counter_outbo
                             struct error *err)
 {
     struct buffer *records = &box->unpacked[member];
-    /* A list omits the ids sent before it, so parcels with lists must be unpacked in order. */
+    /* A list is sent without the ids that earlier lists have brought, so the receiver must unpack parcels with lists
+     * in order. */
     const struct parcel_label label = {.from = (uint32_t)v->self, .is_ordered = box->has_lists};
     buffer_clear(&box->room);
     TRY(parcel_pack(label, (struct text){records->text, records->n}, &box->room, err));

@@ -130,8 +130,8 @@ static enum status put_states(struct counting x, const struct overlap *o, double
     return st;
 }
 
-/* Returns the columns that the fingerprints of these rows' events cover. That is empty if an event has no
- * fingerprint, as when the files lack a column. */
+/* Returns the names of the columns that are hashed into these rows' fingerprints. It is empty if any row with an
+ * event has no fingerprint, as when the files lack one of those columns. */
 static struct text columns_of(const struct followed_counts *c, struct counting x, struct text set)
 {
     for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {

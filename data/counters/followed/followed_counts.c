@@ -223,8 +223,9 @@ static enum status run_set(struct followed_counts *c, struct counting x, const s
     return counter_rows_run(&spec, d->sets[ROLE_OWN], err);
 }
 
-/* Advances the counter's clock, and gives the time up to which events may be folded into the totals. An older
- * delivery that is accepted later is not taken as a sign that the log has gone back in time. */
+/* Advances the counter's clock over a delivery, and gives the time up to which events may be folded into the totals.
+ * An old delivery that the guard had set aside and now accepts leaves the clock alone, or it would look like a jump
+ * back in time. */
 static enum status find_horizon(const struct followed_counts *c, struct counting x, struct text set, double *horizon,
                                 struct error *err)
 {

@@ -71,13 +71,14 @@ typedef enum status followed_counts_visitor(void *arg, uint64_t key, struct text
 enum status followed_counts_visit(const struct followed_counts *c, size_t counter, bool only_changed,
                                   followed_counts_visitor *visit, void *arg, struct error *err) MUST_USE;
 void followed_counts_restart_changes(struct followed_counts *c);
-/* Whether followed_counts_restart_changes() has been called, so that the changed groups are known. Counts that were
- * just loaded may differ from any published version. */
+/* Whether it is known which groups have changed since the last published version, that is, whether
+ * followed_counts_restart_changes() has been called. It is not known for counts that were just loaded, which may
+ * differ from every version. */
 bool followed_counts_know_changes(const struct followed_counts *c);
 
-/* Erases n ids of a column, given by their counter_part(): it removes each group that has one of them as an `of`
- * that is just this column. Nothing of them stays in what is saved afterwards. *n_groups gets the number of removed
- * groups. followed_counts_restart_changes() must not have been called. */
+/* Erases n ids of a column, such as users, given as sorted counter_part() hashes. It removes every group in which an
+ * `of` expression is just this column and has one of these ids. Nothing of them stays in what is saved afterwards.
+ * *n_groups gets the number of removed groups. followed_counts_restart_changes() must not have been called. */
 enum status followed_counts_erase(struct followed_counts *c, const char *column, const uint64_t *sorted_parts, size_t n,
                                   uint64_t *n_groups, struct error *err) MUST_USE;
 

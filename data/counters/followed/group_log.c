@@ -1,5 +1,5 @@
-/* Records lie end to end in one block. Only the flag `is_replaced` of a record ever changes, and
- * loading works it out again, so a copy of the log's beginning stays valid. */
+/* The records lie end to end in one block of memory. A record never changes, except for its flag `is_replaced`,
+ * which loading computes anew. So a copy of the log stays valid as the log grows, and needs only the new records. */
 #include "data/counters/followed/group_log.h"
 
 #include <assert.h>

@@ -1,9 +1,9 @@
-/* A map from the keys of groups to their bytes, kept as a log to which every change is appended.
+/* A map from the keys of counter groups to their states, kept as a log to which every change is appended.
  *
- * The order of the log answers three questions without a search through all groups: which groups
- * have changed since a version, which was seen least recently, and what a checkpoint must copy.
- * The order of the live records depends only on the order of the calls, and neither on when the
- * log was compacted nor on whether it was saved and loaded.
+ * The order of the log answers three questions without a search through all groups: which groups have changed since
+ * a published version, which was seen least recently, and what a checkpoint must copy. The order of the current
+ * records depends only on the order of the calls. It does not depend on when the log was compacted, or on whether it
+ * was saved and loaded.
  *
  * Any number of threads may read a log that nobody changes. */
 #ifndef MTPS_DATA_COUNTERS_FOLLOWED_GROUP_LOG_H
@@ -19,7 +19,7 @@ struct group_record {
     uint64_t key;
     uint32_t size;
     uint16_t owner;       /* a tag that the caller chooses, such as the counter's number */
-    uint16_t is_replaced; /* a later record has the same key */
+    uint16_t is_replaced; /* the record is obsolete, since a later one has the same key */
 };
 
 static inline struct text group_record_bytes(const struct group_record *r)
@@ -27,7 +27,8 @@ static inline struct text group_record_bytes(const struct group_record *r)
     return (struct text){(const char *)(r + 1), r->size};
 }
 
-/* Bookmarks in the log: offsets of records, which the caller moves and compaction adjusts. */
+/* Bookmarks in the log. Each is the offset of a record. The caller advances them, and compaction adjusts them when
+ * it moves records. */
 enum group_place {
     PLACE_OLDEST,  /* no live record lies before this offset */
     PLACE_SWEEP,   /* where the incremental search for expired groups continues */
@@ -42,7 +43,7 @@ struct group_log {
     struct key_set keys;
     size_t *newest; /* [keys.n] the offset of each key's last record */
     size_t max_keys;
-    uint64_t n_groups, live_bytes; /* count the live records: those that hold a group's current bytes */
+    uint64_t n_groups, live_bytes; /* the number and size of the records that hold a group's current state */
     uint64_t places[GROUP_PLACES];
     bool keeps_removals;
     size_t compacted; /* the size after the last compaction */
@@ -72,8 +73,8 @@ enum status group_log_compact(struct group_log *l, struct error *err) MUST_USE;
 /* Compacts the log once replaced records take a third of it. The cost for each change is then constant. */
 enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
 
-/* Brings a copy of the log up to date. It must be the same buffer in all calls. Unless the log has
- * been compacted since the last one, only the new records are copied. */
+/* Updates `copy` to the log's current bytes. It must be the same buffer in all calls. Only the new records are
+ * copied, unless the log has been compacted since the last call. */
 void group_log_mirror(struct group_log *l, struct buffer *copy);
 
 enum { GROUP_DROPPED = UINT16_MAX };

@@ -14,8 +14,8 @@
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
 
-/* How many groups are checked for expiry for each committed row. A row adds at most one group, so the search outruns
- * their growth. */
+/* How many groups are checked for expiry for each committed row. A row adds at most one group, so checking two gets
+ * through all groups faster than new ones come. */
 enum { SWEPT_PER_ROW = 2 };
 enum { NOTICES_APART_S = 3600 };
 

@@ -19,14 +19,14 @@
 #include "data/counters/overlap.h"
 #include "data/counters/stored/group_table.h"
 
-/* What time it is for one counter, by its own `time`. Checkpoints store it. */
+/* The times that one counter has reached in the log, measured by its own `time` expression. Checkpoints store them. */
 struct counter_times {
     struct log_clock clock;
     double folded;  /* the latest time up to which any group's events were folded into totals; NaN at first */
     double present; /* a safe "now" for expiry: both the clock and the last delivery have reached it; or NaN */
     double until;   /* the time of the latest counted row, ignoring wrong times; NaN if there is none */
     uint32_t has_parked;
-    uint32_t era; /* how many stored snapshots of earlier runs the counter continues from */
+    uint32_t era; /* how many earlier runs' stored states the counter continues from */
 };
 
 struct followed_layer {
@@ -39,15 +39,15 @@ struct followed_layer {
 struct counted_value {
     union {
         double number;
-        size_t first; /* the offset of a list's items in counts.items */
+        size_t first; /* the offset of a list's ids in followed_counts.items */
     };
     uint32_t n_items, item_bytes;
 };
 
-/* The groups that earlier runs have stored for a counter. They stay loaded until the log has passed those runs'
- * rows. */
+/* The group states that earlier runs have stored for a counter. They stay in memory until the log has moved past the
+ * last row that those runs have counted. */
 struct loaded_past {
-    const struct counter_cfg *cfg;                     /* NULL: the groups are not loaded */
+    const struct counter_cfg *cfg;                     /* the counter; NULL while its states are not loaded */
     struct group_table tables[COUNTER_MOST_SNAPSHOTS]; /* the groups of each snapshot, the oldest snapshot last */
 };
 void loaded_past_close(struct loaded_past *p);
@@ -124,7 +124,7 @@ enum status counting_put(struct counting x, uint64_t key, enum state_role role, 
 
 /* ---- wrong_times.c ---- */
 
-/* Returns the period that a set of rows covers, without stray times. */
+/* Returns the time span of a set of rows, ignoring outlying times. */
 struct time_span followed_period(struct text set);
 /* Adapts the states of a delivery's groups to jumps in the log's time. A state whose times now lie in the future is
  * shifted back. A state that was kept aside at an earlier jump is restored once the log reaches its time again. Call
@@ -146,7 +146,8 @@ bool followed_is_beyond_past(const struct followed_counts *c, const struct count
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
-    struct counter_first_events first; /* the events from which the prior is learnt, with those that the rows add */
+    struct counter_first_events
+        first; /* the log's first events, including these rows', for a mean with `prior: auto` */
 };
 void divided_set_close(struct divided_set *d);
 /* Prepares a set of rows for counting, by splitting it by the kind of group state (enum state_role) that each row
