@@ -42,7 +42,7 @@ enum notice_kind {
     NOTICE_OTHER_JOB_SERVED, /* another job's version is served, and this job's model does not match it yet */
     NOTICE_NOT_COMPARED,     /* a model was not compared with the served version, although it should have been */
     NOTICE_PUBLISH_FAILED,
-    NOTICE_INTERFACE_CHANGED, /* a new version would refuse requests that the served one accepts */
+    NOTICE_INTERFACE_CHANGED, /* a new version changes the inputs, outputs or name that clients rely on */
 
     N_NOTICE_KINDS
 };

@@ -29,10 +29,9 @@ struct optim {
 /* The help text and the keys that an optimiser has in one use: for the embedding tables and the wide part, or for
  * the network. */
 struct optimizer_use {
-    char help
-        [OPTIMIZER_HELP_BYTES]; /* the help text; an array, so that its address is a constant for the option table */
-    struct option_group keys;   /* the optimiser's keys, which set fields of struct optimizer_cfg */
-    bool allows_auto_batch;     /* the optimiser's quality has been measured with raised batches */
+    char help[OPTIMIZER_HELP_BYTES]; /* the help text; an array, so that the option table has a constant address */
+    struct option_group keys;        /* the optimiser's keys, which set fields of struct optimizer_cfg */
+    bool allows_auto_batch;          /* the optimiser's quality has been measured with raised batches */
 };
 
 struct optimizer_slot {

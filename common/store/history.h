@@ -39,8 +39,7 @@ struct history {
     struct pass_event *events;
     size_t n_events, max_events;
     struct rollback {
-        uint64_t n,
-            before; /* the numbers of the journal records of the rollback, and of the first pass that it undid */
+        uint64_t n, before; /* the record numbers of the rollback, and of the first pass that it undid */
     } * rollbacks;
     size_t n_rollbacks, max_rollbacks;
     const struct journal_record **copies; /* the journal's `skip` records of files that duplicate another file */

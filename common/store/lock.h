@@ -32,8 +32,7 @@ enum status lock_take_named(const char *dir, const char *name, double wait_s, st
 /* Makes the wait for a lost job's lock end with ST_STOPPED once `stopping` returns true. It holds for the whole
  * process. */
 void lock_stop_waiting_when(bool (*stopping)(void));
-uint64_t
-lock_attempt(const struct lock *l); /* numbers the jobs that have held the lock: one more than the previous one's */
+uint64_t lock_attempt(const struct lock *l); /* the number of this job among all that have held the lock */
 /* True if the file system has no locks, so that only the contents of the lock file keep other jobs out. */
 bool lock_is_weak(const struct lock *l);
 bool lock_is_ours(const struct lock *l); /* reads the lock file again to see who owns it */

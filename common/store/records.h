@@ -17,8 +17,7 @@ struct file_entry {
     uint64_t bytes;
     int64_t modified_ns;
     uint64_t hash;
-    uint64_t id, head, text_bytes, text_hash,
-        lines; /* identify the file's contents (data/prepared/identity/log_file.h) */
+    uint64_t id, head, text_bytes, text_hash, lines; /* identify the file's contents, as in log_file.h */
     uint64_t first_row, rows;
     bool complete; /* the file has no rows after these */
     struct file_range {

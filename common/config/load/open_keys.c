@@ -270,8 +270,7 @@ enum status open_keys_note_newest(struct settings *s, const char *time, const ch
 struct filling {
     const struct settings *s;
     struct arena *arena;
-    const struct node *earlier,
-        *found; /* the checkpoint's configuration, and the keys inferred from the data; or NULL */
+    const struct node *earlier, *found; /* the checkpoint's configuration, and what the data suggests; or NULL */
     struct error *err;
 };
 

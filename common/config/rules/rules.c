@@ -92,8 +92,7 @@ enum { MOST_TRAITS = 15 };
 struct rule {
     enum rule_stage stage;
     enum { EXCLUDES, NEEDS, SKIPPED_WITH } effect;
-    int subjects[MOST_TRAITS + 1],
-        objects[MOST_TRAITS + 1]; /* the traits before and after `effect`; each ends with TRAIT_NONE */
+    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* traits before and after `effect`; end with TRAIT_NONE */
     const char *reason, *hint;
 };
 

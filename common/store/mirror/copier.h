@@ -30,8 +30,7 @@ struct copier {
     } index;
     struct {
         struct index_name index;
-        uint64_t number,
-            checkpoints; /* next_index and index.checkpoints at the start of this clean-up of unused objects */
+        uint64_t number, checkpoints; /* next_index and index.checkpoints when this clean-up of objects began */
     } swept, sweeping;
     struct haul haul;
     enum status haul_status; /* the outcome of the last background upload (haul.h) */

@@ -150,8 +150,7 @@ static enum status find_verdicts(struct file_counting *g, struct error *err)
         if (!g->job.is_surveyed[i]) continue;
         for (size_t t = 0; t < g->n_workers; t++) {
             overlap_evidence_add(&own, &g->workers[t].counters[i].evidence);
-            counter_first_events_close(
-                &g->workers[t].counters[i].unseen); /* discarded: which events are new is only decided below */
+            counter_first_events_close(&g->workers[t].counters[i].unseen); /* stale once `are_new` is decided */
         }
         TRY(team_fold(g->job.team, &all, sizeof all, add_evidence, &own, err));
         g->job.are_new[i] = overlap_are_new(&o, &all, g->records.spans[family_of(plan, i)].first);

@@ -60,8 +60,7 @@ enum status counter_values_finish(struct counter_values *v, struct error *err) M
 /* The counter values of COUNTER_BLOCK_ROWS consecutive rows, which one reader caches. It is zeroed at first. */
 struct counter_block {
     size_t index;
-    const struct value_record *
-        *records; /* [COUNTER_BLOCK_ROWS][n_families] each row's values; NULL before the first block */
+    const struct value_record **records; /* [COUNTER_BLOCK_ROWS][n_families] each row's values; NULL at first */
     struct buffer room;
 };
 void counter_block_close(struct counter_block *b);

@@ -146,8 +146,7 @@ bool followed_is_beyond_past(const struct followed_counts *c, const struct count
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
-    struct counter_first_events
-        first; /* the log's first events, including these rows', for a mean with `prior: auto` */
+    struct counter_first_events first; /* the log's first events, with these rows', for `prior: auto` */
 };
 void divided_set_close(struct divided_set *d);
 /* Prepares a set of rows for counting, by splitting it by the kind of group state (enum state_role) that each row
