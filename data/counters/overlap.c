@@ -7,10 +7,12 @@
 #include "common/base/hash.h"
 #include "data/counters/arithmetic/rows.h"
 
-/* The largest share of the rows that is believed to arrive late, and the largest that is believed to be new although
- * it has the very time at which the earlier run's files ended. */
+/* Limits on the share of rows that lie in the time which an earlier run has counted. Above MOST_LATE, they are taken
+ * for repeats and not for late arrivals. The stricter MOST_AT_CUT applies to rows that have the very time at which
+ * the earlier run's files ended. */
 static const double MOST_LATE = 0.25, MOST_AT_CUT = 0.05;
-/* Rows that really arrive late come at less than this share of the rate of the rows after the stored states. */
+/* Late arrivals are sparse: in the time that an earlier run has counted, they have less than this share of the rows
+ * per second that the time after it has. */
 static const double LATE_RATE = 0.2;
 
 static enum status no_memory(struct error *err)
@@ -66,8 +68,8 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, 
     return !o->are_new && known <= counter_state_folded(g->states[era]);
 }
 
-/* Returns the era (overlap.h) in which a group's row of this time is counted. A late row gets the group's latest
- * state, as it does within a followed job. */
+/* Returns the era (overlap.h) of the stored state from which a group's row of this time is counted. A late arrival
+ * gets the group's newest state, as it does within a followed job. */
 static size_t era_of(const struct overlap *o, const struct overlap_group *g, double time)
 {
     return overlap_era_at(o, g, o->are_new ? (double)INFINITY : time);
@@ -138,7 +140,8 @@ static enum status list_pending(struct overlap *o, size_t era, uint64_t key, str
     return ST_OK;
 }
 
-/* Counts a stored pending event with this event and row fingerprint as repeated. False if no such event is left. */
+/* Uses up one of the individually stored events that has this event hash and row fingerprint, so that it is matched
+ * only once. False if none is left. */
 static bool take_pending(struct overlap_pending *p, struct counter_mark mark)
 {
     uint32_t i = key_set_find(&p->identities, counter_mark_identity(mark));
@@ -155,14 +158,14 @@ static bool take_repeated(struct overlap *o, size_t era, const struct counter_ro
     return !o->are_new && take_pending(p, (struct counter_mark){event, 0});
 }
 
-/* Notes a row that comes again with other labels, and so replaces its stored pending event; returns whether it does.
- * An absent label never replaces a known one. An unchanged row without an event has only lost its event log or side
- * row, so its event stays too. */
+/* Whether the row is one that an earlier run has counted, but now with other labels. If so, it notes that the row
+ * replaces the event that was stored for it. An absent label never replaces a known one. A row that is unchanged but
+ * gives no event has only lost its event log or side table row, so its stored event stays too. */
 static bool note_changed(struct overlap *o, size_t era, const struct counter_row *row)
 {
     if (row->lacks_outcome) return false;
     struct overlap_marked_row *m = find_marked_row(&o->pending[era], row->key, row->fingerprint);
-    /* In a large group, a later row may have the same fingerprint_identity() by chance. */
+    /* A row after the stored event cannot be that event's row: in a large group, fingerprints agree by chance. */
     if (!m || row->event.time > m->known || row->event.time < o->again.from) return false;
     if (isnan(row->event.known) && m->version == fingerprint_version(row->fingerprint)) return false;
     m->n_changed++;
@@ -213,8 +216,9 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
     g->has_last_folded = true;
 }
 
-/* Whether an earlier run may have counted a row of this time, although no stored state has its group. A followed job
- * forgets groups, and its snapshots have no times.origin. A finished run forgets only groups from its folded time. */
+/* Whether an earlier run may have counted a row of this time and then dropped the state of its group. A followed
+ * job, whose snapshots have no times.origin, may drop any group. A finished run drops only the groups of counters
+ * that expire, and only if their events lie before times.folded. */
 static bool may_be_forgotten(const struct overlap *o, double time)
 {
     const struct snapshot_times *t = &overlap_newest(o)->times;
@@ -239,7 +243,7 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row, struc
     overlap_note_later(o, event->time);
     o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
     struct overlap_group *g = &o->groups[out->group];
-    bool is_changed = false; /* whether the row replaces an event of the newest snapshot, which comes last */
+    bool is_changed = false; /* the row replaces a stored event; the newest snapshot decides */
     for (size_t e = 1; e <= newest; e++) {
         const bool is_folded = overlap_has_folded(o, g, e, event->known);
         out->repeats[e] = !isnan(event->known) && !is_folded && take_repeated(o, e, row);
@@ -276,9 +280,10 @@ static bool are_few_old(const struct overlap_evidence *all, double share)
     return (double)all->n_old_rows <= share * (double)all->n_rows;
 }
 
-/* Whether rows that begin at the latest time of the stored states are new. A log is often cut into files within one
- * second or date, and then rows on both sides look alike. They repeat either all of the stored rows of that time, or
- * none. */
+/* Whether rows that begin exactly when the earlier run's rows ended are new, and not repeats. A log is often cut
+ * into files within one second or date, so rows on both sides of the cut have the same time. A second delivery would
+ * repeat all stored events of that time, so the rows are new if they repeat fewer. If those events are only in the
+ * totals, the rows are new if few of them have that time. */
 static bool continue_latest_time(const struct overlap *o, const struct overlap_evidence *all)
 {
     const struct counter_snapshot *s = overlap_newest(o);
@@ -294,9 +299,10 @@ static bool are_old_rows_sparse(const struct overlap_evidence *all, double secon
     return are_few_old(all, MOST_AT_CUT) && old_rate < LATE_RATE * new_rate;
 }
 
-/* Files that are read again, and go on beyond the stored states, have each group's last folded event. A late row has
- * that very time only by chance. But a busy group has rows of one time on both sides of a boundary between files, so
- * there the rate of the rows must tell. */
+/* The test uses the time of the last event in each group's stored totals. Files that are read again contain that
+ * event, so most groups have a row of exactly that time. A late arrival has it only by chance. The exception is the
+ * time at which the earlier files ended, since a busy group has rows of that time on both sides of the cut. Those
+ * matches are ignored if the old rows are as sparse as late arrivals. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all, double first)
 {
     assert(!o->are_new && all->n_last_folded <= all->n_folded_groups);

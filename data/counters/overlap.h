@@ -1,14 +1,16 @@
-/* How the rows of a run meet the snapshots that it goes on from (snapshots.h), so that a row which
- * both have counts once, and a row that is read again does not see later ones. A finished run asks
- * this of all its files, and a followed job of each delivery.
+/* Handles rows that overlap in time with the counter states that earlier runs have stored (snapshots.h). A row that
+ * was counted before must not count twice, and a row that is read again must not see the events of later rows. A
+ * finished run checks all its files, and a followed job each delivery.
  *
- * The snapshots cut the time of each group into *eras*. Era 0 begins with nothing, and era e with the
- * state in snapshot e - 1. An era ends where the next snapshot has folded its last event. The
- * group's state comes from its last era alone. The others only give values to rows that come again.
+ * The stored snapshots cut each group's time into *eras*. Era 0 starts from an empty state, and era e from the state
+ * in snapshot e - 1. An era ends with the last event that the next snapshot has added to its totals. Only the last
+ * era gives the group's new state. The others only give counter values to rows that are read again.
  *
- * A pending event with a mark is recognised by it. If the rows deliver a period again, one with other labels *replaces*
- * the event that it gave before. Otherwise it is a row of its own, such as a late conversion. Other events cannot be recognised one by one, so
- * the rows are noted twice: first for the evidence, and then with the verdict of overlap_are_new(). */
+ * A state keeps its latest events one by one (*pending*), and their rows' fingerprints tell which rows repeat them.
+ * If a time span is delivered again, a row with other labels *replaces* the event that it gave before. Otherwise it
+ * is a row of its own, such as a late conversion. Older events cannot be recognised one by one. So the rows pass
+ * through overlap_note() twice: first to collect statistics, from which overlap_are_new() decides whether they are
+ * repeats, and then with that decision. */
 #ifndef MTPS_DATA_COUNTERS_OVERLAP_H
 #define MTPS_DATA_COUNTERS_OVERLAP_H
 
@@ -21,28 +23,28 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 #define OVERLAP_NO_ERA SIZE_MAX
 
 struct overlap_group {
-    struct text states[OVERLAP_ERAS];      /* the stored state that begins each era; empty: the group lacks it */
+    struct text states[OVERLAP_ERAS];      /* no state, then the group's state in each stored snapshot, if any */
     const uint64_t *marks[OVERLAP_ERAS];   /* the row fingerprints of each state's pending events, or NULL */
-    double last_events;                    /* the events of counter_state_last_events() that no row has repeated yet */
-    bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
+    double last_events;                    /* events of the last time in the stored totals, not yet matched by a row */
+    bool has_folded_rows, has_last_folded; /* the group is in the evidence's n_folded_groups, n_last_folded */
 };
 
-/* What the rows given to overlap_note() have in common with the newest stored states. The figures of different
- * groups add up. */
+/* Statistics on how the rows read now (overlap_note()) overlap with a counter's newest stored states.
+ * overlap_are_new() decides from them whether the rows are repeats. The figures of different groups add up. */
 struct overlap_evidence {
     uint64_t n_rows;
-    uint64_t n_old_rows;      /* rows that are no later than the latest row in the stored states */
-    uint64_t n_repeated;      /* the stored pending events that rows repeat */
-    uint64_t n_folded_groups; /* groups with a row whose event is no later than the last one in their stored totals */
-    uint64_t n_last_folded; /* groups with a row whose event has just the time of the last one in their stored totals */
-    uint64_t n_last_at_cut; /* the groups of n_last_folded for which that is the latest time of the whole snapshot */
-    double seconds_ahead;   /* from the latest row in the stored states to the latest row read now */
+    uint64_t n_old_rows;      /* rows that are no later than the last row that earlier runs have counted */
+    uint64_t n_repeated;      /* rows that repeat one of the latest events, which are stored one by one */
+    uint64_t n_folded_groups; /* groups with a row that is so old that their stored totals may include it */
+    uint64_t n_last_folded;   /* groups with a row at exactly the time of the last event in their stored totals */
+    uint64_t n_last_at_cut;   /* those of n_last_folded where that time is also the end of the earlier run's rows */
+    double seconds_ahead;     /* from the latest row in the stored states to the latest row read now */
 };
 
 /* The pending events in one stored snapshot, of the groups that overlap_note() has met. */
 struct overlap_pending {
     struct key_set identities;
-    uint32_t *unrepeated; /* [identities.n] for each counter_mark_identity(), the events that no row has repeated */
+    uint32_t *unrepeated; /* [identities.n] how many stored events of each identity no row has matched yet */
     size_t capacity;
     /* The rows behind the stored pending events, by their group and fingerprint_identity(). It is used only if rows
      * with changed labels replace their events. */
@@ -50,12 +52,13 @@ struct overlap_pending {
     struct overlap_marked_row {
         double known;
         uint32_t version;
-        uint32_t n_changed; /* the rows read now that have this identity, but repeat no stored event */
+        uint32_t n_changed; /* how many rows read now are this stored row with other labels */
     } * marked;             /* [rows.n] */
     size_t max_marked;
 };
 
-/* Whether the rows deliver a period again that an earlier run has counted, and when the first such period begins. */
+/* Tells whether the rows read now are a second delivery of time spans that an earlier run has counted. `from` is
+ * when the first such span begins. */
 struct redelivery {
     bool happens;
     double from;
@@ -66,10 +69,10 @@ struct redelivery {
 struct overlap {
     const struct counter_cfg *cfg;
     struct counter_snapshots snapshots; /* the stored counter states; at least one */
-    const struct group_table *tables;   /* [snapshots.n] the stored states of the rows' groups, newest first */
+    const struct group_table *tables;   /* [snapshots.n] each snapshot's states of these rows' groups, newest first */
     size_t counter;                     /* the counter's index in `tables` */
     struct text columns;                /* the columns of the rows' fingerprints */
-    bool are_new; /* old rows are late ones, and not repeats (overlap_are_new()); false until that is known */
+    bool are_new; /* rows from already counted times are late arrivals, not repeats; false until known */
     struct redelivery again;
     struct buffer *replaced; /* gets the marks (stored/marks.h) of the stored events that rows replace; or NULL */
 
@@ -91,20 +94,23 @@ static inline const struct counter_snapshot *overlap_newest(const struct overlap
 /* ---- eras ---- */
 
 struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key, const uint64_t *parts);
-/* Returns the latest of a group's eras whose starting state has folded no event from this time on. Era e starts from
- * snapshot e - 1, and era 0 from nothing. INFINITY gives the last era. */
+/* Chooses the stored state from which a group's row of this time is counted: the newest one whose totals have only
+ * earlier events. Returns its *era*: e for the state in snapshot e - 1, or 0 for an empty state. The time INFINITY
+ * gives the newest state that the group has. */
 size_t overlap_era_at(const struct overlap *o, const struct overlap_group *g, double time);
-/* Whether the group's stored state at the start of an era already has the event that is known at this time in its
- * totals. */
+/* Whether an event that became known at this time is taken to be in the totals of a group's stored state already.
+ * `era` chooses the state: e stands for snapshot e - 1. It is false if the rows are late arrivals (o->are_new). */
 bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, size_t era, double known);
 
-/* The era that gives a row its value, and the one that takes its event. Era e continues from stored snapshot e - 1,
- * and era 0 from nothing. An event that becomes known late may belong to a later era than its row. */
+/* Which of a group's stored states gives a row its counter value, and to which one the row's event is added. Each is
+ * named by its *era*: e for the state in snapshot e - 1, and 0 for an empty state. The two may differ, because an
+ * event can become known long after its row. */
 struct overlap_eras {
-    size_t of_value, of_event; /* each is the index of an era, or OVERLAP_NO_ERA */
-    bool is_surplus;           /* rows have repeated all stored events of its time, so the event is new */
+    size_t of_value, of_event; /* OVERLAP_NO_ERA if the row needs no value, or gives no event */
+    bool is_surplus;           /* the event is new: all stored ones of its time have been matched by other rows */
 };
-/* Finds from which stored states a row's value and its event continue. Call it once for each row of the group. */
+/* Chooses the stored state that gives a row its counter value, and the one to which its event is added. Call it once
+ * for each row of the group, because it counts the rows that match stored events. */
 struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g, const struct counter_row *row,
                                     uint64_t tag);
 /* The callback with which overlap_divide() gives a row to its eras. The era that computes the row's value gets the
@@ -118,17 +124,17 @@ enum status overlap_divide(struct overlap_eras eras, const struct counter_row *r
 
 struct overlap_row {
     size_t group;               /* the index in o->groups */
-    bool repeats[OVERLAP_ERAS]; /* the row repeats a pending event of the stored state that begins that era */
-    bool adds_to_prior;         /* the newest stored prior lacks the row's event */
+    bool repeats[OVERLAP_ERAS]; /* by era: the row repeats an event that this stored state keeps one by one */
+    bool adds_to_prior;         /* the event is not counted yet, so it is added to the counter's learnt prior */
 };
 enum status overlap_note(struct overlap *o, const struct counter_row *row, struct overlap_row *out,
                          struct error *err) MUST_USE;
 
-/* Adds a row that is later than counter_snapshot_end() to o->evidence. Such a row needs no stored state, and its
- * event is new to the prior. */
+/* Counts a row in o->evidence that is later than everything in the stored states (counter_snapshot_end()). Such a
+ * row cannot be a repeat, so no stored state is looked up, and its event is new to the counter's learnt prior too. */
 void overlap_note_later(struct overlap *o, double time);
-/* Iterate over a group's stored pending events that no row given to overlap_note() has repeated or replaced. Each
- * comes once. */
+/* Iterate over the latest events of a group's stored state, which it keeps one by one. Events that a row given to
+ * overlap_note() has repeated or replaced are skipped. Each of the others comes once. */
 struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era, uint64_t key);
 bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept, struct counter_event *out);
 
@@ -138,12 +144,14 @@ bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept 
  * are late or repeated. */
 bool overlap_needs_verdict(const struct counter_snapshot *newest, double first);
 void overlap_evidence_add(struct overlap_evidence *to, const struct overlap_evidence *from);
-/* Whether the old rows that match no stored event one by one are new rows that come late. Otherwise the earlier run
- * is taken to have counted them. `first` is the time of the earliest row. */
+/* Decides about the rows that lie in the time which an earlier run has counted, but cannot be matched with single
+ * stored events. Returns true if they are late arrivals, which must be counted, and false if the earlier run is
+ * taken to have counted them. `first` is the time of the earliest row. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all, double first);
 
-/* Says why a counter that continues from `newest` may not be exact for rows that begin at the time `first`, or
- * returns NULL. `first_row` is as in struct snapshot_times. */
+/* Returns a warning if a counter may be inexact because the rows, which begin at the time `first`, overlap with its
+ * newest stored states; or else NULL. `first_row` is the smallest fingerprint of the rows at that time, and
+ * `columns` are those that the fingerprints cover. */
 const char *overlap_warning(const struct counter_snapshot *newest, double first, uint64_t first_row,
                             struct text columns);
 

@@ -122,7 +122,8 @@ bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text 
     return columns.n && columns.n == s->columns.n && !memcmp(columns.s, s->columns.s, columns.n);
 }
 
-/* Rows that begin at the same time as an earlier run's are taken to include all rows of that run. */
+/* Rows that begin at the same time as an earlier run's are taken to repeat all rows of that run, so they do not
+ * begin in the middle. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time)
 {
     return time <= s->times.folded && time != s->times.first && time != s->times.origin;
@@ -200,7 +201,8 @@ static int compare_periods(const void *a, const void *b)
     return (x->begin > y->begin) - (x->begin < y->begin);
 }
 
-/* Sorts the periods, joins equal ones, and returns how many are left. */
+/* Sorts a snapshot's counts of events by time interval, adds up those of the same interval, and returns how many
+ * entries are left. */
 static size_t join_periods(struct snapshot_period *v, size_t n)
 {
     size_t n_left = 0;

@@ -1,18 +1,18 @@
-/* What counters go on from after a hot start: the states that earlier runs have left.
+/* The counter states that earlier runs have stored, from which a hot start continues counting.
  *
- * A *snapshot* has the states of all groups of one counter. It keeps its latest events pending
- * (data/counters/arithmetic/state.h), so that a run which reads their rows again can tell them from
- * new ones, whatever has become of the files. Events that it has folded cannot be told apart. A row
- * that is not later than those is served by the snapshot before, or else by an empty one.
+ * A *snapshot* has the states of all groups of one counter. Each state keeps its latest events one by one
+ * (*pending*; data/counters/arithmetic/state.h), so that a run which reads their rows again can tell them from new
+ * ones, whatever has become of the files. Older events are *folded* into totals, and cannot be told apart. A row
+ * that is not later than those would see its own future in them, so it gets its value from the snapshot before, or
+ * else from an empty one.
  *
- * Different rows may give equal events, above all if times are coarse. So a pending event has a
- * *mark*, with the fingerprint of its row (data/counters/arithmetic/reader.h). One without a mark is
- * taken to be repeated by any equal event.
+ * Different rows may give equal events, above all if times are coarse. So a pending event has a *mark*, with the
+ * fingerprint of its row (data/counters/arithmetic/reader.h). One without a mark is taken to be repeated by any
+ * equal event.
  *
- * The states lie in *blocks*, in the files of stored/state_files.h. In memory, a snapshot is only a
- * summary and the list of its blocks. The bytes of a *past* are a series of these, with those of one
- * counter in the order of their age. Their address is a multiple of 8.
- * docs/spec/counter-rules.md has the format. */
+ * The states lie in *blocks*, in the files of stored/state_files.h. In memory, a snapshot is only a summary and the
+ * list of its blocks. A *past* is a series of snapshots as bytes, with those of one counter in the order of their
+ * age. Its address is a multiple of 8. docs/spec/counter-rules.md has the format. */
 #ifndef MTPS_DATA_COUNTERS_SNAPSHOTS_H
 #define MTPS_DATA_COUNTERS_SNAPSHOTS_H
 
@@ -31,8 +31,9 @@ struct snapshot_times {
     double origin; /* the time of the earliest row that the snapshot holds */
     double first;  /* the time of the earliest row read by the run that wrote the snapshot */
     double latest; /* the time of the latest row that the snapshot holds */
-    double folded; /* when the latest event that is no longer pending became known; -INFINITY: there is none */
-    /* The smallest fingerprints of the rows at the times `origin` and `first`; 0: not known. */
+    double folded; /* when the last event in the states' totals became known; -INFINITY: they have none */
+    /* The smallest fingerprint among the rows at the time `origin`, and among those at `first`; 0: not known. They
+     * tell whether a later run's files begin with the same rows. */
     uint64_t origin_row, first_row;
 };
 
@@ -55,7 +56,7 @@ struct snapshot_totals {
     uint64_t n_pending; /* events still held one by one that are no later than times.latest */
     uint64_t n_latest;  /* events still held one by one whose time is exactly times.latest */
     double unmarked;    /* the time of the latest pending event without a row fingerprint, or -INFINITY */
-    double reach;       /* the latest time of any row or totalled event, even beyond times.latest */
+    double reach;       /* the latest time of a row, or of an event in the totals; may exceed times.latest */
 };
 
 struct counter_snapshot {
@@ -63,7 +64,7 @@ struct counter_snapshot {
     struct snapshot_times times;
     struct snapshot_totals totals;
     size_t slot;    /* this counter's index among the states stored for each group */
-    bool is_by_key; /* groups are stored under their keys, and not under their `of` values' hashes */
+    bool is_by_key; /* the files name each group by its key, and not by the hashes of its `of` values */
     const struct snapshot_block *blocks; /* [n_blocks] in the order of their groups' hashes */
     const struct snapshot_period *periods;
     size_t n_blocks, n_periods;
@@ -97,18 +98,21 @@ struct text counter_past_columns(struct text past);
 /* Whether the row fingerprints in a counter's stored states cover just these columns. */
 bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text columns);
 
-/* Returns the time after which a row repeats none of those in the stored states, and may see all their totals. */
+/* Returns the latest time that a counter's stored states cover. A later row cannot be a repeat, and may see all the
+ * events in their totals. */
 double counter_snapshot_end(const struct counter_snapshot *s);
-/* Whether rows that begin at this time fall in the middle of a snapshot: they lack some of the events in its totals,
- * but are too early to get their values from it. */
+/* Whether rows that begin at this time neither continue the stored states nor repeat all their rows. Their counter
+ * values are then inexact: the stored totals include later events, and counting from nothing misses earlier ones. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time);
 
-/* Whether rows begin at the same time as the snapshot's did, but with a different row, and the snapshot cannot tell
- * which of them are new. `row` is as snapshot_times.first_row. */
+/* Whether rows begin at the same time as those behind the stored states, but with a different row, and cannot be
+ * matched with the stored events one by one. It is then unknown which of them are new. `row` is the smallest
+ * fingerprint of the rows at that time. */
 bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double time, uint64_t row);
 
-/* Whether rows from this time on, with fingerprints of these columns, overlap stored pending events that lack such
- * fingerprints. Those can only be compared by their group, time and value. */
+/* Whether rows from this time on overlap with stored events whose rows cannot be recognised, because they have no
+ * fingerprints, or those of other columns than `columns`. Such events can only be matched by their group, time and
+ * value, so a new row may be mistaken for a repeat. */
 bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text columns, double time);
 
 /* ---- writing ---- */

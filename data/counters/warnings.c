@@ -61,7 +61,8 @@ void counter_warn_labels(const struct schema *schema)
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
         if (!is_counted(schema->plan, &columns, c->name) || counter_is_untimed(c)) continue;
-        /* Only plain counters get a warning. The others are refused (data/feature/schema_counters.c). */
+        /* A counter that only gives rows or seconds (counter_is_plain()) gets a warning if its `of` or `time` reads
+         * a label. For any other counter, that is an error (data/feature/schema_counters.c). */
         for (size_t k = 0; counter_is_plain(c) && k < c->of.n; k++) warn_label(schema, c, "of", c->of.v[k]);
         if (counter_is_plain(c)) warn_label(schema, c, "time", c->time.text);
     }

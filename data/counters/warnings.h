@@ -9,9 +9,10 @@
  * label may also read something known in advance, such as a video's length. */
 void counter_warn_labels(const struct schema *schema);
 
-/* ST_USAGE if the files hold only a sample of the negatives, and a counter would be wrong without the rest. A sum of
- * labels is not, and a `where` that reads a label is taken to choose positive rows. `then` is NULL, or the settings
- * of a hot start's checkpoint, whose counters of sampled files may go on. */
+/* Returns ST_USAGE if a counter is computed from files that hold only a sample of the negative rows, since serving
+ * counts all rows. A counter whose `sum` or `where` reads a label is allowed, because it is taken to count only
+ * positive rows. `then` is NULL, or the settings of a hot start's checkpoint. A counter that was computed from
+ * sampled files there is allowed too. */
 enum status counter_check_sampling(const struct schema *schema, const struct settings *then,
                                    struct error *err) MUST_USE;
 

@@ -64,7 +64,7 @@ static bool add_typed(const struct values_cfg *values, const struct datum *list,
         if (datum_is_list(&item)) datum_as_pair(&item, pair);
         struct text id = values_trim(datum_text(values, pair[0], x->room + i * VALUES_ID));
         if (values_missing(id) && !pair[1]) continue;
-        if (!id.n) id = raw_text_of("null"); /* a pair without an id stays until its weight is read */
+        if (!id.n) id = raw_text_of("null"); /* a weight without an id is parsed first, and dropped later */
         x->items[(*n)++] = (struct list_item){id, pair[1]};
     }
     return true;

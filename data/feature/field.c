@@ -37,8 +37,9 @@ static bool may_be_marked(const struct field_form *form, const struct datum *d)
 
 /* ---- values that stay typed ---- */
 
-/* Whether a number can be passed on in this column without becoming a text. Some stored models need the text: they
- * have hashed the comma of a fraction, and they read large floats by their digits. */
+/* Whether a typed number can be handed to the column's features as it is, without being printed as a text first.
+ * Some stored models depend on the text: they have hashed a fraction with its decimal comma, or they read a float
+ * beyond 2^53 by its printed digits. */
 static bool takes_number(const struct field_form *form, const struct datum *d)
 {
     const struct values_cfg *cfg = form->values;

@@ -27,7 +27,8 @@ void fit_set_label_scale(struct fit *f, size_t task, struct label_scale scale);
 /* Returns about the task's loss for an error of one standard deviation of its labels. For a task without a label
  * scale, it is loss_unit() or 1. */
 double fit_loss_unit(const struct fit *f, size_t task);
-/* With this weighted loss, a standardised regression has the gradients of a balanced binary task. */
+/* The size to which the loss of a standardised regression is weighted, for an error of one standard deviation. Its
+ * gradients are then about as large as those of a binary task with equally frequent classes. */
 #define FIT_EVEN_LOSS 0.25
 /* The weight of the task's loss in training: its `weight`, adjusted so that the unit of its label
  * lets it neither drown the other tasks nor starve. */
@@ -81,7 +82,8 @@ struct fit_spread {
     double count;    /* the number of values that were not missing */
     double extreme;  /* the raw value that is farthest from the mean */
     double distance; /* of `extreme` from the mean, after the earlier transforms */
-    double values;   /* how many values like `extreme` would explain the whole standard deviation */
+    /* How many values like `extreme` would account for the whole variance. If they are few, outliers decide it. */
+    double values;
 };
 /* Gives the spread of dense column k. Returns false if it is not standardized, is constant, or its values were not
  * recorded. */

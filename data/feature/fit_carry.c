@@ -11,13 +11,16 @@
 #include "data/feature/number_lists.h"
 
 enum {
-    FEW_VALUES = 30,    /* statistics of fewer values may be refitted */
-    MORE_VALUES = 10,   /* a refit needs this many times as many values */
-    MOVED_SCALES = 10,  /* a mean or scale has moved if it changes by this factor, or by so many scales */
-    MOVED_RANGES = 100, /* like MOVED_SCALES, for a range of values, which one outlier decides */
-    MOVED_BUCKETS = 4,  /* new buckets that fall into one old bucket, on average */
-    SPAN_REACH = 2,     /* a constant may lie outside the range of earlier runs' constants by so many widths of it */
-    FEW_EXTREMES = 10   /* a deviation that fewer values explain comes from outliers */
+    FEW_VALUES = 30,  /* a feature's statistics are unreliable if they rest on fewer values */
+    MORE_VALUES = 10, /* unreliable statistics are replaced given so many times as many values */
+    MOVED_SCALES =
+        /* A feature has drifted if its standard deviation grows or shrinks by this factor, or if its mean moves by
+         * so many deviations. */
+    10,
+    MOVED_RANGES = 100, /* the limit of drift for a min-max range; wider, since one outlier decides it */
+    MOVED_BUCKETS = 4,  /* a feature has drifted if each old bucket spans so many new ones, on average */
+    SPAN_REACH = 2,     /* a per-run constant's old range still serves up to so many widths outside it */
+    FEW_EXTREMES = 10   /* a standard deviation is due to outliers if fewer values account for it */
 };
 
 static enum status no_memory(struct error *err)
@@ -51,16 +54,17 @@ static const char *poor_values(const struct fit_observed *old, const struct fit_
 
 /* ---- one value for each run ---- */
 
-/* Whether the new values continue a *span*. A number such as a day's discount is constant within each run of
- * incremental training. Its statistics then come from a span: the lowest and highest constant so far, which count as
- * two values. */
+/* Whether a number was constant in each earlier run of incremental training, and is so again, as a day's discount
+ * is. Its statistics then come from a *span*: the lowest and highest constant so far, which are stored as if they
+ * were its only two values. */
 static bool continues_span(const struct fit_observed *old, const struct fit_observed *now)
 {
     return now->count > 0 && now->low == now->high && old->count > 0 && (old->count == 2 || old->low == old->high);
 }
 
-/* Widens the range of a number that is constant within each run, into `now`, and returns why, unless the old range
- * serves. Each widening restarts the feature's weights, but at least triples the range, so there are few. */
+/* Handles a number that is constant within each run. If the new constant is far outside the range of the earlier
+ * ones, it sets `now` to a range that covers both, and returns the reason for a message. Otherwise it returns NULL.
+ * A new range restarts the feature's weights, but is at least three times as wide, so that happens seldom. */
 static const char *widen_span(const struct fit_observed *old, struct fit_observed *now)
 {
     const double x = now->low, reach = SPAN_REACH * (old->high - old->low);
@@ -130,9 +134,9 @@ static bool column_has_moved(const struct fit_pair *p, size_t j)
     return is_far(range_of(old, observed(p->old, p->old_feature, j)), range_of(now, values), MOVED_RANGES);
 }
 
-/* Whether the old statistics of the feature's column j would ruin it. A day with one outlier, or with a narrow part
- * of the values, is no reason to give up a good mean and deviation. A range does not show how many values it rests
- * on. */
+/* Whether the values of the feature's column j have moved so far that the old model's scale must be replaced. A mean
+ * and deviation stay if the new rows merely have an outlier, or cover only a narrow part of the old values. A
+ * `minmax` range may rest on a single outlier, so it needs a larger move. */
 static bool column_is_outdated(const struct fit_pair *p, size_t j)
 {
     const struct fit_column *now = column(p->now, p->feature, j);
@@ -149,8 +153,9 @@ static bool column_is_outdated(const struct fit_pair *p, size_t j)
            today.values >= FEW_EXTREMES;
 }
 
-/* Returns why the old statistics of column j are useless, or NULL. Checkpoints without `observed` can have rounding
- * noise in place of a scale of 0. */
+/* Returns why the old model's scale of the feature's column j is useless, such as "a constant", or NULL. Checkpoints
+ * that do not record the values' count and range (`observed`) may have a tiny scale for a constant, from rounding.
+ * That counts as a scale of 0. */
 static const char *unfounded_column(const struct fit_pair *p, size_t j)
 {
     const struct fit_column *old = column(p->old, p->old_feature, j);
@@ -159,7 +164,7 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     struct scale a, b;
     if (!fitted_scale(column(p->now, p->feature, j), &b)) return old->cfg->default_mean ? poor : NULL;
     if (poor) return poor;
-    if (!fitted_scale(old, &a)) return "a constant"; /* see open_numbers_same_transforms() */
+    if (!fitted_scale(old, &a)) return "a constant"; /* the old model left it unscaled, as it was constant */
     bool constant =
         a.spread == 0 || (then->count == FIT_COUNT_UNKNOWN && fit_is_rounding_noise(a.center, a.center + a.spread));
     bool same = a.spread == b.spread && a.center == b.center;
@@ -265,14 +270,16 @@ static const char *unfounded_buckets(const struct fit_pair *p)
     const char *poor = poor_values(then, values);
     if (poor || values->low == values->high) return poor;
     if (then->count != FIT_COUNT_UNKNOWN) return then->low == then->high ? "a constant" : NULL;
-    /* Without a record of the old values, refit if they gave one boundary, where the new values need others. */
+    /* This checkpoint does not record the old values. If all its boundaries are equal, they were probably constant.
+     * The boundaries are then replaced, unless they still divide the new values and new ones would be all equal too. */
     bool one = old[0] == old[n - 1];
     bool useless = old[0] <= (float)values->low || now[0] != now[n - 1];
     return one && useless ? "a constant" : NULL;
 }
 
-/* Whether each new boundary is nearer to the old one with its index than to that one's neighbours. Many buckets
- * widen the neighbourhood to a twentieth of them. */
+/* Whether the new bucket boundaries are close to the old model's: new boundary i must be nearer to old boundary i
+ * than to the old ones before and after it. With many buckets, it is compared with those a twentieth of the buckets
+ * away. */
 static bool are_similar_buckets(const struct fit_pair *p)
 {
     const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
@@ -289,7 +296,8 @@ bool fit_has_similar_buckets(const struct fit_pair *p)
     return feature_of(p->now, p->feature)->cfg->bucketize && are_similar_buckets(p) && !buckets_have_moved(p);
 }
 
-/* Requires that no value's rank moves by more than a third of the buckets (the Kolmogorov distance). */
+/* The old boundaries are usable only if no value's bucket differs by more than a third of all buckets between the
+ * old and the new ones. That is the Kolmogorov distance of the two distributions. */
 bool fit_has_usable_buckets(const struct fit_pair *p)
 {
     if (!feature_of(p->now, p->feature)->cfg->bucketize) return false;
@@ -302,8 +310,9 @@ bool fit_has_usable_buckets(const struct fit_pair *p)
     return !buckets_have_moved(p);
 }
 
-/* Returns why the old model's bucket boundaries are replaced by new ones, or NULL. For a number that is constant
- * within each run, the buckets divide the range of those constants evenly. */
+/* Returns why the old model's bucket boundaries must be replaced by new ones, or NULL. If the number is constant
+ * within each run, as a day's discount is, it also sets the new boundaries: evenly spaced from the lowest to the
+ * highest constant so far. */
 static const char *refit_buckets(const struct fit_pair *p, bool keep)
 {
     struct fit_observed *values = observed(p->now, p->feature, 0);
@@ -354,7 +363,7 @@ static enum status append_levels(const struct fit_pair *p, const struct key_set 
         if (key_set_find(old, now.keys[i]) != SET_NONE) continue;
         if (n < f->cfg->max_levels)
             keys[n++] = now.keys[i];
-        else /* rare levels come and go every day */
+        else /* no room; only frequent levels are reported, since rare ones change every day */
             out->full_levels += 2 * i < f->cfg->max_levels;
     }
     p->now->levels[f->place] = keys;
@@ -440,7 +449,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task)
 {
     now->label_scales[task] = old->label_scales[old_task];
-    /* Labels that are missing or all equal say nothing about the size of the loss. */
+    /* If the new labels are missing or all equal, the size of the loss cannot be measured. So the task keeps the old
+     * model's cap on its loss weight. */
     if (now->label_facts[task].distance <= 0 && now->schema->settings->tasks[task].standardize)
         now->weight_caps[task] = old->weight_caps[old_task];
 }

@@ -55,14 +55,16 @@ static struct frequent find_frequent(const struct sorted *s, size_t buckets)
     return f;
 }
 
-/* Whether a bucket with `filled` examples of rare values ends before a value with `next`
- * examples. `rest` and `buckets` include this bucket. */
+/* Whether to close the current bucket, which has `filled` examples of rare values, before the next value, which has
+ * `next` examples. `rest` describes the values that still need buckets, and `buckets` is how many are left. Both
+ * include the current bucket. */
 static bool ends_before(const struct frequent *rest, size_t buckets, double filled, double next)
 {
     if (buckets <= rest->n) return false;
     size_t spare = buckets - rest->n;
     if (next < rest->least) return filled + next / 2 >= rest->rare / (double)spare;
-    /* The last spare bucket goes to the side that has more examples. */
+    /* The next value is frequent, and gets a bucket of its own. If only one bucket is left for rare values, it is
+     * used here only if at least half of their remaining examples lie before that value. */
     return spare > 1 || 2 * filled >= rest->rare;
 }
 
@@ -94,7 +96,8 @@ void fit_choose_boundaries(const float *values, const uint64_t *counts, size_t n
 bool fit_is_rounding_noise(double low, double high)
 {
     double spread = high - low;
-    /* A spread of 1 or more is a better divisor than the 1 that would replace it. */
+    /* A spread of 1 or more never counts as noise. A constant column is divided by 1 instead of its spread, which
+     * would leave such values too large. */
     return spread < 1 && spread <= 4 * (double)FLT_EPSILON * fmax(fabs(low), fabs(high));
 }
 

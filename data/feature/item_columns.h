@@ -27,7 +27,8 @@ struct item_columns {
 enum status item_columns_find(const struct schema *s, struct item_columns *out, struct error *err) MUST_USE;
 void item_columns_close(struct item_columns *c);
 
-/* Whether the side table data.joins[join] has a row for each item. */
+/* Whether a side table describes items: its key consists of the item's columns, and it is neither dated nor an event
+ * log. */
 bool item_columns_join(const struct item_columns *c, const struct join_cfg *join);
 /* Checks that the features with item_side[feature] read only the item's columns. ST_USAGE otherwise. */
 enum status item_columns_check(const struct item_columns *c, const struct schema *s, const bool *item_side,

@@ -22,7 +22,8 @@ bool label_rules_is_usual_size(struct label_scale s)
     return s.spread >= 0.25 && s.spread <= 2 && fabs(s.mean) <= 100;
 }
 
-/* The factor that turns the raw loss into the standardised one. */
+/* Returns the factor that makes a regression's loss independent of its labels' unit: an error of one standard
+ * deviation then costs FIT_EVEN_LOSS, or 1 with a loss_expression. */
 static double even_factor(const struct task_cfg *t, struct label_scale scale)
 {
     return (t->loss_expression.text ? 1 : FIT_EVEN_LOSS) / fit_loss_of_error(t, scale.spread);
@@ -54,8 +55,9 @@ static double slope_at(const struct task_cfg *t, label_slope_fn slope, const voi
     return (above + fabs(slope(arg, z, mean - distance))) / 2;
 }
 
-/* Returns the root mean square of the loss's derivative for the rarest binary task, which is the first to be drowned
- * by a regression. It falls no further below 2 % of positives, because the regression would then learn too little. */
+/* Returns the root mean square of the loss's derivative for the rarest binary task, which a regression's gradients
+ * would drown first. The result is at least that of a task with 2 % of positives. A regression that is scaled down
+ * to match a rarer one would learn too little. */
 static double slope_of_rarest_task(const struct fit *f)
 {
     static const double LEAST = 0.14;
@@ -82,12 +84,15 @@ static double factor_for_slope(const struct fit *f, size_t task, double slope)
     const struct label_facts *facts = &f->label_facts[task];
     const bool is_known = facts->slope > 0 && isfinite(facts->slope + facts->far_slope);
     if (!is_known || label_rules_is_rating(t->loss, facts)) return 0;
-    /* The limit 1 / far_slope keeps a few huge labels from filling the optimisers' sums of squares. */
+    /* The factor gives the regression the typical derivative `slope`. But a label that is one standard deviation
+     * away must not get a derivative above 1, or a few huge labels would dominate the optimisers' sums of squared
+     * gradients. */
     const double factor = fmin(slope / facts->slope, 1 / facts->far_slope);
-    /* An output in the label's unit magnifies the gradients by the spread, through its scale or
-     * through the weights that it learns. */
+    /* If the output is in the label's own unit, the last layer multiplies by about the labels' standard deviation,
+     * through a fixed scale or through its learnt weights. The gradients of the shared layers grow by as much. */
     const double gain = loss_outputs_label(t->loss) ? facts->measured.spread : 1;
-    /* A loss is a mean over the labelled rows, so each of few such rows counts more. */
+    /* The loss is a mean over the labelled rows only. If few rows have a label, each has a larger gradient, so the
+     * factor is lowered. */
     return factor / gain * sqrt(fmin(facts->labelled, 1));
 }
 
@@ -133,23 +138,26 @@ double label_rules_rise(const struct fit *f, size_t task, double slope)
     return factor_with_cap(f, task, wider * f->weight_caps[task]) / label_rules_unit_factor(f, task);
 }
 
-/* A Tweedie loss is always divided by its labels' unit, so here it counts as unscaled when only its cap is left out. */
+/* The result is the factor by which the loss is scaled automatically. For a Tweedie loss, it is only the cap on that
+ * factor, because even its "unscaled" loss is divided by the labels' unit. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
     return loss_outputs_label(t->loss) ? label_rules_unit_factor(f, task) : fmin(f->weight_caps[task], 1);
 }
 
-/* Returns label_rules_relative_weight() for the case that `weight` multiplies the unscaled loss. */
+/* Returns the task's `weight`, read as a factor of the loss before any automatic scaling, as a multiple of what
+ * `weight: 1` gives. */
 static double unscaled_weight(const struct fit *f, size_t task)
 {
     return f->schema->settings->tasks[task].weight / label_rules_highest_raw_weight(f, task);
 }
 
-/* Turns the configured `weight` into a multiple of what `weight: 1` gives. A weight below 1 may have been chosen for
- * the unscaled loss of large labels. It then multiplies that loss, but never counts more than a weight of 1. The
- * same holds for weights above 1 and small labels. Only `standardize: true` on mse or huber rules that out: with
- * other losses, configurations of earlier releases have it beside weights for the unscaled loss. */
+/* A `weight` usually multiplies the automatically scaled loss. But the user may have chosen one below 1 to make up
+ * for large labels, and scaling would then do that twice. So it multiplies the unscaled loss if that gives more, but
+ * never counts more than a weight of 1. The same holds in reverse for weights above 1 and small labels. Only an
+ * explicit `standardize: true` on mse or huber turns this off. With other losses, configurations of earlier releases
+ * have that key beside weights for the unscaled loss. */
 double label_rules_relative_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -186,11 +194,12 @@ double label_rules_usual_loss(const struct fit *f, size_t task)
     return fit_loss_unit(f, task) * fmax(1, FIT_EVEN_LOSS / f->weight_caps[task]);
 }
 
-/* This rule must not change, because checkpoints omit a weight that equals its result. */
+/* This formula must not change. A checkpoint leaves out a task's weight if it equals the result, and loading
+ * computes it here again. */
 double label_rules_implied_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
-    if (loss_entries[t->loss]->unit) return t->weight; /* the factor of such a loss is always stored */
+    if (loss_entries[t->loss]->unit) return t->weight; /* checkpoints store any other weight of such a loss */
     const double factor = label_rules_unit_factor(f, task);
     if (t->loss_expression.text) return t->weight * factor;
     return factor <= 1 ? fmin(t->weight, fmax(t->weight, 1) * factor) : fmax(t->weight, fmin(t->weight, 1) * factor);

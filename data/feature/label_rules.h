@@ -28,8 +28,9 @@ struct label_facts {
     struct label_scale measured;
     double distance; /* about the targets' mean distance from their mean; 0 if `measured` is not set */
     double labelled; /* the share of the rows that have a label, or less if their weights differ */
-    /* The sizes of the loss's derivative at the best constant prediction, for targets that lie `distance` and one
-     * standard deviation away. They are 0 until label_rules_decide() has measured them. */
+    /* The size of the loss's derivative when the model predicts the mean: `slope` for a target that is `distance`
+     * away from it, and `far_slope` for one that is a standard deviation away. They are 0 until label_rules_decide()
+     * has measured them. */
     double slope, far_slope;
     double low, high; /* the range of the labels */
     uint64_t n_placeholders;
@@ -66,25 +67,29 @@ void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula, c
  * with `standardize: false`. */
 double label_rules_unit_factor(const struct fit *f, size_t task);
 
-/* Returns how many times larger label_rules_unit_factor() would be if the weakest binary task had the derivative
- * `slope`; at least 1. */
+/* Returns the factor, at least 1, by which a regression's loss weight may rise when rare binary tasks are boosted.
+ * Its label_rules_unit_factor() is limited to suit the binary task with the smallest gradients, and `slope` is that
+ * task's typical derivative with the boost. */
 double label_rules_rise(const struct fit *f, size_t task, double slope);
 
 /* The task's weight in training, as a multiple of the one that `weight: 1` would give. */
 double label_rules_relative_weight(const struct fit *f, size_t task);
 
-/* The highest `weight` below 1 that still multiplies the unscaled loss. */
+/* A small `weight` on a regression is taken to make up for large labels, and so multiplies the loss before any
+ * automatic scaling. Returns the highest `weight` below 1 that is read in this way. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task);
 
 /* Returns the `weight` that a configuration with `standardize: true` must give the task to get this multiple of
  * label_rules_balanced_factor(). */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple);
 
-/* Whether the task's `weight` is limited, so that it multiplies neither its scaled loss nor its unscaled one. */
+/* Whether a regression's `weight` is replaced by 1. That happens if it is ambiguous: below 1, so that it would lower
+ * the automatically scaled loss, but so large that it would raise it as a weight of the unscaled loss. The reverse
+ * case counts too. */
 bool label_rules_limit_weight(const struct fit *f, size_t task);
 
-/* Returns the size of the task's loss that learnt task weights take as 1, so that they do not make up for the
- * labels' unit again. */
+/* Returns the usual size of the task's loss, relative to which learnt task weights measure it. Otherwise they would
+ * make up for the unit of the labels a second time, after label_rules_unit_factor(). */
 double label_rules_usual_loss(const struct fit *f, size_t task);
 
 /* The weight of a task whose checkpoint does not store one. */

@@ -93,7 +93,7 @@ struct grouping {
     const struct schema *schema;
     /* The features that blocks read as sequences, in the order in which they name them. */
     size_t *order, n_lists;
-    /* For each feature, another that it stays aligned with, or SIZE_MAX if it is not in `order`. */
+    /* For each feature, the list feature that names its group of aligned lists, or SIZE_MAX if it is not in `order`. */
     size_t *group;
     /* For each block, its first list, or SIZE_MAX if it gives no sequence. */
     size_t *first;
@@ -260,7 +260,8 @@ bool missing_items_leads(const struct feature_plan *p)
     return p->skipped->has_followers;
 }
 
-/* The one text that decides a list's items, or an empty one. */
+/* Returns the raw cell from which a list feature splits its items. It is empty unless the feature reads a single
+ * text straight from a column. */
 static struct text cell_of(const struct schema *s, size_t feature, const struct raw_field *fields)
 {
     const struct feature_plan *p = &s->plan->features[feature];
@@ -275,8 +276,8 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
     return cell.n && gaps->leader == leader && raw_text_equal(cell, (struct text){gaps->cell.text, gaps->cell.n});
 }
 
-/* An empty leading list counts as one skipped position, because a cell with nothing but one missing item is itself
- * missing. */
+/* An empty leading list counts as one skipped position. Its cell may have held a single missing item, such as 0,
+ * which makes the whole cell missing, while the aligned lists still have their one item. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out, struct error *err)
 {
@@ -284,7 +285,8 @@ enum status missing_items_find_gaps(const struct schema *s, size_t leader, const
     const struct text cell = cell_of(s, leader, fields);
     buffer_clear(&out->cell);
     TRY(ARRAY_NEED(out->is_skipped, out->capacity, n + 1, WHAT, err));
-    /* If this copy fails for lack of memory, the lists aligned with this one split the cell again. */
+    /* The cell's text is kept, so that the aligned lists can tell that these positions belong to their row. If the
+     * copy fails for lack of memory, they find the positions again. */
     if (cell.n) buffer_add(&out->cell, cell.s, cell.n);
     out->leader = leader;
     out->is_skipped[0] = true;
@@ -332,7 +334,7 @@ size_t missing_items_skip(const struct schema *s, size_t feature, const struct l
                           size_t n)
 {
     const struct feature_plan *p = &s->plan->features[feature];
-    /* An empty list may have been a cell with one missing item. */
+    /* An empty list counts as one position, because a cell that has just one missing item is read as empty. */
     const size_t n_positions = !n && p->skipped ? 1 : n;
     if (p->follows && n_positions == gaps->n) return follow(s, feature, gaps, items, n);
     return p->skipped ? skip_own(p->skipped, s->features[feature].cfg, items, n) : n;

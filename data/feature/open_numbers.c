@@ -77,8 +77,8 @@ void open_numbers_settle(struct fit *f)
 
 /* ---- a hot start ---- */
 
-/* Whether an unscaled number was empty or constant in the old model. It has then taught that model nothing, so its
- * scale is chosen anew. */
+/* Whether a number without a configured `transform` was always missing or constant in the old model, and varies now.
+ * The old model has learnt nothing from it, so its scaling may be chosen anew. */
 static bool has_gone_live(const struct fit_pair *p)
 {
     const struct fit_observed *old = values_of(p->old, p->old_feature), *now = values_of(p->now, p->feature);

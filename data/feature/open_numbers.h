@@ -1,10 +1,10 @@
-/* Chooses the `transform` and the `default` of a single dense number whose feature leaves them out.
+/* Chooses the `transform` and the `default` of a dense feature of one number, if its configuration leaves them out.
  *
- * A number far from unit size is standardized. A number that no training row lacks gets its mean as
- * the default, because the model has not learnt what a 0 in its place would mean.
+ * A number whose values are far larger or smaller than 1 is standardized. A number that no training row lacks gets
+ * its mean as the default, because the model has not learnt what a 0 in its place would mean.
  *
- * Both choices are part of the statistics, and not of the settings. A stored model has standardized
- * such a number if it has the array of its statistics. */
+ * Both choices are stored with the model's statistics, and not in its settings. A stored model has standardized such
+ * a number exactly if it has an array of statistics for it. */
 #ifndef MTPS_DATA_FEATURE_OPEN_NUMBERS_H
 #define MTPS_DATA_FEATURE_OPEN_NUMBERS_H
 
@@ -23,15 +23,17 @@ enum status open_numbers_begin(struct fit *f, struct error *err) MUST_USE;
 /* Gives a number the mean of its values as its default, if its feature leaves out `default` and all rows have a
  * value. */
 void open_numbers_offer_mean(struct fit *f, size_t feature, double mean, uint64_t rows);
-/* After fitting, takes the automatic standardization back from the numbers that have about unit size. */
+/* Turns off the standardization that open_numbers_begin() has turned on, for the numbers whose values are of about
+ * the size of 1 anyway. Call it after fitting. */
 void open_numbers_settle(struct fit *f);
 
 /* For a hot start: where a dense number's configuration leaves out `transform` or `default`, it takes the choice of
  * the old model, whose weights depend on it. `keeps_default` says whether the two features count as having the same
  * `default`. */
 enum status open_numbers_inherit(const struct fit_pair *p, bool keeps_default, struct error *err) MUST_USE;
-/* Whether the two dense features have the same transforms, chosen or written. A number that was constant may gain
- * its scale, which fit_carry() then reports as a refit. */
+/* Whether a dense feature has the same transforms in the old and the new model, be they configured or chosen
+ * automatically. It is also true if the number was constant and unscaled in the old model, and is now standardized.
+ * fit_carry() then reports that as a refit. */
 bool open_numbers_same_transforms(const struct fit_pair *p);
 
 #endif

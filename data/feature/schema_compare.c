@@ -127,7 +127,8 @@ static size_t bare_column(const struct feature_plan *p)
     return p->from == FROM_EXPR && expr_is_column(p->expr.expr) ? p->expr.inputs[0] : SIZE_MAX;
 }
 
-/* How many of the latest items of a counter's list the feature reads; 0 if it reads anything else. */
+/* For a feature that reads a list counter, returns how many of the list's latest items it uses. It is 0 if the
+ * column is no counter with times, or if `max_len` keeps other items than the latest. */
 static size_t latest_items_read(const struct schema *s, size_t feature, size_t column)
 {
     const struct feature_cfg *f = s->features[feature].cfg;

@@ -137,8 +137,8 @@ enum status schema_check_counters(const struct schema *s, struct error *err)
     if (data->n_counters)
         for (size_t i = 0; i < s->n_features; i++) TRY(check_list_feature(s, i, err));
     for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++) {
-        /* A counter for which counter_is_plain() holds is not refused, but only gets a warning, because earlier
-         * releases accept it. */
+        /* A counter that only gives rows or seconds (counter_is_plain()) may depend on a label. It only gets a
+         * warning, because earlier releases accept it. */
         if (counter_is_plain(c) || !s->plan->has_features || !schema_computes(s, c->name)) continue;
         for (size_t k = 0; k < c->of.n; k++) TRY(check_query(s, c, "of", c->of.v[k], err));
         if (c->time.text) TRY(check_query(s, c, "time", c->time.text, err));

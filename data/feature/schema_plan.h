@@ -70,7 +70,7 @@ struct schema_plan {
     bool has_features;  /* the schema comes from schema_build() */
     const char **known; /* all columns of the data */
     const int *known_owner;
-    const char *found, *cause; /* texts of struct raw_columns, for messages */
+    const char *found, *cause; /* for an error about an absent column: what the data has, and a hint */
     size_t n_known;
     struct schema_index *index; /* finds names (data/feature/schema_index.h) */
     const char *text;           /* schema_describe(); part of the cache key */

@@ -12,7 +12,8 @@ bool side_gaps_show_in(const struct schema *s, size_t feature, size_t join)
 {
     const struct feature_plan *plan = &s->plan->features[feature];
     const struct join_cfg *table = &s->settings->data.joins[join];
-    /* In an event log and in statistics of lists, an absent key is a value like any other. */
+    /* Only ordinary side tables count. In an event log or in statistics of lists, it is normal for a key to have no
+     * row. */
     if (plan->owner != (int)join || table->events.given || table->source.items.given) return false;
     if (s->features[feature].cfg->training_only || plan->from == FROM_CROSS) return false;
     const bool has_several_values = plan->store == STORE_MULTI || (plan->store == STORE_NUMBER && plan->width > 1);
@@ -27,8 +28,9 @@ double side_gaps_stored_share(const struct schema *s, size_t join, const struct 
     return least;
 }
 
-/* Allows for sampling error. The training share comes from a few stretches of the data, and in a sorted log all rows
- * of one stretch may be alike. So it has the standard error of that few observations. */
+/* The limit allows for the sampling error of the share in training. That share was measured in only a few stretches
+ * of the data, and in a sorted log all rows of one stretch may be alike. So each stretch counts as a single
+ * observation. */
 bool side_gaps_have_grown(struct side_gaps g)
 {
     const double error = sqrt(g.in_training * (1 - g.in_training) / SKEW_FEWEST_PLACES);

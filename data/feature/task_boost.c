@@ -17,7 +17,8 @@ double task_boost_slope(double rate)
     return sqrt(rate * (1 - rate));
 }
 
-/* The boost is a whole number, which stays the same when the rates drift from day to day. */
+/* The boost is rounded to a whole number, so that it stays the same when the rates of positives drift a little from
+ * day to day. */
 double task_boost_beside(double own, double largest)
 {
     if (!(own > 0) || largest < LEAST_BOOST * own) return 1;
@@ -29,16 +30,18 @@ double task_boost_as_weight(double own, double largest)
     return own > 0 ? fmin(MOST_WEIGHT, floor(largest / own)) : 1;
 }
 
-/* Whether the settings allow a boost for the task. `uncertainty` learns its weights, and a written formula may have
- * one built in. With SGD, a weight would multiply the learning rate. */
+/* Whether the settings allow a boost for the task. There is none with the balancing method `uncertainty`, which
+ * learns the tasks' weights, or with a loss_expression, which may have a weight built in. With SGD there is none
+ * either, because it would act as a higher learning rate. */
 static bool may_boost(const struct settings *s, size_t task)
 {
     return auto_weight_applies(s, task) && s->model.balance.kind != BALANCE_UNCERTAINTY &&
            !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
 }
 
-/* Whether a task in a hot start has embeddings of its own. Loaded embeddings barely move, and such a task learns its
- * ids without them. So a boost would only disturb the other tasks. */
+/* Whether a task in a hot start has embeddings of its own, and so needs no boost. A boost helps a task to shape the
+ * shared embeddings. Those that a hot start has loaded barely move, and this task learns about its ids in its own.
+ * So a boost would only disturb the other tasks. */
 static bool learns_by_itself(const struct settings *s, size_t task)
 {
     return s->hot_start.from && s->hot_start.mode != HOT_COLD && s->tasks[task].own_dim > 1 &&
@@ -51,8 +54,9 @@ static bool is_learnt_binary(const struct fit *f, size_t task)
     return loss_is_binary(t->loss) && t->weight > 0;
 }
 
-/* Returns the largest typical derivative among the tasks' losses, up to which boosts raise the others. A configured
- * weight above 1 is meant to favour its task, so the others do not catch up with it. */
+/* Returns the largest typical derivative of any binary task's loss. Boosts raise the gradients of the other tasks to
+ * this size. A configured weight above 1 is ignored here: it is meant to favour its task, so the others must not
+ * catch up with it. */
 static double largest_slope(const struct fit *f)
 {
     const struct settings *s = f->schema->settings;
@@ -62,9 +66,10 @@ static double largest_slope(const struct fit *f)
     return largest;
 }
 
-/* Returns the typical derivative of the task's loss, by which its boost is chosen. A loss is a mean over the
- * labelled rows, so each of few such rows counts more. That adds noise rather than signal, so it lowers the boost
- * only where the gradients would be over twice the largest. */
+/* Returns the typical derivative of the task's loss; the smaller it is, the larger is the boost. The loss is a mean
+ * over the labelled rows, so each has a larger gradient if they are few. That adds noise rather than signal, so it
+ * counts only if fewer than a quarter of the rows have a label, where the boosted gradients would be over twice
+ * those of the strongest task. */
 static double own_slope(const struct fit *f, size_t task)
 {
     const double labelled = fmin(4 * f->label_facts[task].labelled, 1);

@@ -24,11 +24,13 @@ double task_boost(const struct fit *f, size_t task);
  * repeat. */
 enum boost_phase { BOOST_MULTIPLIES, BOOST_DIVIDES, BOOST_ENDED };
 double task_boost_in_phase(const struct fit *f, size_t task, enum boost_phase phase);
-/* Returns the length of each of the first two boost phases: one epoch, unless that has too few steps to learn the
- * task. */
+/* Returns for how many epochs a boost multiplies a task's loss, and for how many it then divides it (enum
+ * boost_phase). That is one epoch, or as many as give 100 steps, since fewer are too few to learn the task. */
 size_t task_boost_phase_epochs(uint64_t epoch_steps);
 
-/* Whether the boost multiplies throughout the run: embeddings restart in each epoch, or mgda needs even gradients. */
+/* Whether a task's boost multiplies its loss throughout the run, and not just in the first epochs. It does if
+ * embeddings are evicted and learnt anew in each epoch, and with mgda, which needs gradients of similar size from
+ * all tasks. */
 bool task_boost_lasts(const struct settings *s);
 
 #endif

@@ -50,15 +50,16 @@ enum { VECTOR_MAX_DIM = 4096 };
 /* Whether the feature is a *vector feature*: it looks up one id in a table of vectors, and has the name of that
  * table's column. To whoever scores with the model, it looks like a dense feature of that column. */
 bool vector_feature_is(const struct schema *s, size_t feature);
-/* Whether the rows have the feature's vector in a column of their own, instead of only looking it up by id. The
- * feature is then planned as an expression whose inputs are the vector and the id. */
+/* Whether the input rows carry the feature's vector in a column of their own, so that it is not only looked up by id
+ * in the table of vectors. The schema then treats the feature as an expression with two inputs, the vector and the
+ * id. */
 bool vector_feature_is_brought(const struct schema *s, size_t feature);
 bool vector_table_is_brought(const struct schema *s, size_t table);
 /* Returns the key of a vector that came with a scored row, as vector_of_sent_field() has read it. */
 uint64_t vector_feature_key(const float *v, size_t dim);
 
-/* Reads a vector that came with a scored row, as vector_of_field() does, but an element may be missing, and is then
- * NaN. So are all of an empty field. */
+/* Reads a vector that came with a scored row into v[dim], as vector_of_field() does. But an element may be missing,
+ * and is then NaN. An empty field gives NaN for all elements. */
 enum status vector_of_sent_field(const struct values_cfg *values, const struct table_cfg *cfg,
                                  const struct raw_field *field, float *v, struct error *err) MUST_USE;
 bool vector_is_missing(const float *v, size_t dim);

@@ -1,5 +1,6 @@
-/* Finds in which columns a list of one value stands for that value, by asking the features and expressions that read
- * them in turn. Those that a bundle keeps come first, so a filter of one command cannot change what a model gets. */
+/* Decides in which columns a list of one value, such as [12.7], is read as that value. It asks the features and
+ * expressions that read the column, in turn. Those that are stored in a bundle are asked first, so that a filter
+ * which only one command has cannot change the model's inputs. */
 #include "data/feature/wrapped_values.h"
 
 #include <string.h>
@@ -59,8 +60,8 @@ static unsigned need_of_expression(const struct text_cfg *text, const char *colu
     return need;
 }
 
-/* Returns the NEEDS_ flags for the column of an expression that gives a number, a time or a condition, and so makes
- * no embedding key of its text. */
+/* Returns in which form (NEEDS_ flags) an expression needs the column, if the expression gives a number, a time or a
+ * condition. NEEDS_TEXT is left out, because no embedding key is made from such a result. */
 static unsigned need_of(const struct text_cfg *text, const char *column)
 {
     return need_of_expression(text, column, NEEDS_VALUE) & ~(unsigned)NEEDS_TEXT;
@@ -96,7 +97,8 @@ static unsigned need_of_named_features(const struct source_cfg *source, const ch
         need |= need_of_feature(f, 0);
         is_id = true;
     }
-    /* An id feature accepts both a list's text and its single value, so it decides only if no other feature has. */
+    /* An id feature can hash either a list's text or its single value. So it decides about the form only if no other
+     * feature needs a particular one. */
     if (!need && is_id) return source->items.given ? NEEDS_TEXT : NEEDS_VALUE;
     return need == (NEEDS_VALUE | NEEDS_TEXT) ? NEEDS_VALUE : need;
 }
@@ -134,8 +136,9 @@ static unsigned need_of_times_and_amounts(const struct settings *s, const char *
     return need;
 }
 
-/* Returns the NEEDS_ flags of a column that data.user, a join or a counter reads. A request for recommendations
- * names its user, who is seldom a feature. */
+/* Returns in which form (NEEDS_ flags) data.user, a join or a counter needs the column. With retrieval, data.user
+ * needs a single value even if no feature reads it, because a request for recommendations names its user by a plain
+ * id. */
 static unsigned need_of_keys(const struct settings *s, const char *column)
 {
     const struct data_cfg *d = &s->data;

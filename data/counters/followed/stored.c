@@ -7,12 +7,13 @@
 #include "data/counters/followed/parts.h"
 
 static const uint64_t HEAD_MARK = 0x3373746e756f63; /* spells "counts3" in ASCII */
-/* Marks the format of saved counts whose groups have only ROLE_OWN and ROLE_PARKED states. */
+/* The first word of saved counts in an older format. It has at most two states for each group: the current one, and
+ * one that was set aside when the log's time jumped back (ROLE_OWN and ROLE_PARKED). */
 static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* spells "counts2" in ASCII */
 
 struct stored_head {
     uint64_t mark, n_counters;
-    uint64_t oldest, sweep; /* the offsets PLACE_OLDEST and PLACE_SWEEP in the log of groups */
+    uint64_t oldest, sweep; /* where the live groups begin, and where the search for expired ones goes on */
 };
 
 struct stored_counter {
@@ -41,8 +42,9 @@ void followed_counts_continue(struct followed_counts *c, size_t counter, const s
     c->loaded_definitions[counter] = earlier ? counter_definition(earlier) : 0;
 }
 
-/* Loads the times of the stored counters that are still configured. `owners` gets the new group_record.owner for
- * each stored one. */
+/* Matches the n counters that a checkpoint stores with the configured ones, and loads the times of those that match.
+ * Each saved state has a number that names its counter and role (group_record.owner). `owners` maps the stored
+ * numbers to today's, or to GROUP_DROPPED if the counter is no longer configured. */
 static void match_counters(struct followed_counts *c, const char *stored, size_t n, size_t n_roles, uint16_t *owners)
 {
     for (size_t k = 0; k < n; k++) {

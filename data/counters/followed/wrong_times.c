@@ -1,14 +1,14 @@
-/* Keeps wrong times from freezing or emptying groups.
+/* Keeps rows with wrong timestamps from freezing or emptying a followed job's counters.
  *
- * Events are folded only up to a time that the counter's clock believes (common/base/log_clock.h).
- * A row or a delivery from the future therefore stays pending, and later rows do not see it before
- * its time, just as in the finished log.
+ * A group's events are added to its totals only up to a time that the counter's clock believes
+ * (common/base/log_clock.h). An event from the future is therefore kept apart, and later rows do not see it before
+ * its time, just as in a finished log.
  *
- * The clock can be misled, if the log begins with wrong times or has them for hours. A log that
- * then comes back finds groups in the future, for which no time would pass. Each is *moved* to just
- * before the delivery, with all that it holds. But the log may as well have gone back for a
- * backfill, so the state is also *parked* as it was, and the group returns to that when the log
- * reaches its time again. */
+ * The clock can be misled, if the log begins with wrong times or has them for hours. When the log then returns to
+ * the true time, some groups' states lie in the future, and no time would pass for them. Each such state is *moved*
+ * back to just before the delivery, with all that it holds. But the log may as well have gone back for a backfill.
+ * So a copy of the state is *parked* unchanged, and the group returns to that copy when the log reaches its time
+ * again. */
 #include <math.h>
 
 #include "data/counters/followed/parts.h"
@@ -49,9 +49,9 @@ struct time_span followed_period(struct text set)
     return period;
 }
 
-/* A delivery's times are believed if it begins at the log's current time, however long it lasts, or if the counter's
- * clock jumps to it. The returned time is never after its last row, so no later row of an ordered log is before that
- * time. */
+/* Advances a counter's clock over a delivery's time span, and returns the time up to which events may be added to
+ * the totals. That is the span's end, unless the clock takes both its ends for wrong times in the future; then it is
+ * the clock's own time. The result is never after the last row, so no later row of an ordered log comes before it. */
 double followed_advance(struct counter_times *t, struct time_span period)
 {
     struct log_clock *clock = &t->clock;
@@ -70,7 +70,7 @@ struct jumping {
     struct counting x;
     struct counter_times *times;
     struct time_span period;
-    double future; /* a group whose totals include an event after this time lies in the future */
+    double future; /* a state whose totals have an event after this time is moved back */
     struct buffer copy;
 };
 
@@ -92,8 +92,9 @@ static enum status return_to_parked(struct jumping *j, uint64_t key, struct erro
     return counting_put(j->x, key, ROLE_PARKED, (struct text){0}, err);
 }
 
-/* Whether a group that is moved back in time once more keeps the state that was set aside at the previous jump. It
- * does if the clock has really reached that state's time, because the log is then likely to return there. */
+/* Whether a group keeps the copy of its state that was saved (parked) when the log's time last jumped back, now that
+ * the time jumps back again. It does if the clock has really reached that copy's time, because the log is then
+ * likely to return there. */
 static bool keeps_parked(const struct jumping *j, uint64_t key)
 {
     const struct log_clock *clock = &j->times->clock;

@@ -1,5 +1,5 @@
-/* Matches a request's events against those that a group's stored state has of its latest time. The state holds these
- * one by one, except in a count, which only knows their number. */
+/* Drops the events of a request that a group's stored counter state has already. Those of the state's latest time
+ * are matched one by one, except in a count of rows, which only knows how many there were. */
 #include "data/counters/request/held.h"
 
 #include "common/base/text/raw_text.h"
@@ -7,7 +7,7 @@
 
 /* The events of a group's stored state that no event of the request has matched or passed yet. */
 struct unmatched {
-    double n_folded; /* the events of the state's latest time that are only in its total */
+    double n_folded; /* stored events of the latest time that are known only by their number */
     struct counter_walk *walk;
     struct counter_event next; /* the next pending event */
     bool has_next;
@@ -40,7 +40,7 @@ static bool match(struct unmatched *u, const struct counter_event *event)
     return is_equal;
 }
 
-/* The time at which the last of a state's events becomes known. */
+/* Returns the time at which the last event in a group's stored counter state became known. */
 static double last_known(const struct counter_holding *h)
 {
     const struct counter_layout l = counter_layout_of(h->cfg, h->state);
@@ -48,9 +48,10 @@ static double last_known(const struct counter_holding *h)
     return n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;
 }
 
-/* Whether the stored state lacks an event from an event log, as it may for the last rows of a finished log. The
- * state counts a row when its event happens, or when the wait for it ends. The event is new only if the state ends
- * before both times, because no row may count twice. */
+/* Whether a request brings a late event, such as a conversion, for a row that the stored counter state has not
+ * counted yet. That happens for the last rows of a finished log. The state counts a row when its event happens, or
+ * else when the wait for one ends. So the event is new only if the state ends before both times; otherwise the row
+ * would count twice. */
 static bool is_new_late_event(const struct counter_holding *h, const struct counter_event *event)
 {
     double absence_known = event->time + h->wait + h->cfg->delay;

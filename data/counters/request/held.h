@@ -1,9 +1,9 @@
-/* Tells which of a group's latest events its state has taken in already, so that a request may
- * send more events than the bundle lacks.
+/* Finds the events of a request that a group's counter state in the bundle has counted already. A client may thus
+ * send more history than the bundle lacks, without anything counting twice.
  *
- * A state holds the events of all rows before its latest one. The rows of that last moment may
- * have been divided between two deliveries, so their events are matched one by one. The
- * exception is a late event that has happened since the state was made. */
+ * The state has the events of all rows before its latest row. Rows of exactly that time may have been divided
+ * between two deliveries, so their events are matched one by one. An older row's event is new only if it comes from
+ * an event log, and has happened since the state was made. */
 #ifndef MTPS_DATA_COUNTERS_REQUEST_HELD_H
 #define MTPS_DATA_COUNTERS_REQUEST_HELD_H
 
@@ -12,11 +12,11 @@
 struct counter_holding {
     const struct counter_cfg *cfg;
     struct text state;
-    /* The latest time of the log that is believed. If the state has a row with a wrong time in the future, events
-     * between the two times still count as new. */
+    /* The latest time that the log is believed to have reached. A row with a wrong time may have put the state's own
+     * latest time further ahead. A request's events after `until` count as new all the same. */
     double until;
-    /* Whether the counter reads an event log. Its state then does not tell which row an event came from, and is
-     * taken to have all rows of its latest time. */
+    /* Whether the counter reads an event log. Its stored events then cannot be matched with rows, so a request's
+     * rows of the state's latest time are all taken to be counted already. */
     bool reads_event_log;
     double wait; /* the shortest `wait` of the event logs that the counter reads */
 };

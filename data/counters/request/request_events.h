@@ -29,7 +29,7 @@ struct request_events {
 void request_events_clear(struct request_events *e);
 void request_events_close(struct request_events *e);
 
-/* Notes the time of a row, which may give no event. */
+/* Raises e->latest to the time of one of the request's rows. Rows that give no event count too. */
 void request_events_see_time(struct request_events *e, double time);
 enum status request_events_add(struct request_events *e, size_t counter, uint64_t key,
                                const struct counter_event *event, struct error *err) MUST_USE;

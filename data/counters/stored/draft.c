@@ -7,8 +7,9 @@
 
 #define WHAT "the states of counters"
 
-/* The size of a block in a state file is a compromise: a reader that divides the groups differently reads up to two
- * blocks in vain, and every rank has the list of all blocks. */
+/* The size of a block in a file of counter states. Larger blocks would waste reading, because a thread reads whole
+ * blocks at both ends of its range of groups. Smaller ones would lengthen the list of all blocks, which every rank
+ * holds. */
 enum { BLOCK_BYTES = 512 << 10 };
 
 enum status snapshot_draft_open(struct counter_family family, struct state_writer *writer, struct snapshot_draft *out,

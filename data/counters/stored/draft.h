@@ -7,8 +7,8 @@
 
 struct drafted_counter {
     struct counter_snapshot snapshot; /* describes the written states; the caller sets times, columns and is_by_key */
-    double old_until;                 /* the time up to which n_old counts; the caller may set it */
-    uint64_t n_old;                   /* pending events that are no later than old_until */
+    double old_until;                 /* n_old counts the events up to this time; the caller may set it */
+    uint64_t n_old;                   /* the events up to old_until that the written states keep one by one */
     struct key_set period_keys;
     struct snapshot_period *periods; /* [period_keys.n] */
     size_t max_periods;

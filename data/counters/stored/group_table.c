@@ -100,7 +100,7 @@ static enum status damaged(const struct loader *l, struct error *err)
 
 bool group_state_is_valid(const struct counter_cfg *cfg, struct marked_state s)
 {
-    if (!counter_state_is_valid(cfg, 0, s.state)) return false; /* no prior has the key 0 */
+    if (!counter_state_is_valid(cfg, 0, s.state)) return false; /* key 0: checks it as a group, not as a prior */
     return !s.n_marks || s.n_marks == counter_layout_of(cfg, s.state).head->n_pending;
 }
 
@@ -112,7 +112,7 @@ static enum status load_group(struct loader *l, size_t group, struct error *err)
     struct marked_state s = {0};
     for (size_t k = 0, n_read = 0; k < l->n_counters; k++) {
         const size_t counter = l->counters[k], slot = l->from->snapshots[counter].slot;
-        const bool is_read = slot < n_read; /* files with equal contents are one file */
+        const bool is_read = slot < n_read; /* two counters with equal stored states share them */
         for (; n_read <= slot; n_read++)
             if (!group_decoder_state(&l->decoder, t->words + t->n_words, &s)) return damaged(l, err);
         if (!group_state_is_valid(t->family.counters[counter], s)) return damaged(l, err);

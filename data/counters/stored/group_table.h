@@ -48,8 +48,9 @@ struct sorted_group {
  * group_table_begin(). */
 struct group_table {
     struct counter_family family;
-    /* Whether groups are identified by their keys, instead of the hashes of their `of` values, which converted
-     * groups may lack. Such a table has only one counter. */
+    /* Whether the table finds a group by its key, and not by the hashes of its `of` values. States that were
+     * converted from an older format may lack those hashes. A key belongs to one counter, so such a table has only
+     * one. */
     bool is_by_key;
     size_t n_name;
     struct key_set hashes;
@@ -106,8 +107,8 @@ struct group_loading {
     const struct counter_snapshot *snapshots; /* [family.n] each counter's snapshot, which may be empty */
     struct positions range;
     bool adds_groups; /* loading adds groups; else only those in the table get states */
-    /* Gets the encoded groups that are not loaded into the table, in the order of their hashes; or NULL. All
-     * snapshots must then have the same blocks. */
+    /* NULL, or a buffer that receives the stored groups which are not loaded into the table, still encoded and in
+     * the order of their hashes. With a buffer, all snapshots must lie in the same file blocks. */
     struct buffer *others;
 };
 /* Loads the stored states of the groups whose hashes lie in from->range. It reads only the file blocks of that

@@ -140,7 +140,8 @@ static size_t first_mark_from(struct counter_marks marks, uint64_t event)
     return low;
 }
 
-/* Equal events follow each other in the state, and so do their entries in the sorted `marks`. */
+/* Equal events are neighbours both in the state and in the sorted `marks`. So only the first of them is searched
+ * for, and each of the others takes the next mark. */
 struct marked_state counter_marks_find(struct text marks, const struct counter_cfg *cfg, uint64_t key,
                                        struct text state, struct buffer *room)
 {

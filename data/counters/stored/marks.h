@@ -1,6 +1,7 @@
-/* A *mark* is the fingerprint of the row that gave a pending event (data/counters/snapshots.h). The code that
- * updates states does not carry marks, so they are listed before states change, and found again afterwards by the
- * hashes of their events. */
+/* Keeps track of which row gave each of the latest events that a counter state stores one by one
+ * (data/counters/snapshots.h). A *mark* pairs the hash of such an event with the fingerprint of its row. The code
+ * that updates states knows nothing of marks. So they are listed before the states change, and looked up afterwards
+ * by the events' hashes. */
 #ifndef MTPS_DATA_COUNTERS_STORED_MARKS_H
 #define MTPS_DATA_COUNTERS_STORED_MARKS_H
 
@@ -31,11 +32,13 @@ struct counter_kept counter_kept_begin(const struct counter_cfg *cfg, uint64_t k
  * if that is unknown. */
 bool counter_kept_next(struct counter_kept *k, struct counter_event *event, struct counter_mark *mark);
 
-/* Appends a struct counter_mark for each pending event of a group whose row's fingerprint is known. */
+/* Appends to `marks` an event hash and a row fingerprint for each event that a group's state stores one by one.
+ * Events whose row is unknown are left out. */
 void counter_marks_list(const struct counter_cfg *cfg, uint64_t key, struct marked_state state, struct buffer *marks);
 enum status counter_marks_sort(struct buffer *marks, struct error *err) MUST_USE;
-/* Sorts the marks (event and row fingerprints) of a run's rows, and adds the `earlier` ones that no row has repeated
- * or replaced. It adds the number of the other earlier ones to *n_repeated. */
+/* Merges the marks (pairs of an event hash and a row fingerprint) that earlier runs have stored into this run's
+ * `marks`, and sorts them. An earlier mark is dropped if `marks` has it too or if it is in `replaced`. The number of
+ * dropped ones is added to *n_repeated. */
 enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier, struct buffer *replaced,
                                 uint64_t *n_repeated, struct error *err) MUST_USE;
 /* Looks up a state's pending events in the sorted `marks`, and returns the state with their rows' fingerprints.

@@ -1,5 +1,5 @@
-/* Each counter's states are written separately. The next run that counts rows again stores those with the same
- * groups together. */
+/* Writes stored counter states one counter at a time. Counters with the same groups usually share file blocks, and
+ * will again once a run has counted rows and stored them anew. */
 #include "data/counters/stored/rewrite.h"
 
 #include <math.h>

@@ -15,7 +15,8 @@ struct rewriting {
 /* Begins to write one counter's stored states, with the times, prior, columns and is_by_key of `like`. */
 enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
                            struct error *err) MUST_USE;
-/* Whether a group's state lacks the hashes of the `of` values from which its key was made. */
+/* Whether the hashes of `of` values in a group's state fail to give the group's key. Such a group can be stored only
+ * under its key. */
 bool rewriting_lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state);
 /* Adds a group by its key, with its state. The row fingerprints of its pending events are looked up in the sorted
  * `marks`. */

@@ -56,7 +56,7 @@ struct state_writer {
     const char *folder;
     bool is_named;
     struct atomic_file file;
-    pthread_mutex_t lock; /* guards the sum and the watcher */
+    pthread_mutex_t lock; /* guards the file's running checksum and `watcher` */
     struct file_sum sum;
 };
 /* Begins a file of counter states in a folder, which is borrowed. Unless it `is_named`, the file disappears with its

@@ -42,7 +42,7 @@ static struct expr_range of_two(enum expr_op op, struct expr_range a, struct exp
         return (struct expr_range){fmin(a.low, b.low), fmin(a.high, b.high)};
     case OP_MAX:
         return (struct expr_range){fmax(a.low, b.low), fmax(a.high, b.high)};
-    default: { /* The factor 2 covers the rounding. */
+    default: { /* Bounds a power. The bound is doubled to allow for rounding errors. */
         assert(op == OP_POW);
         const double most = 2 * fmath_pow(fmax(size_of(a), 1), b.high);
         return b.low < 0 ? any : (struct expr_range){a.low < 0 ? -most : 0, most};

@@ -14,13 +14,13 @@ struct expr_block {
     size_t n;                        /* rows */
     size_t depth, max_depth, stride; /* stack levels: in use now, at most, and allotted to each row */
     struct expr_lanes *lanes;        /* [max_depth] each stack level as doubles, for vector code */
-    struct expr_cell *cells;         /* [1 + n * stride] each row's stack; the first is below all levels */
+    struct expr_cell *cells;         /* [1 + n * stride] each row's stack, after one unused cell */
     bool is_in_lanes[EXPR_STACK];
     size_t n_active; /* rows that are not waiting at a jump's target */
     uint32_t active[EXPR_BLOCK_ROWS];
     uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* per row: the target of its jump, if that is still to come */
     uint32_t next_target;                 /* the earliest instruction to which a row has jumped ahead, or UINT32_MAX */
-    uint32_t done;                        /* an instruction that has already run together with its predecessor */
+    uint32_t done;                        /* an instruction to skip, since it ran together with the one before */
     bool has_jumped;                      /* some row jumped: reset `active` and `resumes_at` */
     struct expr_scratch *scratch;
 };

@@ -24,8 +24,9 @@ struct expr_lanes {
     struct expr_numbers v;
     bool has_whole; /* if false, all are floats and v.is_whole is stale */
 };
-/* Applies an operation from OP_AND to OP_IS_MISSING to args[n_args], and leaves the result in the first.
- * It returns false and changes no value if a result may be an integer that a double does not hold. */
+/* Applies one of the operations from OP_AND to OP_IS_MISSING (enum expr_op) to n rows of args[n_args], and leaves
+ * the results in args[0]. If a result may be an integer too large to be exact in a double, it changes no value and
+ * returns false. */
 bool expr_vector_operate(enum expr_op op, struct expr_lanes *args, size_t n_args, size_t n) MUST_USE;
 /* Gives n rows the same number. */
 void expr_vector_fill(struct expr_lanes *to, size_t n, double x, bool is_whole);

@@ -1,6 +1,7 @@
-/* Compiles scores. The parser's code is read once, with a stack of parts. A part stays a
- * range of that code for as long as it involves no task and no parameter; what is still
- * such a range at the end becomes a term, or a constant if it reads no column. */
+/* Compiles the named scores. It goes through the expression parser's postfix code once, with a stack of
+ * subexpressions (*parts*). A subexpression that involves no task and no parameter is not compiled, but stays a
+ * range of the parser's code. The largest such ranges become the score's *terms*, which are evaluated row by row
+ * from the columns, or constants if they read no column. */
 #include "data/feature/ranking/ranking_program.h"
 
 #include <math.h>
@@ -258,7 +259,7 @@ static enum status finish_range(struct compiler *c, const struct part *part, str
 static enum status compile_score(struct compiler *c)
 {
     struct ranking_program *p = c->program = &c->r->programs[c->score];
-    size_t n = 2 * p->expr->n_code, depth = 0; /* an argument of min() adds a step */
+    size_t n = 2 * p->expr->n_code, depth = 0; /* doubled: each argument of min() may add a step */
     ARENA_ARRAY(&c->arena, c->parts, n);
     ARENA_ARRAY(&c->arena, c->of_step, n);
     ARENA_ARRAY(&c->arena, c->calls, n);

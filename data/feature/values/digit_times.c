@@ -80,8 +80,9 @@ void digit_times_add_text(struct digit_times *d, struct text t, double seconds)
 
 /* ---- findings ---- */
 
-/* Finds two ways in which numbers of about the same size have been read as times, which suggests a wrong guess. A
- * column that mixes Unix seconds with milliseconds has none, and is read correctly. */
+/* Finds two formats, such as yyyymmddhh and Unix seconds, in which numbers of about the same size in one column have
+ * been read as times. One of the two is then probably a wrong guess. A column that mixes Unix seconds with
+ * milliseconds is read correctly, and is not found, because those differ in size. */
 static bool find_two_readings(const struct digit_times *d, size_t *first, size_t *second)
 {
     for (*first = 0; *first < N_DIGIT_READINGS; ++*first)

@@ -68,8 +68,9 @@ static inline bool values_present(const struct values_cfg *cfg, const struct lis
     return values_present_as(cfg, missing, alone, false, t);
 }
 
-/* A fast test for missing values: values_present_as() for many texts with one list of markers, and `alone` false.
- * Looking up a text's first and last byte decides nearly all of them. */
+/* A fast test for missing values, for many texts with one list of markers. It gives the result of
+ * values_present_as() with `alone` false, so the common markers such as NULL count too. Looking up a text's first
+ * and last byte in a table decides nearly all texts. */
 struct values_screen {
     const struct values_cfg *cfg;
     const struct list_cfg *missing;

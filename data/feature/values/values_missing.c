@@ -83,8 +83,8 @@ static bool is_listed_by_value(const struct values_cfg *cfg, const struct list_c
         const struct text marker = raw_text_of(list->v[i]);
         if (!may_have_spellings(marker) || !may_have_spellings(item)) continue;
         if (is_numeric && are_same_number(cfg, marker, item)) return true;
-        /* In a numeric column only timestamps are compared as ids: 1.000 is the id 1, but as a number may be a
-         * thousand. */
+        /* In a numeric column, only texts as long as a date are compared with the marker as ids. As an id, 1.000
+         * would equal the marker 1, although the number may be a thousand. */
         if (is_numeric && item.n < strlen("2026-01-05")) continue;
         if (raw_text_equal(values_id_by(cfg, marker, a), values_id_by(cfg, item, b))) return true;
     }

@@ -26,7 +26,7 @@ static struct text shortest_number(struct text t, char *buf)
     if (!memchr(t.s, '.', t.n)) return t;
     while (t.s[t.n - 1] == '0') t.n--;
     t.n -= t.s[t.n - 1] == '.';
-    bool has_digits = t.n && is_digit(t.s[t.n - 1]); /* no digit is left of ".0" */
+    bool has_digits = t.n && is_digit(t.s[t.n - 1]); /* false for ".0", which becomes "0" */
     return has_digits ? t : (struct text){"0", 1};
 }
 

@@ -82,8 +82,9 @@ void catalog_add(struct dataset *d)
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
-    /* A complete list of segments is not rewritten, because another job may hold its lock. The stored list may be
-     * shorter than the new one, if the raw files had a shorter path when it was written. */
+    /* If the file that lists the data set's segments exists and is complete, only its time of last use is updated.
+     * It is not rewritten, because another job may hold its lock. A file that is shorter than the new list is
+     * checked by reading it, since it may merely name the raw files by a shorter path. */
     struct stat info;
     struct buffer stored = {0};
     if (!shared_file_stat(d->path, &info) && ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
@@ -290,8 +291,9 @@ static bool must_go(const struct catalog_trim *trim, time_t used)
     return trim->older_than_s > 0 && clock_unix_seconds() - (double)used > trim->older_than_s;
 }
 
-/* Whether to keep a file that no data set lists. The hashes of raw files are tiny, and spare the remaining data sets
- * a new parse. Text that a command has produced may be open in a running job, and so may the states of counters. */
+/* Whether to keep a cached file that no data set lists. The hashes of raw files always stay: they are tiny, and save
+ * the remaining data sets a new parse. Text that a command has produced and the states of counters stay while a job
+ * is running (`busy`), since it may have them open. */
 static bool is_still_useful(const struct cached_file *f, bool busy)
 {
     const char *suffix = strrchr(f->name, '.');
