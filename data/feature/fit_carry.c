@@ -13,10 +13,9 @@
 enum {
     FEW_VALUES = 30,  /* a feature's statistics are unreliable if they rest on fewer values */
     MORE_VALUES = 10, /* unreliable statistics are replaced given so many times as many values */
-    MOVED_SCALES =
-        /* A feature has drifted if its standard deviation grows or shrinks by this factor, or if its mean moves by
-         * so many deviations. */
-    10,
+    /* A feature has drifted if its scale, such as its standard deviation, grows or shrinks by this factor, or if its
+     * center moves by so many scales. */
+    MOVED_SCALES = 10,
     MOVED_RANGES = 100, /* the limit of drift for a min-max range; wider, since one outlier decides it */
     MOVED_BUCKETS = 4,  /* a feature has drifted if each old bucket spans so many new ones, on average */
     SPAN_REACH = 2,     /* a per-run constant's old range still serves up to so many widths outside it */

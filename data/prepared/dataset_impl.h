@@ -28,14 +28,17 @@ struct dataset {
     size_t n_segments, max_segments;
     struct parse_report report;
     char digest[DATASET_DIGEST];
-    bool was_cached;    /* all rows came from the cache: this process has parsed none */
-    bool sampled_files; /* the rows are not for training, but from files of data.negatives.sampled */
+    bool was_cached; /* all rows came from the cache: this process has parsed none */
+    /* Whether the data set is not for training, but is read from the training files, whose negative rows are only a
+     * sample (data.negatives.sampled). */
+    bool sampled_files;
     size_t n_blocks;
     uint64_t *before;               /* [n_blocks + 1] selected rows before each block of BLOCK_ROWS rows */
     struct row_overrides overrides; /* owned */
     struct selected_rows *selected; /* NULL if all rows are selected (read/selected_rows.h) */
     struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; a mask without rows ends the array */
-    /* The bytes of a followed job's pass, unless they are borrowed. */
+    /* For a followed job's pass: the contents of its file of prepared rows. It is empty if the caller has lent those
+     * bytes. */
     struct buffer sample;
     struct text left_out; /* the rows of a followed job's pass that `where` rejects (pass_file.h) */
     /* With data.one_pass: the memory of the sampled segments, and the number of raw bytes that they were parsed

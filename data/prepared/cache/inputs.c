@@ -55,7 +55,9 @@ static enum status hash_file(const struct dataset_spec *spec, const char *path, 
     out->bytes = before.bytes;
     out->hash = source_hash_contents();
     if (address_is(path)) return source_hash_object(path, &out->hash, err);
-    bool remembered = before.bytes > SOURCE_SAMPLE; /* a smaller file is no larger than its sample */
+    /* Only the hashes of large files are cached. Checking a cached hash reads a sample of the file, which would be
+     * all of a small one. */
+    bool remembered = before.bytes > SOURCE_SAMPLE;
     if (remembered && !data->verify && contents_recall(&key, &out->hash) == CONTENTS_KNOWN) return ST_OK;
     TRY(source_input_open(path, &in, err));
     enum status st = read_hash(spec, &in, &out->hash, err);
@@ -136,8 +138,8 @@ static enum status add_side_tables(const struct dataset_spec *spec, const struct
         struct stored_stats stored = {0};
         source_hash_text(&h->anywhere, "join");
         if (!is_read(spec, j)) continue;
-        /* A model's stored statistics of lists name the files that they were counted in, so those files are not
-         * hashed. */
+        /* If a join uses the statistics of lists that a model has stored, its files are not read. The stored
+         * statistics describe the files that they were counted in, and those descriptions are hashed instead. */
         TRY(j->kept ? stored_stats_open(j, &stored, err) : add_files(spec, former, &j->source, h, parquet, err));
         for (size_t i = 0; i < stored.n_files; i++) {
             const struct raw_converted file = stored_stats_file(&stored);
@@ -163,7 +165,8 @@ void inputs_hash_form(struct source_hash *h, const struct source_cfg *s)
     for (size_t i = 0; i < s->missing.n; i++) source_hash_text(h, s->missing.v[i]);
 }
 
-/* Released checkpoints hold this hash, so the functions above must keep their results. */
+/* Checkpoints of earlier releases store this hash and compare it on a resume. So the results of the functions above,
+ * which compute it, must not change. */
 enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                             struct error *err)
 {
@@ -249,8 +252,8 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         const char **files;
         size_t n;
         enum status st = raw_expand(earlier[i], &files, &n, err);
-        /* The files of an earlier source may be gone if no counter reads them. The checkpoint has the histories that
-         * are built without times. */
+        /* The files that precede this source, such as the training files before test data, may be gone if no counter
+         * reads their rows. Histories without times do not need them, because the checkpoint stores those. */
         if (st == ST_NOINPUT && !counters_read_earlier_rows(data)) continue;
         if (st != ST_OK) return error_wrap(err, st, "data.eval_counters");
         pack_files(spec, 1 + data->n_joins + i, files, n, out);
@@ -329,9 +332,9 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- hashing the source's files in advance ---- */
 
-/* The state of hashing files on all workers. With counters, digest_meaning() needs the hash of every file. So each
- * worker hashes the files that it will count next, and leaves the results in the cache. The leader hashes only what
- * it does not find there. */
+/* The state of hashing large files on all workers in parallel. With counters, the name of every cached segment
+ * depends on the hashes of all files (digest_meaning()). So each worker hashes the files that it will read next
+ * anyway, and stores the hashes in the cache. The leader then hashes only the files that it does not find there. */
 struct early_hashing {
     const struct dataset_spec *spec;
     const char **paths;
@@ -381,7 +384,8 @@ static enum status hash_own_files(const struct dataset_spec *spec, const struct 
     }
     if (st == ST_OK && n) st = parallel_for(spec->threads, n, hash_early, &h, err);
     mem_free((void *)h.paths);
-    /* This host may lack the files, and the leader reports its own faults later. */
+    /* Other failures are ignored, since hashing here only saves time. This host may lack the files, and the leader
+     * reports any real fault when it hashes them itself. */
     return st == ST_STOPPED || st == ST_NOMEM ? st : ST_OK;
 }
 
@@ -405,9 +409,9 @@ static enum status hash_files_early(const struct dataset_spec *spec, struct erro
 
 /* ---- every worker ---- */
 
-/* Hashes the settings that align a counter's list with others (`beside` and `filler`). They go into the names of
- * cached segments, but not into the data set's digest. So a run that an earlier release began with unaligned lists
- * can be resumed. */
+/* Hashes the settings that align a list counter with other lists (`beside` and `filler`). The hash enters the names
+ * of cached rows, since the rows depend on it. It stays out of the data set's digest, which a resume compares, so
+ * that a run begun by a release without alignment can be resumed. */
 static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
 {
     for (size_t i = 0; i < data->n_counters; i++) {
@@ -429,8 +433,9 @@ static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
     if (named->given || !is_open || s->encoding != ENCODING_UTF8) source_hash_add(h, rule, sizeof rule);
 }
 
-/* Hashes the rule for `replace` of each side table that has a `where`. The data set's digest leaves it out, so that
- * the runs of earlier releases resume. */
+/* Hashes the version of the rule by which a side table's later files replace rows (`replace`), for each such table
+ * that has a `where`. The data set's digest leaves it out, because a resume compares that, and runs of earlier
+ * releases must still resume. */
 static void hash_replace_rules(struct source_hash *h, const struct data_cfg *data)
 {
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
@@ -439,8 +444,8 @@ static void hash_replace_rules(struct source_hash *h, const struct data_cfg *dat
     }
 }
 
-/* Hashes what counters take over from earlier runs. The digest of a data set leaves this out, so that a run still
- * resumes after an erasure. */
+/* Hashes the stored states and erased ids from which counters continue. They stay out of the data set's digest,
+ * which a resume compares, so that a run can still resume after `mtps forget` has erased ids from them. */
 static void hash_earlier_runs(const struct dataset_spec *spec, struct source_hash *h)
 {
     const struct data_cfg *data = &spec->schema->settings->data;

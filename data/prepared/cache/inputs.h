@@ -25,7 +25,7 @@ struct inputs {
     size_t n_ranges;
     uint64_t bytes;
     struct source_hash form;     /* a hash of how the source's files are read */
-    struct source_hash meaning;  /* a hash of `form`, the schema and the side tables' contents */
+    struct source_hash meaning;  /* a hash of the reading options, the schema and the side tables' contents */
     struct source_hash contents; /* a hash of the reading options, schema and side tables, without paths */
     struct source_hash rules;    /* a hash of all that parsed rows depend on besides the raw range */
     struct buffer packed;

@@ -112,7 +112,7 @@ struct range_job {
     size_t index;
     const struct raw_range *range;
     struct contents_key key;
-    bool remembered; /* the range's hash is kept in the cache, to spare reading it again */
+    bool remembered; /* the cache remembers the hash of this range's bytes, so they need not be read again */
     struct source_guard before;
     struct source_hash name;
     char path[PATH_MAX]; /* of the segment */
@@ -140,8 +140,8 @@ static void name_segment(const struct preparation *p, struct range_job *j, struc
 {
     j->name = p->in->rules;
     inputs_hash_path(&j->name, j->key.path);
-    /* A Parquet object's address is hashed too, because only some of its columns are fetched. Text is hashed in
-     * full. */
+    /* A Parquet file in an object store is never read whole, so there may be no hash of its contents, and its
+     * address is hashed too. A text file is hashed in full. */
     if (j->range->parquet) inputs_hash_address(&j->name, j->key.path);
     /* With counters, two files with equal contents may get different counts, so the file's index is hashed too. */
     if (counters_read_earlier_rows(p->data)) source_hash_add(&j->name, &j->range->file, sizeof j->range->file);
@@ -382,7 +382,8 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
 static enum status count_progress(void *arg, double bytes, uint64_t rows, struct error *err)
 {
     const struct preparation *p = arg;
-    /* The steps of computing counters that follow reading show their own progress. */
+    /* Once all bytes are read, this only checks for a stop. The later stages of computing counters show their own
+     * progress. */
     if (!rows && p->done + 1 > p->total) return dataset_check_stop(p->spec, err);
     return progress(arg, bytes, rows, "counting", err);
 }
@@ -392,9 +393,9 @@ static bool is_any_cut(const struct preparation *p)
     return memchr(p->cut, true, p->in->n_files) != NULL;
 }
 
-/* Reduces this worker's ranges, after the counters were computed, to those that must be parsed. If a quoted cell
- * crosses the end of a range, all counters are wrong. Only that file is then parsed, so that the cache tells later
- * jobs to read it as one range. */
+/* After the counters were computed, keeps only those of this worker's ranges that the cache lacks, and that must be
+ * parsed. If a file was split inside a quoted cell, its rows were misread, and all counters are wrong. Only that
+ * file is then parsed, so that the cache records that later jobs must read it as one range. */
 static void keep_missing(struct preparation *p)
 {
     size_t n = 0, end = n_needed(p);
@@ -444,7 +445,8 @@ static enum status count(struct preparation *p, const struct team *team, struct 
     const struct raw_assignment assignment = {team, &all, p->own, p->n_own, count_progress, p, p->spec->threads};
     TRY(team_agree(team, open_parsers(p, err), err));
     TRY(count_and_collect(p, &assignment, err));
-    /* One worker's stale copy of a file would spoil the counters of all. */
+    /* Each worker checks that its files are still those that the leader listed. Counters combine the rows of all
+     * workers, so one outdated copy would make them wrong everywhere. */
     TRY(team_agree(team, ST_OK, err)); /* waits until all workers have read */
     TRY(team_agree(team, inputs_check(in, 0, in->n_all, err), err));
     keep_missing(p);

@@ -1,5 +1,5 @@
-/* Allocates the memory that parsing a data set needs, although the cache had its rows. An estimate of a job's memory
- * can then measure it. */
+/* Does a trial parse of a data set whose rows came from the cache, so that the memory which parsing needs is
+ * allocated. An estimate of a job's peak memory can then include it. */
 #ifndef MTPS_DATA_PREPARED_CACHE_REHEARSAL_H
 #define MTPS_DATA_PREPARED_CACHE_REHEARSAL_H
 

@@ -28,9 +28,10 @@ static const char *first_pattern(const struct source_cfg *source)
     return source->files.n ? source->files.v[0] : "";
 }
 
-/* Gives the i-th file that a segment's warnings may name: its own raw file, the files that all segments depend on,
- * the patterns of the joins and that of the source. False after the last. The own file and the patterns get a `role`
- * (inputs.h) that counts down from UINT64_MAX. */
+/* Gives the i-th path that a cached segment's warnings may name, or returns false after the last. The order is: its
+ * own raw file, the files that all segments depend on, each join's file pattern, and the source's. Each comes with a
+ * `role`, a number that identifies it even after it has moved (inputs.h). For the own file and the patterns, those
+ * count down from UINT64_MAX. */
 static bool nth_file(const struct segment_files *files, size_t i, struct named_file *out)
 {
     const struct inputs *in = files->in;

@@ -25,10 +25,11 @@ struct carried {
     struct text counted; /* the files that counters have read (worker/counters/counted_files.h), or empty */
     bool is_recounted;   /* all counted files are read again, so the inherited states are not needed */
     bool is_followed;
-    /* Whether later runs will read more rows that erased ids had before their erasure. This run then makes no list
-     * of such rows. */
+    /* Whether later runs may read further rows that erased ids had before `mtps forget`. In a log without times, a
+     * run lists such rows once, and takes all others for new. This run must not do that yet, since its list would be
+     * incomplete. */
     bool awaits_old_rows;
-    struct counter_past past;      /* what counters continue from: `before` and `erased` */
+    struct counter_past past;      /* counters' view of the inherited states (`before`) and erased ids */
     struct counter_keeper keeper;  /* collects the counters' states from carried_expect() to carried_finish() */
     struct state_watcher watcher;  /* hashes the file of counter states that this process writes */
     struct sha256_stream *written; /* the hash of the file of counter states that is being written, or NULL */
@@ -52,8 +53,8 @@ enum status carried_set_counted(struct carried *c, struct text list, bool starts
 /* Returns a checkpoint's list of the files that counters have read. The checkpoint's state must have been read. */
 struct text carried_stored_counted(struct ckpt *ckpt);
 
-/* Marks the run as a followed job. Such a job skips an erased id's rows only if the erasure has a time (a finite
- * `until`): in a log without times, every row that the job has not read yet is new. */
+/* Marks the run as a followed job. In a log with times, such a job skips the rows that an erased id had up to its
+ * erasure. In a log without times it skips none, because every row that it has not read yet is new. */
 void carried_follow(struct carried *c);
 /* The erased ids of the run that these settings belong to, or NULL if there are none. */
 const struct erased_ids *carried_erased(const struct data_cfg *data);

@@ -99,7 +99,8 @@ static enum status pack_shared(struct carried *c, const struct settings *s, stru
     pack_u64(out, e->n_rows);
     pack(out, e->rows, e->n_rows * sizeof *e->rows);
     pack_u64(out, c->awaits_old_rows);
-    /* In a followed job, only the leader counts. */
+    /* Tells the other workers the paths of the files of counter states. A followed job sends none, because only its
+     * leader computes counters. */
     for (size_t i = 0; !c->is_followed && i < c->files.n; i++) {
         struct state_file *f = &c->files.v[i];
         if (!*f->path) TRY(give_name(f, can_use_cache(c) ? c->data->cache : s->run_dir, err));

@@ -11,10 +11,11 @@ enum status carried_share(struct carried *c, const struct settings *s, const str
                           struct error *err) MUST_USE;
 
 /* Of `spec`, the functions below read only `data`, `which`, `n`, `team`, `threads`, `progress` and `arg`. The
- * features and tasks of the settings say what tells rows apart. */
+ * settings' features and tasks decide which columns a row's fingerprint covers. */
 
-/* Prepares to keep the counters' states after data.train, unless c->after has them already. While c->past.keeper
- * points to c->keeper, computing the counters for those files yields the states too. spec->which is borrowed. */
+/* Arranges that computing the counters of data.train also saves their final states for checkpoints, so that the
+ * files need not be read twice. It does so by pointing c->past.keeper to c->keeper, and does nothing if c->after has
+ * those states already. spec->which is borrowed. */
 enum status carried_expect(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            struct error *err) MUST_USE;
 /* Sets c->after, the counters' states after the training files. They come from the counting that carried_expect()
@@ -28,8 +29,9 @@ enum status carried_finish(struct carried *c, const struct settings *s, const st
 enum status carried_count(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                           struct error *err) MUST_USE;
 
-/* Returns the worker that hashes and copies a file of counter states. The keys in the middle of the file are that
- * worker's, so it has usually written or read the file itself, and its host still has it in memory. */
+/* Returns the worker that hashes and copies a file of counter states. Each worker counts one range of group hashes,
+ * and this is the one whose range has the middle of the file. It has usually written or read the file itself, so its
+ * host still has it in the page cache. */
 size_t carried_owner(const struct carried *c, uint64_t file, const struct team *team);
 
 #endif

@@ -8,8 +8,8 @@
 #define WHAT "a sample of the rows"
 
 enum {
-    LEAST_EVIDENCE = 50, /* so many pairs of rows must differ in a column for a verdict */
-    MOST_STEPS = 64,     /* steps in the search for a row to compare a row with */
+    LEAST_EVIDENCE = 50, /* a column is judged only if it differs in at least so many pairs of rows */
+    MOST_STEPS = 64,     /* the most rows that are tried when looking for one to pair a row with */
     /* A column depends on the item if a row's value is nearer to that of a row of the same item than to that of
      * another item so many times as often as the reverse. */
     TELLING_RATIO = 3

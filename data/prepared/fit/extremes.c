@@ -6,15 +6,15 @@
 
 enum {
     LEAST_VALUES = 100,
-    NARROW_GAP = 7, /* powers of two without a label, above which a few labels are outliers */
+    NARROW_GAP = 7, /* a few labels are outliers if a gap of a factor 2^7 separates them from the rest */
     STRAY = 2000,   /* up to one label in so many, or a single one, counts as a stray outlier */
-    WIDE_GAP = 13,  /* powers of two without a label, above which even a frequent one is a placeholder */
-    MARKED = 4,     /* a placeholder may be in up to one of so many rows */
+    WIDE_GAP = 13,  /* beyond a gap of a factor 2^13, even a frequent label is an outlier */
+    MARKED = 4,     /* such a frequent outlier may be in up to one of so many rows */
     WIDEST_GAP = 24,
     ROBUST_GAP = 6
 };
-/* From this size on, a frequent label needs only NARROW_GAP empty powers of two below it to be a placeholder. Among
- * milliseconds, 2147483647 has no wider gap below it. */
+/* From this size on, a gap of NARROW_GAP powers of two below it makes even a frequent label an outlier. Among watch
+ * times in milliseconds, the placeholder 2147483647 has no wider gap below it. */
 static const float HUGE_LABEL = 0x1p29f;
 
 void magnitudes_add(struct magnitudes *m, float x)
@@ -57,7 +57,8 @@ static int top_of_bulk(const struct magnitudes *m, uint64_t one_in)
     return bin;
 }
 
-/* The magnitude at which the first gap of this many empty bins above most values ends. */
+/* Returns the magnitude from which values are outliers: the end of the first `gap` consecutive empty bins above the
+ * bulk of the values. The bulk is all but the largest one in `one_in`. It is INFINITY if there are too few values. */
 static float end_of_gap(const struct magnitudes *m, uint64_t one_in, int gap)
 {
     if (count_all(m) < LEAST_VALUES) return INFINITY;
@@ -73,8 +74,9 @@ float extremes_label_limit(const struct magnitudes *labels)
     return fminf(of_any_size, fmaxf(end_of_gap(labels, MARKED, NARROW_GAP), HUGE_LABEL));
 }
 
-/* The gap that separates outlying row weights from the others must be wider the more rows there are. Weights that
- * balance a rare class also lie beyond a gap, but none of them outweighs all the other rows together. */
+/* A row weight is an outlier only if it exceeds the usual ones by about the number of rows, within WIDE_GAP and
+ * WIDEST_GAP powers of two. Weights that balance a rare class are far above the rest too, but none of them outweighs
+ * all the other rows together. */
 float extremes_weight_limit(const struct magnitudes *weights)
 {
     const uint64_t n = count_all(weights);

@@ -1,8 +1,10 @@
 #include "data/prepared/fit/funnel_gaps.h"
 
 enum {
-    FAR_APART = 3,  /* shares of rows that differ by this factor have different causes */
-    LEAST_ROWS = 20 /* fewer labelled rows are too few to refuse the data for */
+    /* The share of empty labels, or of present ones, is compared between rows with and without the funnel's earlier
+     * step. A difference by this factor is meaningful. */
+    FAR_APART = 3,
+    LEAST_ROWS = 20 /* mixed meanings of empty labels are an error only given so many labelled rows */
 };
 static const double FEW = 0.1; /* a share of empty labels up to this counts as small */
 
@@ -11,8 +13,9 @@ static double empty_share(struct funnel_cells c)
     return (double)c.empty / (double)c.n;
 }
 
-/* Whether a task has a row_weight other than that of the funnel step before. An empty label has no row weight, so it
- * can only borrow that step's. */
+/* Whether a task has a row_weight that differs from that of the funnel's previous step. Its empty labels then cannot
+ * be filled with 0: a row without a label has no weight for this task, and only the previous step's would be at
+ * hand. */
 static bool has_own_weights(const struct task_cfg *t, const struct task_cfg *before)
 {
     return t->row_weight.text && !(before->row_weight.text && !strcmp(t->row_weight.text, before->row_weight.text));

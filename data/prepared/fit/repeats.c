@@ -13,8 +13,8 @@ struct sampling {
     const struct schema *schema;
     const struct fit *fit;
     struct buffer found; /* pairs of an id feature and a key */
-    /* The sample is drawn from stretches of consecutive rows. Of the `span` rows of the current one, it takes
-     * `wanted` evenly spaced ones: rows i * span / wanted. */
+    /* The sample is drawn from stretches of consecutive rows. The current one has `span` rows, of which `wanted`
+     * evenly spaced ones are sampled. So far, `seen` of its rows have been visited, and `taken` of them sampled. */
     uint64_t span, wanted, seen, taken;
 };
 

@@ -19,7 +19,7 @@
 
 struct summary_request {
     const struct fit *fit; /* the statistics so far, which the transforms before `stage` need */
-    bool is_first;         /* the first round over the rows; later ones count only what is requested here */
+    bool is_first;         /* this is the first reading of the rows; later ones only add what is requested below */
     bool labels;           /* whether labels are counted, without those that `fit` finds extreme */
     float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
     size_t *stage;         /* [n_dense] the transform whose input is summed, or NO_STAGE */
@@ -34,7 +34,7 @@ struct number_summary {
     uint64_t n;
     double low, high;
     struct exact_sum raw;          /* the sum before any transform, for `default: mean` */
-    struct exact_sum sum, squares; /* of the input of the transform that the request names */
+    struct exact_sum sum, squares; /* sums of the values as they enter the transform that is being fitted */
 };
 
 /* Sums over the labels of the rows whose row_weight is above 0. A row is weighted only to undo the sampling of
@@ -56,7 +56,7 @@ struct label_summary {
 
 struct summary {
     const struct summary_request *request;
-    size_t n_numbers;               /* the dense columns, plus the number of lists if some list has numbers */
+    size_t n_numbers;               /* numeric inputs; if any list has numbers, each list counts as one too */
     struct number_summary *numbers; /* [n_numbers] */
     struct histogram *histograms;   /* [n_numbers - n_dense] of the bucketized features */
     struct level_count *levels;     /* [n_one_hot] */

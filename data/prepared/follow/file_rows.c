@@ -54,7 +54,8 @@ static enum status list_ranges(struct file_rows *r, struct error *err)
     for (size_t i = 0; i < all->n; i++) size += all->v[i].bytes;
     r->end = UINT64_MAX;
     if (size <= r->spec.bytes) return ST_OK;
-    /* A file can be cut off if it can be divided into ranges of bytes, however small it is. */
+    /* The file must be read only up to spec.bytes, which needs a format that can be divided at any byte. A small
+     * file is one range in any format, so it is listed again with smaller ranges to find that out. */
     if (all->n == 1) {
         raw_ranges_close(all);
         TRY(raw_ranges_list(r->spec.source, size / 2, all, err));
@@ -184,7 +185,8 @@ static void join_ranges(struct file_rows *r)
     for (size_t i = 0; i < r->n_slots; i++) empty_slot(&r->slots[i]);
     while (r->ranges.n > r->current + 1) range->bytes += r->ranges.v[--r->ranges.n].bytes;
     range->end = r->end;
-    /* The range is parsed again from its start, and the rows that the caller has got already are dropped. */
+    /* Reading goes back to the start of the extended range. The rows that the caller has got already are parsed
+     * again and dropped. */
     if (r->skip_to < r->at.row) r->skip_to = r->at.row;
     r->at.row = r->at.range_first_row;
 }

@@ -40,7 +40,7 @@ struct intake {
     bool is_old;           /* the delivery may be a backfill of old rows */
     uint64_t next_pass, part;
     /* If the last pass ended inside a delivery, the rest of that delivery is the *tail*. */
-    uint64_t tail_rows;              /* rows of the pass being made whose delivery began in the previous pass */
+    uint64_t tail_rows;              /* the current pass's rows from a delivery that began in the previous pass */
     bool is_in_tail;                 /* the next rows are of a delivery that began in the previous pass */
     uint64_t unselected_pass;        /* the last pass that was warned that `where` selects nothing */
     struct journal_record **renames; /* journal records of renamed files, held until the current pass ends */
@@ -191,9 +191,9 @@ static bool postpones_change(struct intake *in, struct text path)
     return true;
 }
 
-/* Whether a postponed new configuration can take effect with this file, which must have its columns. That happens
- * only between passes. The job must also have been idle, or have reached the file that postponed the change, because
- * the files before that one are for the old configuration. */
+/* Whether a postponed new configuration can take effect with this file. The file must have the new columns, and no
+ * pass may be half made. Files that were queued before the one that last postponed the change are still for the old
+ * configuration. So the job must also have reached that file, or have been idle since. */
 static bool resumes_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
@@ -350,8 +350,9 @@ static enum status write_pass(struct intake *in, struct intake_item *item, struc
 static enum status finish_pass(struct intake *in, struct error *err)
 {
     struct intake_item item = {.kind = INTAKE_PASS};
-    /* A pass continues the previous delivery only if at least half of its rows come from there. If any
-     * row were enough, passes that always end inside a file would be one endless period for the guard. */
+    /* A pass counts as a further part of the previous delivery only if at least half of its rows come from that. The
+     * guard judges the parts of a delivery together. If a single row were enough, passes that always end inside a
+     * file would all be parts of one endless delivery. */
     if (2 * in->tail_rows < pass_maker_open_pass(in->maker).accepted) in->part = 0;
     TRY(write_pass(in, &item, err));
     if (in->spec.new_tasks) notice_end(NOTICE_CONFIG_POSTPONED);
@@ -418,7 +419,8 @@ static enum status follow_folder(struct intake *in, struct error *err)
     while (!in->cancelled) {
         bool continued = in->continues;
         if (!in->file.path) TRY(await_file(in, err));
-        /* Without a file there is nothing to do, unless a delivery has just ended. */
+        /* If no file has arrived, there is nothing to do, unless the current delivery has just turned out to be
+         * complete, which may end the pass. */
         if (!in->file.path && continued == in->continues) continue;
         if (in->file.path && (is_for_other_configuration(in) || changes_settings(in)))
             return hand_over(in, INTAKE_END, NULL, err);

@@ -14,15 +14,15 @@
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/prepared/follow/watch.h"
 
-/* A followed job's new configuration that has not taken effect yet. It waits while the next files lack its columns,
- * and the old configuration reads those. It also waits while the old one serves a request or the model of a
- * rollback; `why` is empty then. */
+/* A followed job's new configuration that has not taken effect yet. It is postponed while the next files lack its
+ * columns, and the job reads those with the old configuration. It is also postponed while the old one handles a
+ * user's request or a rollback; `why` is empty then. */
 struct postponed_change {
     bool active;
     const struct settings *settings; /* the new configuration */
     struct text_set files;           /* the files that lacked the new configuration's columns, the current one last */
     struct error why;
-    uint64_t rollback; /* the journal's record of the newest rollback that has postponed the change, or 0 */
+    uint64_t rollback; /* the journal's number of the last rollback for which the change was postponed, or 0 */
 };
 
 /* A callback for each new file of the log, until one has defined the log's columns. If the file would change the
@@ -40,8 +40,10 @@ struct intake_spec {
     size_t threads;
     const struct pass_record *recorded; /* the journal's passes whose prepared rows must be restored */
     size_t n_recorded;
-    const char *replayed_run;        /* the run that is replayed, as in pass_maker_restore() */
-    struct join_state *joins;        /* the caller applies each judged pass to it before the next pass is needed */
+    const char *replayed_run; /* the run that is replayed, as in pass_maker_restore() */
+    /* The state of side tables, events and counters. The caller applies each pass to it (join_state_pass()) once the
+     * guard has judged that pass, and before it needs the next. */
+    struct join_state *joins;
     const struct pass_record *later; /* the journal's passes that are not applied to `joins` yet */
     size_t n_later;
     const struct journal_record *last_wait; /* the journal's newest record of a wait for an event log, or NULL */
@@ -50,7 +52,7 @@ struct intake_spec {
     /* The files that were read before, which only intake_open() looks at; NULL: no new passes are wanted. */
     const struct file_entries *files;
     uint64_t next_pass, next_part;   /* the next pass's number, and its index in its delivery */
-    struct postponed_change *change; /* may be NULL; the intake's thread updates it before INTAKE_END */
+    struct postponed_change *change; /* a new configuration that waits, or NULL; updated before INTAKE_END */
     const bool *new_tasks;           /* [n_tasks] tasks whose labels the first pass must have; or NULL */
     struct first_file_check first_file;
 };
@@ -62,7 +64,7 @@ void intake_close(struct intake *in);
 enum intake_kind {
     INTAKE_NOTHING,  /* the time ran out before anything was ready */
     INTAKE_RESTORED, /* the file of the next recorded pass is ready */
-    INTAKE_MISSING,  /* the next recorded pass was set aside, and its rows are gone */
+    INTAKE_MISSING,  /* the journal's next pass cannot be restored, but the guard had set it aside */
     INTAKE_END,      /* the next file of the log needs another configuration */
     INTAKE_PASS,     /* a new pass is ready, and its file is written */
     INTAKE_SKIP      /* only a record for the journal: a file gives no pass, or rows wait for events */
@@ -86,7 +88,7 @@ double intake_idle_s(struct intake *in);
  * rows. */
 struct held_rows {
     const struct join_cfg *join; /* the join whose files the rows wait for, if any */
-    uint64_t rows;               /* without `join`: the number of rows, which are too few for a pass */
+    uint64_t rows;               /* if `join` is NULL: how many rows wait because they are too few for a pass */
 };
 struct held_rows intake_held_rows(struct intake *in);
 

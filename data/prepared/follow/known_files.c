@@ -146,8 +146,8 @@ enum status known_files_match(const struct known_files *k, struct log_file *f, s
     /* The file may have been shorter when it was read, so the hashes of its shorter beginnings are tried too. */
     f->head = heads[n - 1];
     while (n--) TRY(try_key(k, BY_HEAD, heads[n], f, out, err));
-    /* Entries of older journals, without a hash of the first bytes, are found by a prefix of the path or by the
-     * time. Log rotation appends to a name, and compression keeps the time. */
+    /* Older journals have no hash of a file's first bytes. Their files are looked up by each prefix of this path,
+     * because log rotation appends to a name, and by the modification time, which compression keeps. */
     for (n = 1; f->path[n - 1]; n++)
         if (strchr(".-_", f->path[n])) TRY(try_key(k, BY_OLD_PATH, hash_id(f->path, n), f, out, err));
     TRY(try_key(k, BY_OLD_TIME, (uint64_t)f->modified_ns, f, out, err));

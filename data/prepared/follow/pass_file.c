@@ -92,8 +92,8 @@ static void count_selected(struct parse_report *r, uint64_t selected)
     double accepted = (double)r->summary.rows;
     r->summary.rows = r->bad.n_good = selected;
     r->summary.skipped = r->bad.n_bad;
-    /* It is not known which rows matched a side table, so the matches are scaled to the selected
-     * rows. */
+    /* The report counts the rows with a match in each side table among all parsed rows. Which rows those were is not
+     * known, so the counts are scaled down to the number of selected rows. */
     for (size_t j = 0; j < r->schema->settings->data.n_joins; j++)
         if (r->joined[j] && r->joined[j] != JOIN_UNREAD)
             r->joined[j] = (uint64_t)((double)r->joined[j] / accepted * (double)selected + 0.5);
@@ -178,7 +178,7 @@ enum status pass_file_open(const char *path, struct text bytes, const struct dat
         TRY(team_agree(spec->team, mem_error(err, "data set", sizeof *d), err));
         return ST_NOMEM;
     }
-    /* The data set has no source and hence no filter, so all its rows are selected. */
+    /* A pass file holds only rows that `where` has selected. So the data set gets no source, and thus no filter. */
     *d = (struct dataset){.spec = {.schema = spec->schema, .team = spec->team, .threads = spec->threads},
                           .first_step = first_step,
                           .lock = -1};

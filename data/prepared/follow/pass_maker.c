@@ -221,7 +221,8 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     TRY(packed_status(&m->kept, "kept columns", err));
     struct unpacker kept = unpacker_of(&m->kept);
     TRY(layout_open(m->schema, &kept, &m->layout, err));
-    /* USE_EVAL applies `where`, and leaves no rows to validation. */
+    /* The filter is opened as for test data (USE_EVAL), so that it applies `where` but holds out no rows for
+     * validation. */
     TRY(filter_open(&m->layout, &m->source, USE_EVAL, &m->filter, err));
     filter_override(&m->filter, (struct row_overrides){.erased = carried_erased(&m->spec.settings->data),
                                                        .spares_unsettled = true});
@@ -241,8 +242,9 @@ static enum status open_parsers(struct pass_maker *m, const struct log_file *f, 
     TRY(joiner_prepare(m->spec.joiner, &m->layout, f, m->files.n, err));
     if (m->spec.joiner) TRY(log_file_check(f, err));
     const struct raw_followed *joins = joiner_followed(m->spec.joiner, &version);
-    /* Without joins, the parsers take the columns from the schema. The file's own header may lack a label that the
-     * log got later, and finding optional columns again would list the whole log. */
+    /* Without joins, the parsers are given the schema's list of columns, instead of finding the columns themselves.
+     * They could not use this file's header, which may lack a label that the log got later. Searching the other
+     * files for such columns would list the whole log each time. */
     if (!joins) {
         m->unjoined = (struct raw_followed){.data = &m->spec.settings->data, .columns = schema_columns(m->schema)};
         joins = &m->unjoined;
@@ -300,8 +302,8 @@ static enum status add_slice(struct pass_maker *m, const struct page_slice *s, s
     return ST_OK;
 }
 
-/* Stores the rows that the pass does not train on, since their users have seen those items too. `selected` are the
- * rows that pass `where`. */
+/* Stores the rows of a page that the pass does not train on, so that their items still count as seen by their users.
+ * `selected` are the rows that pass `where`, and `kept` those that are trained on. */
 static enum status add_left_out(struct pass_maker *m, const struct page_rows *rows, const struct page_slice *selected,
                                 const struct page_slice *kept, struct error *err)
 {
@@ -363,7 +365,8 @@ static enum status read_rows(struct pass_maker *m, struct log_file *f, uint64_t 
     struct page_rows rows;
     TRY(parse_report_open(m->schema, report, err));
     TRY(parse_report_open(m->schema, selected, err));
-    report->has_side_rows = true; /* the side tables' bad rows were checked when the tables were copied */
+    /* Keeps the side tables' bad rows out of this report. They were checked when the tables were copied. */
+    report->has_side_rows = true;
     do {
         TRY(file_rows_next(m->rows, most, report, &rows, err));
         if (rows.end > rows.first) TRY(add_selected(m, &rows, selected, err));

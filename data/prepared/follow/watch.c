@@ -257,8 +257,9 @@ static double age_of(const struct log_watch *w, const struct entry *e)
     return fmax(storage_least_age(e->listed.path, e->state.modified_ns), w->now - e->changed_at);
 }
 
-/* When the file will be complete if nothing changes; infinity if that takes a change. One that
- * has come after its done file must settle even if it was renamed, since others may follow. */
+/* Returns when the file will count as completely written if nothing changes, or infinity if it cannot without a
+ * change. A file that was renamed into place is usually complete at once. But if it came after its folder's done
+ * file, it waits for follow.settle too, since more files may follow. */
 static double complete_at(const struct log_watch *w, const struct entry *e)
 {
     bool has_done_file = heeds_done_files(w) && e->listed.done.exists;
@@ -462,8 +463,8 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     struct log_file *f = &out->file, known;
     *f = file_of(e);
     e->pending = e->retries = false;
-    /* The guard notices a copy of a file with reordered rows only if it fills a pass. If several files share a pass,
-     * such copies must be recognised here. */
+    /* A duplicate of a file may have its rows in another order. The guard notices that only if the file is a whole
+     * pass. So if several files can share a pass, such duplicates are looked for here. */
     bool shares_passes = w->cfg->min_rows > 1, is_copy;
     out->status = known_files_recognise(&w->known, shares_passes, f, &known, &is_copy, &out->why);
     if (out->status == ST_NOMEM) return error_set(err, ST_NOMEM, "%s", out->why.text);
@@ -479,16 +480,16 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
         say_recognised(out, &known);
     else if (here->modified_ns != f->modified_ns && may_warn(w, e))
         log_line(LOG_INFO, "follow", "%s has a new time but the same contents, and is not read again", f->path);
-    /* A caller that was told of a failure must also hear that the failure is over. */
+    /* A file that once failed is reported even without new rows, so that the caller learns that the failure is over. */
     out->is_renamed = is_new_name || e->ever_failed;
     TRY(watch_note(w, f, err));
     if (!out->is_renamed) f->path = NULL;
     return ST_OK;
 }
 
-/* Skips the first rows of f if they repeat the end of the file that was read last, as with at-least-once delivery.
- * This is only for the first file of a delivery, because counters have already taken the rows of the others. It is
- * not done in an object store, where that file would have to be fetched again. */
+/* Skips the first rows of f if they repeat the end of the file that was read last, as happens with at-least-once
+ * delivery. It applies only to a delivery's first file, since counters read all files of a delivery as soon as it
+ * begins. It is not done in an object store, where the earlier file would have to be fetched again. */
 static void skip_redelivered(const struct log_watch *w, struct log_file *f)
 {
     if (!w->data || !w->data->time.text || !w->known.n || f->next.row || f->complete) return;
@@ -503,8 +504,8 @@ static void skip_redelivered(const struct log_watch *w, struct log_file *f)
                  (unsigned long long)f->next.row, last.path);
 }
 
-/* Begins the delivery at the head of the queue. With counters, the list of its files is fixed before the first is
- * handed out. */
+/* Begins the delivery at the head of the queue. Counters read all its files before the first is handed out. So with
+ * counters, overlapping deliveries are merged into it and duplicates are taken out of it now. */
 static enum status begin_delivery(struct log_watch *w, struct error *err)
 {
     const struct entry *e = w->queue[w->head].e;

@@ -30,7 +30,7 @@ struct arrival {
     /* All of the file was read before, as under another name. The caller must still record `file`, as it does after
      * reading one. */
     bool is_renamed;
-    const char *copy_of; /* the name under which it was read, if that file is still there; or NULL */
+    const char *copy_of; /* for a duplicate, the path of the original if that still exists; else NULL */
     /* Whether the file could be examined. Unless this is ST_OK, only its path, size and time are known. The caller
      * must treat it like a file that it has failed to read. */
     enum status status;

@@ -19,7 +19,7 @@ struct entry {
     bool failed, warned;           /* reading has failed, and was warned of, since the file last changed */
     bool ever_failed, retries;
     bool is_ranked;        /* `continues`, `time` and `bulk` are set since the file last changed */
-    bool continues;        /* a pass has the file's first rows */
+    bool continues;        /* the file's first rows have been read before */
     double time;           /* of the file's first rows; NaN: unknown */
     struct time_span bulk; /* the time span of the file's rows without late ones; NaN until bulk_of() has read them */
 };
@@ -28,7 +28,7 @@ struct queued {
     struct entry *e;
     size_t place;    /* the file's rank by name, where numbers count by their value */
     size_t delivery; /* the queue position of the first file of this file's delivery */
-    double at;       /* when the file will be complete; later, the time of its delivery's rows */
+    double at;       /* when the file will be complete; then reused to sort by its delivery's row times */
 };
 
 struct log_watch {
@@ -38,9 +38,9 @@ struct log_watch {
     struct storage_changes *changes;
     _Atomic bool interrupted;
     struct known_files known;
-    struct log_file given;   /* the file that was given last */
+    struct log_file given;   /* the file that watch_next() has returned last */
     struct text_set resumed; /* the paths of watch_resume(), until they are queued */
-    struct text_set planned; /* those paths of watch_resume() that are read from their first row */
+    struct text_set planned; /* files of an interrupted delivery (watch_resume()) to read from row 0 */
     struct text_set paths;
     struct entry *entries; /* [paths.n] only a scan moves the entries in memory */
     struct queued *queue;  /* the files at [head, n_queued) are still to be handed out */
@@ -72,9 +72,9 @@ void watch_order_batches(struct log_watch *w);
  * Next are files that have grown since they were read, because they were written before their successors. A delivery
  * without a time stays behind the one that precedes it by name. */
 void watch_order_deliveries(struct log_watch *w);
-/* Merges into the next delivery those that other writers have made of the same time span, because counters are exact
- * only among the rows of one delivery. Consecutive files overlap too if they have late rows, but are not merged
- * unless they share half of their time spans. */
+/* Merges the next delivery with queued ones that cover the same time span, as those of parallel writers do. Counter
+ * values are exact only if the rows of one time span are in one delivery. Consecutive files also overlap a little if
+ * they have late rows, so deliveries are merged only if they share half of their time spans. */
 void watch_merge_overlapping(struct log_watch *w);
 /* Moves duplicates of the next delivery's files behind that delivery in the queue, where they are recognised as
  * read. Otherwise counters would count them, since they take in all files of a delivery before the first is parsed. */

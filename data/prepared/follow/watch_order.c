@@ -30,8 +30,8 @@ void watch_expect_head(const struct log_watch *w, size_t i)
     if (i < w->n_queued) source_expect(w->queue[i].e->listed.path, 0, SOURCE_PEEK);
 }
 
-/* Finds what orders a waiting file: whether its beginning has been read already, or else the time of its first rows.
- * That opens the file, so it is done only once until the file changes. */
+/* Finds the keys by which a queued file is sorted: whether its beginning has been read before, and if not, the time
+ * of its first rows. That opens the file, so the result is kept until the file changes. */
 static void rank_entry(const struct log_watch *w, struct entry *e)
 {
     struct log_file f = file_of(e), known;
@@ -55,7 +55,8 @@ static int by_time(const void *a, const void *b)
     return x->place < y->place ? -1 : x->place > y->place;
 }
 
-/* The length of a file's path up to and with "/part-", if the file is a delivery of its own; else 0. */
+/* For a file named as Spark and Flink name them, part-..., returns the length of its path up to and including
+ * "/part-". It is 0 for any other file, and for one in a subfolder that is a delivery as a whole. */
 static size_t part_prefix(const struct log_watch *w, const struct entry *e)
 {
     const char *name = strrchr(e->listed.path, '/');

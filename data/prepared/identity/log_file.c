@@ -245,8 +245,8 @@ static uint64_t count_repeated_lines(const struct log_file *f, struct text earli
     return is_same ? count_lines(at, end) : 0;
 }
 
-/* The result counts rows without the bad ones, but repeats are found as lines. Any line of `known` that gave no row
- * may be among the repeats, and no new row must be skipped for it. */
+/* Repeats are found as lines, but the result counts rows, and bad lines give no row. All bad lines of `known` may be
+ * among the repeats, so their number is subtracted. Otherwise new rows could be skipped. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header)
 {
     const uint64_t n = log_file_text_bytes(known);

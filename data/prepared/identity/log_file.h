@@ -54,9 +54,9 @@ enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE
 /* Whether the text of f begins with all the text that `known` had. */
 enum status log_file_continues(const struct log_file *f, const struct log_file *known, bool *out,
                                struct error *err) MUST_USE;
-/* Gives the hashes of a file's prefixes of fixed lengths, each a sixteenth longer than the last, up to 64 KiB of
- * text. The last hash, the *head*, covers most of a small file, and is among the hashes of every file that begins
- * with this one's text. */
+/* Hashes the prefixes of a file's text at a fixed series of lengths, each a sixteenth longer than the last, up to 64
+ * KiB. The last hash, the *head*, covers most of a small file. If the file grows later, its old head is among its
+ * new hashes, so it can still be looked up by that. */
 enum { LOG_FILE_HEADS = 160 };
 enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], size_t *n, struct error *err) MUST_USE;
 

@@ -12,18 +12,20 @@ struct collection {
     struct catalogue *catalogue; /* this or `histories` may be NULL */
     struct histories *histories;
     uint64_t step;                /* the training step that the catalogue stores as these items' last occurrence */
-    bool times_by_step;           /* `step` stands for the rows' times, in a followed log that has none */
+    bool times_by_step;           /* use `step` as the items' time, because the followed log has no times */
     bool takes_all;               /* the rows that training leaves out go into the catalogue too */
     bool skips_learnt;            /* the rows that a hot start skips are left out */
     struct earlier_rows *earlier; /* counts the positive rows that an earlier run had too; or NULL */
 };
 
 /* collect_log(), collect_test() and collect_pass() are collective. Each worker reads a part of the rows, and all get
- * the same result. The old rows of erased ids (data.counter_past) go nowhere. */
+ * the same result. An id that `mtps forget` has erased (data.counter_past) is not collected from rows that predate
+ * the erasure. */
 
 /* Adds the rows of a finished log to the catalogue and the histories; valid and eval may be NULL. The rows that
- * training selects go into the catalogue and into all histories. Any others go only into the seen items and, if they
- * have times, into the catalogues of unlearnt rows (catalogue_rest()). With one_pass, this parses the whole source. */
+ * training selects go into the catalogue and into all histories. Other rows add only to the users' seen items and,
+ * if they have times, to two separate catalogues of the rows that are not trained on (catalogue_rest()). With
+ * data.one_pass, this parses the whole source. */
 enum status collect_log(const struct dataset *train, const struct dataset *valid, const struct dataset *eval,
                         const struct collection *into, struct error *err) MUST_USE;
 /* Adds rows for evaluation that collect_log() was not given. */

@@ -36,10 +36,10 @@ struct collector {
     } givers[3];
     size_t n_givers;
     enum row_role unselected, roles[PAGE_ROWS];
-    uint64_t turn;        /* stamps the histories that these rows change (histories_next_turn()) */
+    uint64_t turn;        /* the serial number that marks the histories which these rows change */
     struct buffer shares; /* this worker's partial catalogues and histories, packed by share_end() */
     struct page page;
-    struct filter shown; /* applies `where` alone, if that tells which items were shown to their users */
+    struct filter shown; /* selects the rows whose item the user was really shown, if `where` tells that */
     bool has_unshown;
 };
 
@@ -53,7 +53,8 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     if (!c->into->skips_learnt) overrides.excluded = NULL;
     if (!c->into->skips_learnt) overrides.ranges = NULL;
     if (use == USE_EVAL) overrides.tested = NULL;
-    overrides.erased = NULL; /* the other ids of a row with an erased id are still collected */
+    /* Rows with an erased id are not filtered out here, because their other ids are still collected. */
+    overrides.erased = NULL;
     TRY(filter_open(&c->d->inputs.layout, source, use, &g->filter, err));
     filter_override(&g->filter, overrides);
     return ST_OK;
@@ -103,8 +104,8 @@ static void give_all(struct collector *c, enum row_role role)
     for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
 }
 
-/* Collects some rows of a page, except those whose item was never shown. Such a row says nothing about its user,
- * unless another data source selects it. */
+/* Adds some rows of a page to the catalogue and the histories. It leaves out those whose item was never shown to the
+ * user (c->shown), which must not count as seen, unless the training, validation or test data selects them. */
 static enum status add_shown(struct collector *c, const struct page_slice *s, struct error *err)
 {
     bool is_shown[PAGE_ROWS] = {0};
@@ -272,19 +273,20 @@ static enum status read_all(struct collector *c, struct error *err)
     return merge_shares(c, read_prepared(c, err), err);
 }
 
-/* Whether the rows are certainly not in the catalogue yet. Without times, rows of two runs that look equal are the
- * same rows only if the runs share a file. */
+/* Whether the rows are certainly not in the catalogue yet, so that no repeats need be looked for. In a log without
+ * times, that holds unless the run shares a file with the earlier one: rows of other files are new even if they look
+ * the same. */
 static bool are_rows_new(const struct collector *c)
 {
     const struct earlier_rows *earlier = c->into->earlier;
-    if (!c->d->spec.source) return true; /* a followed job's pass has no source */
+    if (!c->d->spec.source) return true; /* a followed job's pass, whose rows are always new */
     if (!earlier || c->maker.time.expr) return false;
     return !earlier->learnt && !earlier->seen && !earlier->repeats_all;
 }
 
-/* Reads the rows into the catalogues. A hot start or another data source may have brought some of them already. So
- * each catalogue's list of latest positive rows is set aside meanwhile, and then united with the new list, which
- * counts such a row once. */
+/* Reads the rows into the catalogues, without listing any twice among their latest positive rows. A hot start or
+ * another data source may have brought some already. So the existing lists are set aside while the rows are read,
+ * and are then united with the new ones, which removes the duplicates. */
 static enum status read_once(struct collector *c, struct error *err)
 {
     struct latest_rows earlier[SHARE_CATALOGUE + 1] = {0};

@@ -104,7 +104,8 @@ static bool is_erased(const struct share_maker *m, const char *column, struct te
     return past->skips(past->arg, column, hash_id(id.s, id.n), time);
 }
 
-/* Whether a row without a time came after the erasure of its user. */
+/* Whether the row has an id that `mtps forget` has erased, but is known to be new, as when the user has come back.
+ * This is for logs without times. */
 static bool is_of_returner(const struct share_maker *m, const struct page *p, size_t row, double time)
 {
     const struct erased_ids *e = carried_erased(data_of(m));
@@ -119,7 +120,7 @@ struct item_slice {
     const struct page *page;
     uint64_t first_row; /* the number of the page's first row */
     struct catalogue *to;
-    size_t part;         /* which catalogue `to` is, as an enum share_part */
+    size_t part;         /* says if `to` is the main catalogue or one of unlearnt rows (enum share_part) */
     const double *times; /* [PAGE_ROWS] each row's own time, or NaN */
     /* These arrays are indexed by the dictionary code of an item's id in the page. */
     bool is_met[MOST_CODES];

@@ -51,8 +51,8 @@ enum status share_begin(struct share_maker *m, struct error *err) MUST_USE;
  * row of the page. */
 enum status share_add(struct share_maker *m, const struct page_slice *s, const enum row_role *roles,
                       struct error *err) MUST_USE;
-/* Ends a stretch of rows. Appends `position`, which orders the stretches, and then each partial result (enum
- * share_part) with pack_text(). */
+/* Ends the current stretch of rows, and appends its partial catalogues and histories to `out`, each with pack_text()
+ * in the order of enum share_part. They are preceded by `position`, by which the stretches are merged in order. */
 enum status share_end(struct share_maker *m, uint64_t position, struct buffer *out, struct error *err) MUST_USE;
 
 #endif

@@ -23,8 +23,9 @@ void earlier_rows_close(struct earlier_rows *e)
     e->learnt = NULL;
 }
 
-/* Whether the earlier run has counted this row. The catalogue remembers only its latest rows, so an
- * older row counts as a repeat unless it is later than all known rows of its item. */
+/* Whether the earlier run has counted this positive row. Its catalogue lists only the latest rows one by one, which
+ * are looked up. An older row is taken for a repeat, unless it is later than the last row that the catalogue has of
+ * its item. */
 static bool is_repeated(const struct earlier_rows *e, const struct positive_row *row, uint32_t place)
 {
     const struct latest_rows *latest = catalogue_latest(e->catalogue);

@@ -1,6 +1,6 @@
-/* The positive rows that the catalogue of a hot start has counted already. Collecting counts all rows
- * and notes those that are repeated, which are subtracted at the end. So an item's count is at least
- * that of either run, even where rows are mistaken for each other. */
+/* Keeps a hot start from counting a positive row twice in the catalogue that it inherits. All rows are counted,
+ * those that the earlier run had too are noted, and these are subtracted at the end. An item's count never falls
+ * below that of either run alone, even if new rows are mistaken for repeats. */
 #ifndef MTPS_DATA_PREPARED_ITEMS_EARLIER_ROWS_H
 #define MTPS_DATA_PREPARED_ITEMS_EARLIER_ROWS_H
 
@@ -12,13 +12,13 @@
  * members, and zero the rest. */
 struct earlier_rows {
     struct catalogue *catalogue; /* the earlier run's; borrowed, like `seen` */
-    /* The earlier run's seen items. This and the next two members judge rows without times: with seen items, a row
-     * is repeated if its user and item have been learnt. */
+    /* The earlier run's seen items, or NULL. This and the next two members tell whether a row without a time is a
+     * repeat. With seen items, it is one if the earlier run has learnt a row of the same user and item. */
     const struct counter_histories *seen;
     uint64_t *learnt; /* owned: a bit for each training row, set if it was learnt; or NULL */
-    bool repeats_all; /* a guess that the earlier run had all rows, if that is not recorded */
+    bool repeats_all; /* if nothing better is known, a row without a time counts as a repeat */
     struct repeated_rows {
-        uint64_t in[N_RESTS + 1]; /* repeated rows, by the catalogue that gets them (positive_row.part) */
+        uint64_t in[N_RESTS + 1]; /* the repeated rows in each catalogue, by positive_row.part */
     } * repeated;                 /* for each item of `catalogue`, among the rows of this worker */
 };
 /* Gets `e` ready for counting. Close it also after a failure. */

@@ -22,7 +22,7 @@ struct finder {
     const struct layout *layout;
     struct queries *out;
     const struct counter_histories *seen; /* the histories of retrieve.seen, or NULL */
-    bool drops_seen; /* seen items are left out of the results; else they only tell queries apart */
+    bool drops_seen;                      /* seen items are never recommended; false with retrieve.keep_seen */
     struct kept_counter seen_reader;
     size_t user_column;   /* the index of data.user in a page, or SIZE_MAX */
     size_t list;          /* the feature that reads retrieve.seen as a list with times, or SIZE_MAX */
@@ -48,8 +48,9 @@ static uint64_t hash_list(uint64_t h, const struct page *p, size_t row, size_t f
     const struct layout *l = p->layout;
     size_t m = l->schema->plan->features[feature].at;
     size_t first = page_starts(p, m)[row], end = page_starts(p, m)[row + 1];
-    /* A list without times is stored as the keys of its group and of the row's own value (struct list_reference).
-     * Only training reads the second, so it is not hashed. */
+    /* A row stores a history without times as two keys: that of its group, and that of the row's own item (struct
+     * list_reference). Only training reads the second. It is not hashed, so that a user's rows with different items
+     * are one query. */
     if (schema_untimed_list(l->schema, feature) && end > first) end = first + 1;
     for (size_t i = first; i < end; i++) {
         h = hash_pair(h, column_key(&p->columns[l->items + m], i));

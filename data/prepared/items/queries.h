@@ -35,7 +35,7 @@ struct query {
     uint32_t user;           /* the query's user, numbered from 0 */
     uint32_t n_targets;      /* the query's distinct positive items, even those that the catalogue lacks */
     size_t first, n_known;   /* the positive items that the catalogue has: a range of queries.places, ascending */
-    size_t listed, n_listed; /* a range of queries.listed: the items in the row's own value of retrieve.seen */
+    size_t listed, n_listed; /* where queries.listed has the items of the row's retrieve.seen list */
     uint64_t group;          /* the query's group in the counter of retrieve.seen */
     double moment;           /* the query's time, which tells what its user has seen by then (histories.h) */
     uint64_t row;            /* the number of the query's first row */

@@ -87,8 +87,8 @@ size_t seen_places_most(const struct seen_places *s, uint64_t group, double mome
     return histories_find(s->histories, group)->n + n_earlier;
 }
 
-/* Whether this group and item are those of an evaluated row. A row that training had left out may be the very row
- * that is evaluated now. */
+/* Whether some evaluated row has this user (or other group) and item. If the item is seen only through a row that
+ * training left out, that may be this very row, which must not hide its own item. */
 static bool is_evaluated(const struct seen_places *s, uint64_t group, uint32_t place)
 {
     return key_set_find(&s->evaluated, hash_pair(group, place)) != SET_NONE;

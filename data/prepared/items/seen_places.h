@@ -1,5 +1,6 @@
-/* The items that the users of an evaluation have seen, as indices in the catalogue: those in the histories of
- * retrieve.seen, and those of earlier evaluated rows. A request would bring the latter as events. */
+/* Finds the items that each user has seen, as indices in the catalogue, for evaluating retrieval. They are those in
+ * the stored histories of retrieve.seen, and those of the user's earlier evaluated rows. The latter count because,
+ * in serving, a request would bring them as events. */
 #ifndef MTPS_DATA_PREPARED_ITEMS_SEEN_PLACES_H
 #define MTPS_DATA_PREPARED_ITEMS_SEEN_PLACES_H
 
@@ -33,8 +34,9 @@ void seen_places_close(struct seen_places *s);
 enum status seen_places_add(struct seen_places *s, struct sighting row, bool is_selected, struct error *err) MUST_USE;
 void seen_places_sort(struct seen_places *s);
 
-/* Writes the catalogue indices of the items that this group has seen by this moment (histories.h), in any order and
- * perhaps repeated, and returns their number. This and seen_places_most() are thread-safe. */
+/* Writes the catalogue indices of the items that a user (or other group of retrieve.seen) has seen before `moment`,
+ * a time or a MOMENT_ constant of histories.h. They come in any order and may repeat. Returns their number. This and
+ * seen_places_most() are thread-safe. */
 size_t seen_places_of(const struct seen_places *s, uint64_t group, double moment, uint32_t *out);
 /* Returns an upper bound on the result of seen_places_of(). */
 size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment);

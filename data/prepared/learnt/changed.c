@@ -73,7 +73,7 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
                               struct own_files *out, struct error *err)
 {
     struct file_classes c;
-    size_t n_others = 0; /* files that are not the run's own, unchanged or grown */
+    size_t n_others = 0; /* today's files that are new or rewritten */
     ARENA_ARRAY(arena, out->intact.v, n + 1);
     ARENA_ARRAY(arena, out->newer.v, n + 1);
     TRY(file_classes_make((struct file_index){.entries = l->files, .n = l->n_files}, paths, n, arena, &c, err));
@@ -81,10 +81,11 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
     for (size_t i = 0; i < n; i++) {
         char pattern[2 * PATH_MAX];
         const struct file_match m = c.files[i].match;
-        /* If two files match one that the run has read, only the first counts as that file. */
+        /* A file is intact if the checkpoint's own run has read it, and it is unchanged or has only grown. If two of
+         * today's files match the same one, only the first counts. */
         const bool is_intact = m.entry >= l->n_earlier && m.relation >= FILE_GROWN && c.fates[m.entry].n_files;
-        /* Unchanged files of earlier runs are skipped: a retraining may leave them unread, and its counters include
-         * their rows anyway. */
+        /* Empty files are skipped, and so are unchanged files that only runs before the checkpoint's own have read.
+         * A retraining may leave those unread, but its counters include their rows all the same. */
         if (!c.files[i].state.bytes || (m.entry < l->n_earlier && m.relation == FILE_SAME)) continue;
         log_file_pattern(paths[i], pattern);
         const char *name = arena_strdup(arena, pattern);
@@ -94,8 +95,8 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
         if (!is_intact && !n_others++) out->other = paths[i];
     }
     out->n_lost = out->n - out->intact.n;
-    /* A rolling window of days loses its oldest file for each that it gains, so the numbers of files alone would not
-     * show a deletion. */
+    /* A file was deleted if more are lost than could have been rewritten. A rolling window of days gains a file for
+     * each that it loses, so it also counts if the oldest file is gone while others are intact. */
     out->has_deleted = out->n_lost > n_others || (out->intact.n && lacks_oldest);
     return arena_status(arena, "learnt files", err);
 }

@@ -39,8 +39,9 @@ static size_t find_slot(struct alignment *a, struct group *g)
     return a->n_slots;
 }
 
-/* Assigns a file's chunks of rows to periods, the units that are learnt again as a whole. Only what lies between
- * unchanged chunks belongs to a recorded period. The rest of the file is new, at whichever end the export grows. */
+/* Gives a file's chunks of rows the *period*, the unit that is learnt again as a whole, under which they were
+ * learnt. That applies from the first to the last unchanged chunk. The chunks outside stay new, since an export may
+ * grow at either end. */
 static void set_periods(const struct row_selection *j, struct group *first, struct group *end)
 {
     while (first < end && selection_has_other_rows(j, first)) first++;
@@ -51,8 +52,8 @@ static void set_periods(const struct row_selection *j, struct group *first, stru
     }
 }
 
-/* Matches one file's chunks of rows with the recorded chunks. The first chunk begins at no hash, so it gets the
- * recorded chunk before the match of the second. */
+/* Matches one file's chunks of rows with those that earlier runs have learnt, by the hash at which each begins. The
+ * file's first chunk has no such hash. It is matched with the learnt chunk that precedes the match of the second. */
 static void align_file(struct alignment *a, struct group *first, struct group *end)
 {
     for (struct group *g = first; g < end; g++) {
@@ -71,8 +72,8 @@ static void align_files(struct alignment *a, bool are_known)
     }
 }
 
-/* Matches today's chunks of rows with the recorded ones. Files that were learnt come first, so that another file
- * with the same rows counts as new while they remain. */
+/* The chunks of files that match a learnt file as a whole are matched first. So if another file has the same rows
+ * while the learnt one is still there, they count as new. */
 enum status selection_align_chunks(struct row_selection *j, struct error *err)
 {
     struct alignment a = {j, .n_slots = slots_count(j->record, &j->record->chunks)};

@@ -1,6 +1,6 @@
-/* Only *probes*, the rows whose fingerprints fall into the sample, can be looked up among the learnt rows. One
- * reading finds the stretch of each file that has learnt probes. Only if there is any, a second counts the unlearnt
- * probes in it. */
+/* Only *probes*, the rows whose fingerprints lie in the sampled range, can be looked up among the learnt rows. A
+ * first reading finds each file's stretch from its first to its last learnt probe. If there is such a stretch, a
+ * second reading counts the probes in and around it that are not learnt. */
 #include "data/prepared/learnt/copies.h"
 
 #include <assert.h>
@@ -20,7 +20,7 @@ enum { LEAST_MATCHES = 8 };
 struct copied_stretch {
     double first, last; /* the times, or row numbers, of the first and last sampled row that is learnt */
     uint64_t n_learnt;
-    uint64_t n_before, n_within, n_after; /* sampled rows that are not learnt, before, within and after the stretch */
+    uint64_t n_before, n_within, n_after; /* the file's unlearnt sampled rows before, within and after first..last */
 };
 
 static bool is_timed(const struct learnt_copies *c)
@@ -136,7 +136,8 @@ static enum status read_rows(struct learnt_copies *c, const struct dataset *d, b
 
 static enum status make_stretches(struct learnt_copies *c, struct error *err)
 {
-    /* The second half of the array is for this worker's own counts (`own` of struct reading). */
+    /* The array has twice the files' number: the totals of all workers, and then this worker's own counts (`own` of
+     * struct reading). */
     c->files = mem_zeroed(2 * c->n_files, sizeof *c->files);
     return c->files ? ST_OK : mem_error(err, WHAT, c->n_files * sizeof *c->files);
 }
@@ -159,8 +160,9 @@ void learnt_copies_close(struct learnt_copies *c)
     mem_free(c->files);
 }
 
-/* A file's stretch of learnt rows is taken to go on as long as no sampled row is unlearnt. But logs grow at their
- * end, so there it ends at the last learnt time. */
+/* Rows outside the sample are judged by the sampled rows around them. A file's learnt stretch is taken to extend
+ * outwards if no sampled row there is unlearnt. But logs grow at their end, so it never extends beyond the last
+ * learnt time. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i)
 {
@@ -169,8 +171,8 @@ enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struc
     if (c->head->is_partial || is_ambiguous(c)) return COPY_AMONG_FEW;
     if (is_probe(c, f, i)) return is_learnt(c, f->v[i]) ? COPY_SAMPLED : COPY_NONE;
     double at = position_of(c, s, f, i);
-    /* A few unlearnt sampled rows before the first learnt one do not end the stretch, if it has unlearnt ones inside
-     * too. */
+    /* Rows before the first learnt sampled row are new if some sampled row there is unlearnt. If the learnt stretch
+     * has unlearnt rows inside too, a few of them prove nothing, and more are required. */
     bool begins_here = t->n_before > (t->n_within ? LEAST_MATCHES : 0);
     if (isnan(at) || (at < t->first && begins_here)) return COPY_NONE;
     if (at > t->last && (t->n_after || !is_timed(c))) return COPY_NONE;

@@ -1,6 +1,6 @@
-/* Finds the rows of a data set that a model has learnt, from a sample of the learnt rows' fingerprints. A row that
- * the sample would have, had it been learnt, is a *probe*. The probes of each file decide about the other rows
- * between them. */
+/* Finds the rows of a data set that a model has learnt, from a sample of the learnt rows' fingerprints. Rows are
+ * sampled by their fingerprint's value, so only rows whose value is in the sampled range (*probes*) can be looked
+ * up. The other rows of a file are judged by the probes around them. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_COPIES_H
 #define MTPS_DATA_PREPARED_LEARNT_COPIES_H
 
@@ -25,7 +25,7 @@ void learnt_copies_close(struct learnt_copies *c);
 
 enum copy_verdict {
     COPY_NONE,
-    COPY_AMONG_FEW, /* few of the sampled rows near this one are learnt, or the sample cannot tell more */
+    COPY_AMONG_FEW, /* perhaps learnt: few sampled rows near this one are, or the sample cannot tell */
     COPY_AMONG_MOST,
     COPY_AMONG_ALL,
     COPY_SAMPLED

@@ -19,7 +19,7 @@ enum file_relation {
 struct file_match {
     size_t entry;
     enum file_relation relation;
-    bool is_proven; /* a write outside the sampled bytes of the file would have been noticed */
+    bool is_proven; /* the file is certainly unchanged, even outside the bytes that were sampled */
 };
 
 /* An index of a stored list of files. Set the first three members, which are borrowed, and zero the rest. */
@@ -32,7 +32,7 @@ struct file_index {
 
     struct file_match *matches; /* [n_matches] the listed files that the file looked up last relates to */
     size_t n_matches;
-    uint64_t hash; /* of the file that was looked up last, if the list has names */
+    uint64_t hash; /* the sampled hash of the file last looked up; only if the list has names */
     struct key_set keys;
     uint32_t *first, *next;
 };
@@ -45,8 +45,9 @@ struct file_classes {
     struct classified_file {
         struct source_guard state; /* the file's size and times; zeros if it is gone */
         uint64_t hash;
-        /* The file in the stored list that has this file's name. If the list has no names, it is the most similar
-         * one, and of equal ones the newest that no other file has matched. */
+        /* The entry of the stored list that this file corresponds to: the one with its name. If the list has no
+         * names, it is the entry with the most similar contents, and among equal ones the newest that no other file
+         * has matched. */
         struct file_match match;
     } * files;
     struct entry_fate {

@@ -180,7 +180,8 @@ void fingerprint_add_label(const struct page_slice *s, size_t task, uint64_t *ha
 {
     const struct column *c = &s->page->columns[s->page->layout->labels + task];
     for (size_t i = 0; i < s->n; i++) {
-        /* A missing label is hashed alike whatever its cause, also if it is LABEL_UNKNOWN. */
+        /* The sign bit of a NaN is cleared, so that a missing label has the same hash whether it is absent or
+         * LABEL_UNKNOWN. */
         const uint32_t code = column_code(c, s->rows[i]);
         hashes[i] = fold(hashes[i], c->words[code] & (isnan(c->numbers[code]) ? INT32_MAX : UINT32_MAX));
     }

@@ -52,7 +52,8 @@ uint64_t fingerprint_finish(uint64_t hash, double time);
 /* The fingerprints of the rows of a slice. */
 struct fingerprints {
     size_t file; /* the file's index in the data set; with one_pass, the segment's */
-    /* The fingerprint of each row. 0: the row lacks a column, its time, or enough preceding rows to hash. */
+    /* Each row's fingerprint, or 0 if it has none. That happens if the row lacks a covered column or its time, or if
+     * too few rows precede it where fingerprints cover those. */
     uint64_t v[PAGE_ROWS];
     double times[PAGE_ROWS]; /* each row's time, or NaN */
 };

@@ -53,8 +53,9 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Adds the rows and labels of a recorded time span or file (slots.h) to a task's count. A checksum of labels without
- * a count proves at least one label, as for a frozen task, or in a record of the oldest format. */
+/* Adds the numbers of rows and labels that are recorded for one time span or file (slots.h) to a task's count. A
+ * frozen task, or a record of the oldest format, has a checksum of the labels but no number. That counts as one
+ * label. */
 static void add_slot(const struct learnt_slot *s, size_t width, size_t task, bool with_expired, struct label_count *to)
 {
     const uint64_t *offered = s->sums + width + 1 + task;
@@ -112,7 +113,8 @@ void label_counts_rename(struct buffer *counts, const struct settings *now, cons
     for (const struct task_cfg *t = now->tasks; t < now->tasks + now->n_tasks; t++) {
         const struct task_cfg *old = rename_old_task_with_label(now, t, then);
         if (!old) continue;
-        /* A task whose `present` has changed begins new counts, as it does if it is not renamed. */
+        /* The counts are copied under the new name, but with the old `present`. So a task whose `present` has
+         * changed finds none and begins anew, just as it would without the renaming. */
         const struct task_cfg heir = {.name = t->name, .label = t->label, .present = old->present};
         const uint64_t from = hash_task(old), to = hash_task(&heir);
         for (size_t i = 0; i < n; i++) {
@@ -139,9 +141,10 @@ static double rate_of_task(const struct buffer *counts, uint64_t task)
     return positive / fmax(labelled, 1);
 }
 
-/* The share of a day's learnt labels that today's rows lack. It is 1 if the rate of positive ones has collapsed,
- * since an export that joins expired likes writes 0 for them. A repair may also take back most positive labels of a
- * day, but it leaves the usual rate. Removing duplicates is no loss, since it lowers the rows along with the labels. */
+/* Returns the share of a day's learnt labels that today's rows lack. It is 1 if the rate of positive labels has
+ * collapsed, because an export whose likes have expired writes 0 for them, not a missing value. The rate must also
+ * be far below the task's usual one, since a repair may remove most positives of an inflated day. Labels that vanish
+ * together with their rows, as duplicates do, are no loss. */
 static double lost_share(const struct label_count *then, const struct label_count *now, double usual_rate)
 {
     const double kept_rows = fmin((double)now->rows / (double)then->rows, 1);
@@ -152,8 +155,8 @@ static double lost_share(const struct label_count *then, const struct label_coun
     return fmax(1 - (double)now->labelled / (kept_rows * (double)then->labelled), 0);
 }
 
-/* Averages over the days the share of labels that each has lost. Days weigh by their rows, because the numbers of
- * their labels may be lower bounds. */
+/* The result is the mean over the days of the share of labels that each has lost. Days are weighted by their rows
+ * and not by their labels, because a recorded number of labels may be only a lower bound. */
 double label_counts_lost(const struct buffer *learnt, const struct buffer *present, const struct task_cfg *task)
 {
     const struct label_count *then = (const void *)learnt->text;

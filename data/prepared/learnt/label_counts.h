@@ -1,6 +1,7 @@
-/* Remembers how many labels each task has learnt of each day, so that `mtps retrain` can tell when labels have expired
- * although their rows are still there. The slots (slots.h) cannot tell that: each run overwrites their counts, and a
- * changed model drops them. Without times, ranges of row numbers take the place of days.
+/* Remembers how many labels each task has learnt of each day, so that `mtps retrain` can tell when labels have
+ * vanished from rows that are still there, as when their events expire. The checksums of learnt rows (slots.h) have
+ * counts too, but each run overwrites those, and a changed model drops them. Without times, ranges of row numbers
+ * take the place of days.
  *
  * A buffer of counts is sorted by task and day, has each pair once, and remembers a failed allocation. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_LABEL_COUNTS_H

@@ -8,8 +8,8 @@
 
 /* A difference in the rate of positive labels counts if chance gives it less often than e^-14. */
 static const double LEAST_EVIDENCE = 14;
-/* A learnt time span that has changed in less than this share of its rows need not be learnt again. It is learnt
- * again anyway if all such spans add at most the same share to a run's new rows. */
+/* A learnt time span in which less than this share of the rows has changed may be skipped. Such spans are learnt
+ * again anyway if that is cheap: if together they have at most this share of the run's new rows. */
 static const double FEW = 0.25;
 /* Up to this share of a period's labels may change without the period being learnt again. */
 static const double FEW_LABELS = 0.02;
@@ -74,8 +74,9 @@ static double n_gained(const struct group *g)
     return (double)g->n_offered - (double)g->slot->n_offered;
 }
 
-/* Whether an earlier run has learnt the rows of g's time span or file (k = 0), or their labels of task k - 1, except
- * those held out for validation. A frozen task has learnt nothing, since its counts are 0. */
+/* Whether an earlier run has learnt the rows of g's time span or file, apart from those held out for validation.
+ * With k above 0, it asks the same about the labels of task k - 1. It is false for a task that was frozen, whose
+ * counts are recorded as 0. */
 static bool was_learnt(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
@@ -83,13 +84,15 @@ static bool was_learnt(const struct row_selection *j, const struct group *g, siz
     return s->sums[k] == recorded_lists(j, g)[k] || s->fraction > 0 || g->sums[TRAINING][0] != g->sums[OFFERED][0];
 }
 
-/* Whether the rows of g's time span or file differ from the learnt ones in only a few, which cannot be told from the
- * rest. False if they differ although their number is the same, since some have then been repaired. */
+/* Whether today's rows of g's time span or file differ from the learnt ones in only a small share, and it is unknown
+ * which rows those are. It is false if the number of rows is unchanged: rows have then been repaired, and did not
+ * just arrive late. */
 static bool differs_little(const struct row_selection *j, const struct group *g)
 {
     if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
     if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered)
-        return false; /* a record of the oldest format has not counted all rows */
+        /* A record of the oldest format lacks the counts for this comparison. */
+        return false;
     if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share = fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
     return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;
@@ -100,8 +103,8 @@ static bool uses_first_rules(const struct row_selection *j)
     return j->record->rules == SLOT_RULES_FIRST;
 }
 
-/* Returns today's checksums and counts (enum slot_list) of just those rows of `g` that the earlier run had too, or
- * NULL if these cannot be told from new rows. */
+/* Returns today's checksums and counts (enum slot_list) over only those rows of the time span or file `g` that the
+ * earlier run had too. It is NULL if new rows were added that cannot be told from them. */
 static const uint64_t *lists_of_old_rows(const struct row_selection *j, const struct group *g)
 {
     if (!g->slot || j->record->rules != SLOT_RULES_CURRENT) return NULL;
@@ -109,9 +112,9 @@ static const uint64_t *lists_of_old_rows(const struct row_selection *j, const st
     return g->sums[LISTED][0] == recorded_lists(j, g)[0] ? g->sums[LISTED] : NULL;
 }
 
-/* Whether task k - 1 has learnt all but a few labels of the old rows in `g`. The few were corrected since, or held
- * out for validation when the task was added. Nothing tells them from the others, so the task skips the rows that
- * the model has learnt. */
+/* Whether task k - 1 has learnt all but a few labels of the old rows in the time span or file `g`. Those few were
+ * corrected since, or were held out for validation when the task was added. They cannot be picked out, so the task
+ * skips all rows that the model has learnt. */
 static bool lacks_few_labels(const struct row_selection *j, const struct group *g, size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
@@ -128,7 +131,8 @@ static uint8_t learnt_by(const struct row_selection *j, const struct group *g, s
     if (!selection_has_other_rows(j, g))
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k] ? TALLY_OFFERED : 0;
     if (g->is_spared || g->is_remnant) return TALLY_OFFERED;
-    /* A day's file has been deleted, and its late rows remain in the unchanged files of later days. */
+    /* The time span has lost rows, but some lie in files that were learnt. That happens when a day's file is
+     * deleted, while its late rows remain in the files of later days. Those rows are still learnt. */
     const bool is_left_over = selection_is_shortened(g) && g->sums[LISTED][0];
     if (!is_left_over) return 0;
     return g->sums[LISTED][0] == g->sums[LISTED_OR_TRAINING][0] ? TALLY_OFFERED : TALLY_LISTED;
@@ -194,9 +198,10 @@ static void find_few_corrections(const struct row_selection *j, struct group *fi
     }
 }
 
-/* Whether the labels of task k - 1 count as changed in the time spans that are skipped despite a few changed rows.
- * Checksums cannot tell, since the rows differ too. The labels count as changed if far more of them differ than
- * rows, or if the rows that came and went do not explain the number of positive ones. */
+/* Whether the labels of task k - 1 have changed in those time spans of [first, end) that would be skipped although a
+ * few of their rows differ. The labels' checksums cannot tell, since those rows change them anyway. So the labels
+ * count as changed if far more labels than rows differ, or if the number of positive ones has moved by more than the
+ * differing rows can explain. */
 static bool hides_labels(const struct row_selection *j, const struct group *first, const struct group *end, size_t k)
 {
     static const double LEAST_FACTOR = 3;
@@ -226,9 +231,9 @@ static bool has_changed(const struct row_selection *j, const struct group *first
     return false;
 }
 
-/* Sets `is_remnant` for a period's time spans that have lost rows, if they have no more positive labels than before,
- * but a far higher share of them. When a day's views leave an export, its late likes may stay for another day, and
- * would be a biased sample. */
+/* Finds the time spans of a period that have lost mainly negative rows, and sets their `is_remnant`, so that they
+ * are skipped. They have no more positive labels than before, but a far higher share of them. For example, a day's
+ * views leave a rolling export while its late likes stay for another day. Learning only those would bias the model. */
 static void find_remnants(const struct row_selection *j, struct group *first, const struct group *end)
 {
     bool is_biased = false;
@@ -258,9 +263,10 @@ static bool was_joined(const struct row_selection *j, const struct group *first,
 
 /* ---- all periods ---- */
 
-/* Sets `is_spared` for the time spans that differ from the learnt rows in only a few, so that they are not learnt
- * again for those late rows. They are learnt again after all if that adds little to the run, or if the late rows are
- * a large part of the new ones, as when the times are dates and the day goes on. */
+/* Sets `is_spared` for the learnt time spans in which only a few rows have changed. They are then skipped, late rows
+ * included, because learning them again would overfit. Nothing is marked if learning them again adds little to the
+ * run, or if their late rows are many compared with the run's new ones. The latter happens when times are dates, and
+ * the last day has gone on. */
 static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
     double n_fresh = 0, n_late = 0, n_again = 0;
@@ -276,9 +282,10 @@ static void spare_slots(const struct row_selection *j, struct group *groups, siz
     for (struct group *g = groups; g < groups + n; g++) g->is_spared = differs_little(j, g);
 }
 
-/* Whether learning the late rows without their periods would bias task k - 1: they move its odds of a positive label
- * in this run away from those of the new rows, and of their whole periods. Late positive rows are harmless if they
- * only make up for those that the new rows still lack. */
+/* Whether task k - 1 would be biased if it learnt the late rows alone, without the other rows of their periods. That
+ * is so if the late rows move this run's odds of a positive label away both from those of the new rows and from
+ * those of the whole periods. Late positives are harmless if they only make up for the positives that the newest
+ * rows still lack. */
 static bool is_biased(const struct row_selection *j, struct group *groups, size_t n, size_t k)
 {
     static const double MOST_FACTOR = 1.1;

@@ -14,9 +14,10 @@ struct matching {
     struct learnt_split split; /* the data set's own `where` and validation split */
     struct file_place *places;
     struct file_index index;
-    bool *has_other_sides; /* for each recorded set of filters: a side table that they read has changed */
+    bool *has_other_sides; /* for each earlier training's row filters: a side table that they read has changed */
     struct arena arena;
-    /* Is called with each learnt file `e` that the data set's file equals, extends or resembles. */
+    /* A callback for each learnt file `e` that matches the data set's file number `file`. `relation` says whether
+     * that file equals `e`, has grown from it, or only resembles it. */
     void (*compare)(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation);
     struct buffer *spans;
     uint64_t best_rank; /* the highest priority among the learnt files that match the current file */
@@ -40,7 +41,8 @@ static bool validates_by_number(const struct learnt_split *s)
     return s->valid_fraction > 0 && !*s->valid_by;
 }
 
-/* Whether the data set has only validation rows of this file, which the training that read it as `e` held out too. */
+/* Whether the data set takes only validation rows from this file, and the earlier training `e` has held out the same
+ * ones. The model has then learnt none of them. */
 static bool was_held_out(const struct matching *m, const struct learnt_file *e, struct file_place place)
 {
     const struct learnt_split *then = &m->record->splits[e->split];
@@ -52,8 +54,9 @@ static bool was_held_out(const struct matching *m, const struct learnt_file *e, 
     return !validates_by_number(then) || (e->number == place.split_number && e->end_row == place.n_rows);
 }
 
-/* Notes that a training may have read any rows of the file. Only its filters can show that it has learnt none of
- * them. */
+/* Records a match for which it is unknown which rows of the file the training has read. All are taken as possibly
+ * learnt, except those that the training's row filters reject. If the filters cannot be applied, the whole result is
+ * marked uncertain. */
 static void add_guess(struct matching *m, const struct learnt_file *e, struct file_place place)
 {
     const struct learnt_span span = {
@@ -67,7 +70,8 @@ static void add_guess(struct matching *m, const struct learnt_file *e, struct fi
 static void add_span(struct matching *m, const struct learnt_file *e, struct file_place place, bool is_same_size)
 {
     bool is_all = e->is_whole && is_same_size;
-    /* Rows have other numbers if another configuration finds other rows bad, or with data.one_pass. */
+    /* A random validation split goes by row numbers. If the training counted another number of rows in this file,
+     * because it found other rows bad or used data.one_pass, its split cannot be repeated. */
     bool lacks_numbers = is_all && e->end_row != place.n_rows && validates_by_number(&m->record->splits[e->split]);
     bool lacks_end = !is_all && e->end_row == LEARNT_UNCOUNTED;
     bool lacks_split = m->data->spec.one_pass || m->has_other_sides[e->split];
@@ -157,8 +161,9 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
 
 /* ---- the validation split ---- */
 
-/* Gives a file the row numbers by which an earlier training chose its validation rows. The newest matching learnt
- * file decides. But a resume must find the entry that its run made for this very file, also among equal files. */
+/* Numbers a file's rows as an earlier training did, so that data.valid.fraction holds out the same rows. The newest
+ * matching learnt file decides. But on a resume, the entry that the run itself made for this very file has priority,
+ * even over those of identical files. */
 static void find_number(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation)
 {
     struct file_place *place = &m->places[file];

@@ -16,14 +16,14 @@ struct learnt_span {
     uint16_t is_earlier; /* the rows were read by an earlier run, not by the model's own */
 };
 
-/* Leader. Appends a struct learnt_span to `out` for each range of the data set's rows that a training has read, in
- * the order of the files. With data.one_pass there are none, and *is_uncertain is set if a file was learnt.
- * `is_strict` ignores the learnt files that are marked `is_void`. */
+/* Leader. Finds the ranges of the data set's rows that earlier trainings have read, and appends a struct learnt_span
+ * for each to `out`, in the order of the files. With data.one_pass, rows have no numbers yet, so it only sets
+ * *is_uncertain if a file was learnt. `is_strict` ignores files whose training may not have learnt them (`is_void`). */
 enum status learnt_match(const struct learnt *l, const struct dataset *d, bool is_strict, struct buffer *out,
                          bool *is_uncertain, struct error *err) MUST_USE;
 
-/* Leader. Gives a bool for each file of the data set: whether a training has had just that file, with
- * today's `where` and validation split. */
+/* Leader. Gives a bool for each file of the data set: whether an earlier training has read the whole of this very
+ * file, with today's `where` and validation split. */
 enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, struct buffer *out,
                                struct error *err) MUST_USE;
 

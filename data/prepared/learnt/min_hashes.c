@@ -171,11 +171,13 @@ static bool has_most_of(const struct min_hashes *now, const struct min_hashes *t
     return n_found >= LEAST_FOUND && 3 * n_found >= 2 * n_then && (double)n_alike <= LEARNT_MOST_CHANCE * (double)n_now;
 }
 
-/* Whether the rows of `then` that `now` lacks are there with other labels, and so are different examples. A rolling
- * export would lack them altogether. */
+/* Whether many rows of the sketch `then` are missing from `now` only because their label differs. The two logs then
+ * hold different examples of the same users and items. If `now` were a rolling export of the same log, those rows
+ * would be gone altogether. */
 static bool has_other_labels(const struct min_hashes *now, const struct min_hashes *then)
 {
-    enum { CORRECTED_ONE_IN = 50 }; /* fewer changed labels may be corrections */
+    /* If at most one in so many rows has another label, those may be mere corrections. */
+    enum { CORRECTED_ONE_IN = 50 };
     size_t n_then = 0, n_gone = 0, n_changed = 0;
     for (; n_then < then->n && then->v[n_then].hash <= limit_of(now); n_then++) {
         if (has(now, then->v[n_then].hash, 0)) continue;

@@ -26,11 +26,13 @@ struct search {
     struct dataset *data;
     uint64_t least_rows; /* unlearnt rows that must remain; 0: no learnt rows are left out */
     uint64_t new_tasks;
-    bool by_files, by_samples; /* search by learnt files alone, or fingerprints alone, and in unselected rows too */
-    uint64_t **bits;           /* receives the result of overlap_list() */
-    struct dataset *wider;     /* the data set with more raw columns, if earlier trainings' filters read them */
-    struct buffer message;     /* the leader's matches of the files, as sent to all workers */
-    struct learnt *splits;     /* the record of learnt rows without its files, for the trainings' filters */
+    /* Whether to search only by the list of learnt files, or only by the samples of fingerprints. Either search also
+     * covers the rows that the data set does not select. */
+    bool by_files, by_samples;
+    uint64_t **bits;       /* receives the result of overlap_list() */
+    struct dataset *wider; /* the data set with more raw columns, if earlier trainings' filters read them */
+    struct buffer message; /* the leader's matches of the files, as sent to all workers */
+    struct learnt *splits; /* a copy of the record of learnt rows, without files; has the row filters */
     const struct learnt_span *spans;
     size_t n_spans;
     bool *applies;        /* for each training's filters: they are needed, and fit these files */
@@ -125,8 +127,8 @@ static enum status plan_filters(struct search *s, struct error *err)
     return arena_status(&s->arena, WHAT, err);
 }
 
-/* Opens the data set again with the raw columns that earlier trainings' filters read. A requested column is kept as
- * text and makes no row bad, so the rows keep their numbers. */
+/* Opens the data set a second time, as s->wider, with the raw columns that earlier trainings' filters read. The
+ * added columns are only kept as text, which makes no row bad, so both openings number their rows alike. */
 static enum status open_wider(struct search *s, struct error *err)
 {
     struct dataset_spec spec = s->data->spec;
@@ -140,7 +142,7 @@ static enum status open_wider(struct search *s, struct error *err)
         s->wider->overrides = s->data->overrides; /* borrowed from s->data */
         return s->data->overrides.hash || s->data->overrides.tested ? dataset_select(s->wider, err) : ST_OK;
     }
-    /* The files have grown since the data set was first opened, so the second opening is of no use. */
+    /* The files have changed between the two openings, so their rows do not correspond, and the second is dropped. */
     dataset_close(s->wider);
     s->wider = NULL;
     return ST_OK;
@@ -205,7 +207,7 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     struct filter *f = m->filters[span->split];
     bool lacks_numbers = span->is_guess && !f->by.expr;
     f->fraction = lacks_numbers ? 0 : s->splits->splits[span->split].valid_fraction;
-    /* A filter that selects all rows returns f->rows unchanged, so that must list them all. */
+    /* A filter that selects all rows returns f->rows without filling it, so it is filled with all rows beforehand. */
     for (uint32_t row = 0; row < PAGE_ROWS; row++) f->rows[row] = row;
     enum status st = filter_page(f, rows->page, span->number + in_file, &chosen, err);
     m->is_uncertain |= st != ST_OK;
@@ -219,8 +221,9 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     return ST_OK;
 }
 
-/* Marks the rows that the k-th sample of fingerprints shows to be learnt. Metrics can do without a row that is
- * probably learnt, but training must not lose a new one. */
+/* Marks the rows that the k-th sample of fingerprints shows to be learnt. A row that is only probably learnt counts
+ * as learnt in test data, which can do without it. In training data it is only marked as doubtful, since skipping it
+ * might lose a new row. */
 static enum status apply_sample(struct marker *m, size_t k, const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
                                 struct error *err)
 {
@@ -372,7 +375,8 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
 
 /* ---- the result ---- */
 
-/* Counts no row as learnt in the files that have a label of a new task. */
+/* Clears the marks of learnt rows in every file that has a label of an added task, so that the whole file is trained
+ * on again. */
 static void keep_labelled_files(struct marks *v, size_t n)
 {
     for (size_t first = 0, end = 0; first < n; first = end) {
@@ -399,7 +403,8 @@ static enum status make_bits(const struct dataset *d, const struct marks *v, siz
     return ST_OK;
 }
 
-/* Whether the test data is a whole log, of which data.train.where chooses a part for training. */
+/* Whether this test data is the training files without any `where`, while training has one. It then includes the
+ * training rows without the user having asked for that. */
 static bool surrounds_training(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

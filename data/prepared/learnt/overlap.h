@@ -5,7 +5,7 @@
 
 #include "data/prepared/learnt/record.h"
 
-/* Metrics leave learnt rows out only if so many others remain. */
+/* Rows that the model has learnt are left out of an evaluation only if at least so many unlearnt rows remain. */
 enum { OVERLAP_LEAST_ROWS = 100 };
 
 struct learnt_overlap {
@@ -17,9 +17,9 @@ struct learnt_overlap {
 };
 
 /* Finds the rows of a data set that the model has learnt. Collective, and only the leader needs `l`. With
- * `leaves_out`, the data set must have no open scan, and stops selecting the learnt rows. They stay if too few
- * others would remain. They also stay if the model's own run has learnt any, which the user must have meant, unless
- * the test is simply the whole log. */
+ * `leaves_out`, the data set then stops selecting those rows, and must have no open scan. They stay if too few
+ * others would remain. They also stay if the model's own run has learnt any, since the user then means to measure
+ * training rows, unless the test data is just the unfiltered log from which data.train.where has chosen. */
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
@@ -38,8 +38,9 @@ enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uin
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 
-/* Leaves out the rows that a hot start of an earlier release left out, so that it can resume without stored
- * checksums of rows (slots.h). Those are the learnt training rows, except in files with a label of its new tasks. */
+/* For resuming a hot start that an earlier release began, whose checkpoint has no checksums of rows (slots.h). It
+ * leaves out the rows that that release left out: the learnt training rows, except in files that have a label of an
+ * added task. */
 enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
                                      struct error *err) MUST_USE;
 

@@ -12,14 +12,14 @@
 
 #define WHAT "the rows of a pass"
 
-/* A row is sampled at the larger of two rates: LASTING_HASHES over all learnt rows, and
- * RECENT_HASHES over those learnt since. The second adds 0.7 * RECENT_HASHES whenever the learnt
- * rows double, so a trillion rows need fewer than 400,000 hashes. */
+/* These set the rate at which a learnt row's fingerprint is kept. It is the larger of LASTING_HASHES divided by all
+ * learnt rows, and RECENT_HASHES divided by the rows learnt after it. The second adds 0.7 * RECENT_HASHES
+ * fingerprints whenever the learnt rows double, so a trillion rows need fewer than 400,000. */
 static const double LASTING_HASHES = 1 << 18, RECENT_HASHES = 1 << 13;
 /* A pass counts as repeated from this share of learnt rows on, and only if chance gives that share less often than
  * e^-14. */
 static const double LEAST_SHARE = 0.25, LEAST_EVIDENCE = 14;
-enum { LEAST_MATCHES = 20 }; /* rows must match so often before a share below LEAST_SHARE is reported */
+enum { LEAST_MATCHES = 20 }; /* a repeated share below LEAST_SHARE is reported only given so many matching rows */
 
 struct own_row {
     uint32_t copies;
@@ -88,16 +88,16 @@ static void find_own_rows(struct pass_rows *s, float rate)
     }
 }
 
-/* Raises the chance that a row is also in another pass. If the share `copied` repeats within one pass
- * by chance, about twice that share is in another pass of the same size. */
+/* If the share `copied` of the rows has a chance match within one pass, about twice that share has one in another
+ * pass of the same size. This combines that probability with `chance`. */
 double learnt_passes_add_chance(double chance, double copied)
 {
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);
 }
 
-/* Whether this share of rows that match learnt ones, among so many that were compared, shows a repeated delivery. A
- * change in the mix of traffic may triple the rate of matches by chance. The higher that rate is, the more nearly
- * complete a repeat must be. */
+/* Whether a pass is a repeated delivery, if this share of its `compared` rows matches learnt ones. The share must be
+ * far above the rate of chance matches. That rate is tripled first, since a change in the mix of traffic can raise
+ * it so much. The higher it is, the closer to 1 the share must be. */
 static bool exceeds_chance(const struct pass_rows *s, double share, double compared)
 {
     double fresh = 1 - fmax(s->learnt->head.chance, learnt_passes_add_chance(0, s->copied));
@@ -107,17 +107,17 @@ static bool exceeds_chance(const struct pass_rows *s, double share, double compa
     return is_nearly_complete && compared * share_divergence(share, 1 - fresh) >= LEAST_EVIDENCE;
 }
 
-/* The largest share of a pass's rows that can match learnt ones by chance. With times, rows look alike only while
- * the time stays the same, as within a date. Their share then grows gradually, and what exceeds this has been
- * delivered again. */
+/* Returns the largest share of a pass's rows that can match learnt ones by chance, in a log with times. Different
+ * rows then look alike only if they have the same time, as within one date. So chance matches grow gradually from
+ * pass to pass, and a jump beyond this limit is a second delivery. */
 static double most_by_chance(const struct pass_rows *s)
 {
     return 2 * learnt_passes_add_chance(s->learnt->head.chance, s->copied) + 0.02;
 }
 
-/* Estimates the share of the pass's rows that were learnt before. A match in an earlier pass that is sampled more
- * thinly than this one stands for several rows. With `is_unlikely`, chance is ruled out otherwise, so a pass of a
- * few rows counts if all of them match. */
+/* Estimates the share of the pass's rows that were learnt before. An earlier pass may be sampled at a lower rate
+ * than this one, so a match in it stands for several rows. `is_unlikely` says that other evidence rules out chance
+ * matches. Even a pass of only a few rows then counts as a repeat if all of them match. */
 static struct pass_overlap weigh_matches(struct pass_rows *s, float rate, bool is_unlikely)
 {
     struct pass_overlap o = {.first = UINT64_MAX};
@@ -150,15 +150,16 @@ static bool is_distinctive(const struct pass_search *p, const struct census *c)
     return n >= 32 || (n >= 4 && 2 * n > c->rows);
 }
 
-/* Whether `o` shows more learnt rows in the pass than `best`. Their `minor` shares count only while neither has a
- * large one. */
+/* Whether the estimate `o` shows a larger learnt share of the pass than `best`. Shares that are too small to count
+ * as a repeat (`minor`) are compared only if `best` shows no repeat. */
 static bool is_larger(struct pass_overlap o, struct pass_overlap best)
 {
     return o.share > best.share || (best.share == 0 && o.minor > best.minor);
 }
 
-/* The pass's rows are looked up by both kinds of fingerprint (enum identity), and the larger share of learnt rows
- * counts. An earlier pass with the same checksum overrides that, because all of it has come again. */
+/* The pass's rows are looked up twice, by fingerprints of their features and of their main ids (enum identity), and
+ * the larger learnt share counts. If an earlier pass has the same checksum, this one is an exact repeat, whatever
+ * the samples say. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p, struct error *err)
 {
     struct pass_overlap *out = &p->overlap;
@@ -248,13 +249,14 @@ enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct censu
                              const struct pass_search *p, struct error *err)
 {
     learnt_passes_add_checksum(l->passes, pass, c->checksum);
-    /* A seemingly repeated pass that the user accepts shows how many rows match by chance, unless it is a proven
-     * duplicate. */
+    /* The matches of a pass that is trained on are taken for chance matches, and update the estimate of their rate.
+     * That includes a seeming repeat that the user has accepted, but not a proven duplicate. */
     bool is_copy = p->overlap.same || (p->overlap.is_certain && has_times(l));
     for (const struct pass_rows *s = p->rows; s < p->rows + N_IDENTITIES; s++) {
         struct learnt_sample_head *h = &s->learnt->head;
         double found = has_times(l) ? fmin(s->found, most_by_chance(s)) : s->found;
-        /* The estimated chance that rows look alike fades slowly, since the partitions of a log may differ in it. */
+        /* The estimated rate of chance matches falls by at most 1 % in a pass. It may differ between the partitions
+         * of a log, and a high one may come again. */
         h->chance = fmax(0.99 * h->chance, learnt_passes_add_chance(is_copy ? 0 : found, s->copied));
         h->first = fmin(h->first, times[0]);
         h->last = h->usual_last = fmax(h->last, times[1]);

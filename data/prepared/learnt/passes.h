@@ -16,8 +16,8 @@ struct pass_overlap {
     /* Whether the rows that match learnt ones are surely the same examples. Without times, a partial overlap may
      * instead mean that the same users get the same items again. */
     bool is_certain;
-    double minor;         /* with times: a share of learnt rows that is too small for `share`, but no chance */
-    uint64_t first, last; /* the earlier passes that had these rows */
+    double minor;         /* with times: the learnt share if it is beyond chance, but too small for a repeat */
+    uint64_t first, last; /* the first and last earlier pass that had rows of this pass */
 };
 
 /* The state of searching one pass's rows among the learnt ones (learnt_find_pass()). It begins zeroed. */
@@ -29,7 +29,7 @@ struct pass_search {
         struct own_row *own_rows;
         size_t own_capacity;
         double copied; /* the share of the pass's sampled fingerprints that it has more than once */
-        double found;  /* the share of them that were learnt before; lowered if the matches are few */
+        double found;  /* the share of the pass's distinct rows that match learnt ones; lowered if few do */
     } rows[N_IDENTITIES];
     struct pass_overlap overlap;
 };
@@ -39,7 +39,8 @@ void pass_search_close(struct pass_search *p);
  * fingerprints if its configuration changes, although some may then match no row. */
 enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind kinds[N_IDENTITIES],
                                 struct error *err) MUST_USE;
-/* Finds how much of a pass has been learnt before, from its sampled fingerprints in `c`, and sets p->overlap. */
+/* Estimates which share of a pass's rows has been learnt before, and sets p->overlap. `c` has the sampled
+ * fingerprints of those rows. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p,
                              struct error *err) MUST_USE;
 /* Whether earlier runs have learnt all rows of a pass from these very files, and those rows still count as learnt. */

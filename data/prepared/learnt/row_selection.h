@@ -10,18 +10,20 @@ enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
 /* Today's rows of one *slot*: a short time span, a file without times, or a chunk of such a file (slots.h). */
 struct group {
     size_t place;
-    double first, last;                     /* the rows' first and last time; a chunk has the hash at which it begins */
-    uint64_t *sums[N_SETS], n_rows[N_SETS]; /* the rows' checksums and counts (enum slot_list), for each row_set */
+    double first, last; /* the rows' first and last time; a chunk has the hash at which it begins */
+    /* The checksums and counts (enum slot_list) of each subset of the rows in enum row_set: those that pass `where`,
+     * the training rows, those in learnt files, and the union of the last two. */
+    uint64_t *sums[N_SETS], n_rows[N_SETS];
     uint64_t n_offered;             /* the rows that pass `where`, including the negative ones that training drops */
     const struct learnt_slot *slot; /* what earlier runs have learnt of this time span, file or chunk; or NULL */
     double period;                  /* the learnt period that these rows belong to, or NaN */
     struct group *file;             /* for a chunk of a file: the rows of that whole file */
-    bool is_fresh;                  /* these rows are in no learnt period, and begin a new one */
+    bool is_fresh;                  /* the rows are new, and not late additions to a day or file that was learnt */
     bool is_spared;                 /* these rows differ from the learnt ones in too few to be learnt again */
-    bool is_remnant;                /* these are only a rest of the learnt rows, and would be a biased sample */
-    uint64_t corrected_tasks;       /* tasks whose few changed labels are no reason to learn these rows again */
-    uint64_t n_corrected;           /* changed labels of corrected_tasks */
-    uint8_t skipped;                /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
+    bool is_remnant;          /* most negative rows are gone since learning, so the rest would be a biased sample */
+    uint64_t corrected_tasks; /* a bit for each task with so few changed labels here that they are ignored */
+    uint64_t n_corrected;     /* about how many changed labels are ignored */
+    uint8_t skipped;          /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
 };
 
 struct row_selection {
@@ -31,7 +33,7 @@ struct row_selection {
     uint8_t training;      /* the TALLY_ flag that marks the training rows */
     double fraction;       /* held out by data.valid.fraction */
     uint64_t tasks, frozen_tasks;
-    size_t seam; /* the first time span of the new period, numbered as in tally.h (find_seam()) */
+    size_t seam; /* where the new rows begin among the learnt time spans, as a place of tally.h */
     struct group *groups;
     size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;
@@ -75,8 +77,8 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
 /* Decides which rows to skip as learnt, and sets `skipped`, for n time spans or chunks of files. Those of one period
  * must be neighbours. */
 void selection_decide_periods(const struct row_selection *j, struct group *groups, size_t n);
-/* Decides which rows to skip of a file without times that was learnt before, and sets g->skipped. `has_new_rows` is
- * said of the whole run. */
+/* Decides which rows to skip of a file without times that was learnt before, and sets g->skipped. `has_new_rows`
+ * tells whether the run has new rows in any file; only then are a few corrected labels ignored. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows);
 
 /* ---- chunks.c ---- */

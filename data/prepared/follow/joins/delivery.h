@@ -12,20 +12,21 @@ struct delivery {
     size_t n_files, n_lists; /* a list for each counter, then one for data.time */
     struct buffer *lists;    /* [n_lists] counter inputs and times from row_scan_file(), of all files end to end */
     size_t *ends;            /* [n_files, n_lists] where each file's bytes end in `lists` */
-    bool *taken;             /* [n_files] a pass has rows of the file; set by the caller */
+    bool *taken;             /* [n_files] whether rows of the file went into a pass; set by the caller */
     double arrival;          /* Unix time at which the delivery's last file appeared */
     /* The rows' times, by data.time. */
     struct time_span span; /* the times of the rows, without outliers */
     struct time_span bulk; /* the rows' time span without outliers and late rows */
-    double most_until;     /* until when most rows last: the end of `bulk`, or somewhat later if many lie there */
+    double most_until;     /* the end of `span`, or somewhat later if many rows lie just beyond it */
     struct time_stretches stretches;
     uint64_t n_far; /* rows whose times are taken to be wrong */
     struct arena arena;
 };
 void delivery_close(struct delivery *d);
 
-/* Reads the times and counter inputs of the files' rows into `d`, and sets each file's `end` if it is unknown. A
- * file that cannot be read has no rows, and parsing reports that later. With `scan` NULL no file has any rows. */
+/* Reads only the time and the counters' inputs of each row of a delivery's files, into `d`. If a file's `end`, the
+ * row at which it ends, is unknown, it is set. A file that cannot be read counts as empty, and parsing reports the
+ * error later. With `scan` NULL, all files count as empty. */
 enum status delivery_scan(struct delivery *d, struct delivery_files files, size_t n_counters, struct row_scan *scan,
                           struct error *err) MUST_USE;
 /* Reads the counter inputs of the files, if delivery_scan() has left those out. */

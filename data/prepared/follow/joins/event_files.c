@@ -22,7 +22,9 @@ enum status event_files_read(const struct event_log *l, struct events *table, st
     TRY(arena_status(&p->arena, "event log", err));
     TRY(events_add(table, &batch, bad, &read, err));
     p->batch.n = read.n;
-    if (batch.id) return ST_OK; /* a copied file keeps the times found in its original, also the doubted ones */
+    /* Reading a copy does not set the file's times again. It keeps those found in the original, with any marks that
+     * they are wrong. */
+    if (batch.id) return ST_OK;
     stretches_drop_strays(&read.stretches);
     p->batch.stretches = read.stretches;
     p->batch.last = read.stretches.n ? read.stretches.v[read.stretches.n - 1].last : LEDGER_NEVER;
@@ -108,9 +110,9 @@ static void note_advance(struct event_log *l, const char *path)
     if (age >= 0) l->advanced_at = fmax(l->advanced_at, clock_seconds() - age);
 }
 
-/* Removes older versions of the file that was added last from l->pending. A sound file is recognised by its id, even
- * under another name. A broken one is recognised by its name, since its repair has other contents. The file stays
- * `counted` only if all its versions were. */
+/* The last entry of l->pending is a file that has just arrived. This removes the entries of its older versions. A
+ * sound version is recognised by its id, even under another name. A broken one is recognised by its name, since its
+ * repair has other contents. The file's events count as reported (`counted`) only if those of all its versions were. */
 static void drop_earlier_states(struct event_log *l)
 {
     assert(l->n_pending > 0);
@@ -155,7 +157,8 @@ static enum status add_file(struct event_log *l, const struct arrival *a, struct
     p->broken = st != ST_OK;
     p->unreadable = p->broken && !is_malformed;
     if (p->broken) p->batch = (struct event_batch){.file = p->batch.file, .last = LEDGER_NEVER};
-    /* Events that came too late are counted when their file is first seen, and only then. */
+    /* Events that arrived after rows had needed them are added to the statistics only when their file is first seen,
+     * so that a grown or renamed file does not report them twice. */
     bool is_new = !p->broken && !p->counted && !is_known(l, p);
     if (is_new) l->tally.delayed += p->n_delayed;
     bool advances = note_times(l, p->batch.stretches);
@@ -187,7 +190,8 @@ static enum status learn_ledger(struct event_log *l, struct error *err)
 enum status event_log_poll(struct event_log *l, struct error *err)
 {
     if (!l->has_polled) TRY(learn_ledger(l, err));
-    watch_sleep(l->watch, 0); /* notices changes since the last scan */
+    /* Sleeping for no time makes the watch notice changes in the folder since its last scan. */
+    watch_sleep(l->watch, 0);
     for (struct arrival a;;) {
         TRY(watch_next(l->watch, &a, err));
         if (!a.file.path) break;
@@ -208,7 +212,8 @@ enum status event_log_sample(const struct event_log *l, const char **path, struc
     const struct event_batch *best = NULL;
     for (const struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++)
         if (!p->broken && (!best || !best->n)) best = &p->batch;
-    /* While the event log stalls, l->pending may be empty, so the files that rows have used are searched too. */
+    /* Any event file will do to show the columns. While no new ones arrive, l->pending may be empty, so the files
+     * that rows have already used are searched too. */
     for (size_t i = read.n; !best && !*l->mismatch.text && i-- > 0;)
         if (read.v[i].n && source_exists(read.v[i].file.path)) best = &read.v[i];
     *path = best ? best->file.path : NULL;

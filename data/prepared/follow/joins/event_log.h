@@ -1,11 +1,12 @@
-/* An event log that is followed. It tells whether it has passed the rows of a delivery, and keeps
- * the events that these rows need in memory (data/raw/join/events.h).
+/* An event log (late labels) of a followed job. It tells whether the events for a delivery's rows have all arrived,
+ * and keeps those events in memory (data/raw/join/events.h).
  *
- * Each new file is read once to learn its times. It becomes a batch of the ledger (ledger.h) when
- * rows need it, and is read again if rows need it after it was dropped. So labels do not depend on
- * the order of the deliveries, and memory follows the waiting time even if the log is far ahead.
+ * Each new file is read once to learn its times. When rows need its events, it is loaded and entered in the ledger,
+ * the list of joined files in use (ledger.h). If it was dropped from memory and rows need it again, it is read
+ * again. So labels do not depend on the order of the deliveries, and the memory depends only on the waiting time,
+ * even if the event log is far ahead of the rows.
  *
- * One thread at a time, but any may interrupt its watch. */
+ * One thread uses it at a time, but any may interrupt its watch. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_H
 
@@ -65,9 +66,9 @@ enum status event_log_load(struct event_log *l, const char *replayed_run, struct
 
 /* Returns the counts of events and rows, by their outcome, for the pass being made. The caller may add to them. */
 struct event_tally *event_log_tally(struct event_log *l);
-/* Ends a delivery, and gives how many events of each file its rows were joined with. `rows` has the rows' times,
- * because the table of events also sees the earlier rows of a file that has grown. A failed allocation is noted in
- * the arena. */
+/* Ends a delivery, and returns how many events of each file were joined with its rows. `rows` has those rows' times.
+ * They are needed because a training file that has grown is parsed with its earlier rows, whose events must not
+ * count again. A failed allocation is noted in the arena. */
 struct log_use event_log_take_used(struct event_log *l, struct time_list rows, struct arena *arena);
 /* Ends a pass: logs the warnings that its counts of events call for, and gives those counts for the journal. */
 struct event_tally event_log_report(struct event_log *l, uint64_t pass);

@@ -17,9 +17,9 @@ struct pending_file {
     struct event_batch batch; /* the file and its times; has a hash once it is copied and its events are in memory */
     bool broken;
     bool unreadable;    /* broken by a read error, which may pass */
-    bool counted;       /* its events are counted already: the file has only been renamed since */
+    bool counted;       /* the file was only renamed, so the statistics have its events already */
     bool taken;         /* the running event_log_plan() has chosen the file */
-    uint64_t n_delayed; /* events that rows have needed before the file came */
+    uint64_t n_delayed; /* the file's events that came too late: their rows were labelled already */
     struct arena arena;
 };
 
@@ -37,7 +37,7 @@ struct event_log {
     struct error mismatch; /* of the last file that lacked a configured column */
     struct events *table;
     struct event_tally tally;
-    uint64_t n_doubted; /* rows of this pass that lie in a possible outage of the event log (events_doubt()) */
+    uint64_t n_doubted; /* this pass's rows from times at which the event log may have had an outage */
     struct arena arena;
 };
 

@@ -127,9 +127,9 @@ static bool is_doubted(const struct event_batch *b)
     return b->stretches.n > 0;
 }
 
-/* Marks the pending event files that go into the ledger (ledger.h): those that the rows need, which are loaded, and
- * those that are too old to keep in memory. A file whose times are thought wrong is marked too, because a later
- * process could no longer tell that. */
+/* Chooses the newly arrived event files that are entered in the ledger (ledger.h), and so in the journal. It loads
+ * those that the rows need. Those that are too old to keep in memory are entered without loading. So is a file whose
+ * times are taken to be wrong, because a restarted job could not find that out again. */
 static enum status take_files(struct event_log *l, const struct event_request *r, struct time_span keep,
                               struct error *err)
 {
@@ -145,8 +145,8 @@ static enum status take_files(struct event_log *l, const struct event_request *r
     return ST_OK;
 }
 
-/* Whether file i of the event log has events of the period that will not be in memory. A file that was used before
- * does not count if a newer version of it is pending. */
+/* Whether file i of the event log has events within `period` that will not be in memory, so that rows cannot be
+ * labelled with them. An old version of a file does not count if a newer one has arrived. */
 static bool is_missing(const struct event_log *l, size_t i, struct time_span period, struct time_span keep)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -179,7 +179,8 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
         }
     }
     const struct time_spans rows = stretches_unlabelled(all, cfg->early, cfg->wait, arena);
-    /* If the rows began well before the events, the event log is taken to begin with its first event. */
+    /* The first of these spans is the time before the event log began. If the training log began within it, the span
+     * is extended to the first event: rows before that get no label, since their events may not have been logged. */
     if (rows.n && all.n && began < rows.v[0].last) rows.v[0].last = all.v[0].first + cfg->early;
     for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
     if (unknown.v) stretches_unite(&unknown, period);
@@ -196,7 +197,8 @@ static void count_batch(struct event_log *l, struct pending_file *p)
     const struct event_batch *old = NULL;
     for (size_t i = 0; i < read.n; i++)
         if (ledger_is_same_file(&read.v[i].file, &p->batch.file)) old = &read.v[i];
-    /* A renamed file whose events are in memory under neither name has had them counted as expired already. */
+    /* If a file that was not in memory has only been renamed, and is not loaded now either, its events were reported
+     * as expired under the old name. They must not count again. */
     bool stays_dropped = old && !old->hash && !p->batch.hash;
     if (p->counted && stays_dropped) p->batch.n = 0;
     uint64_t before = old && old->hash ? old->n : 0;
@@ -233,8 +235,9 @@ enum status event_log_plan(struct event_log *l, const struct event_request *r, s
         rows = (struct time_span){fmin(rows.first, s->first), s->last};
         if (!isnan(s->reached)) most_from = fmin(most_from, s->first);
     }
-    /* Events are dropped from memory only when they are too old both for the training log's clock and for this
-     * delivery. So a delivery with wrong times has no effect on the next. */
+    /* `keep` is the time span of the events that stay in memory. An event is dropped only if it is too old both for
+     * the training log's clock and for this delivery. So a delivery with wrong times cannot drop events that the
+     * next one needs. */
     double late = cfg->early + cfg->wait + cfg->timeout;
     const struct time_span keep = {fmax(fmin(most_from, r->clock) - late - 1, LEDGER_NEVER),
                                    fmin(fmax(rows.last, r->clock) + cfg->wait + KEPT_AHEAD_S, -LEDGER_NEVER)};

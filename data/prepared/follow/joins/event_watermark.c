@@ -10,15 +10,17 @@
 #include "data/prepared/follow/joins/patience.h"
 
 enum {
-    EVENTS_IN_HOLE = 10, /* mean distances between events; so long a silence between files has a chance of 1 in 2,000 */
+    /* A silence between two event files suggests a missing file if it is so many times the mean time between events.
+     * Chance gives one that long once in 2,000 times. */
+    EVENTS_IN_HOLE = 10,
     WRITTEN_TOGETHER_S = 3600,
     WELL_WITHIN_S = 1800
 };
 
 /* ---- sound files ---- */
 
-/* Whether some event file ends well within the silence between a and b, two stretches of time in another file. The
- * log then had no pause there, and b has wrong times. */
+/* One event file has events in the time span a, and fewer in the later span b. Returns whether some file ends well
+ * between the two. The log then did not pause there, so the times of b must be wrong. */
 static bool went_on_between(const struct event_log *l, const struct time_stretch *a, const struct time_stretch *b)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -33,9 +35,9 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
     return false;
 }
 
-/* The time up to which the event log is complete, for rows that need its events until `needed`. Events near that
- * time are believed. Much later ones may have a wrong time, so they count only if another file confirms them, or if
- * their file begins with a heartbeat, a row with a time but no key. A heartbeat later in a file proves nothing,
+/* Returns the time up to which the event log is complete, for rows that need its events until `needed`. Event times
+ * near `needed` are believed. A much later one may be wrong. It counts only if another file has such times too, or
+ * if its file begins with a heartbeat, a row with a time but no key. A heartbeat later in a file proves nothing,
  * because a visitor without an id and with a wrong clock looks the same. */
 static double reached(const struct event_log *l, double needed)
 {
@@ -43,7 +45,7 @@ static double reached(const struct event_log *l, double needed)
     const struct event_batch *b;
     double near = needed + log_clock_reach(&l->clock), future = clock_unix_seconds() + FUTURE_S;
     double time = log_clock_is_confirmed(&l->clock) ? log_clock_now(&l->clock) : LEDGER_NEVER;
-    double unproven = NAN; /* the latest time far beyond `needed`, in the files so far */
+    double unproven = NAN; /* the latest time far beyond `needed` that a second file could confirm */
     for (size_t i = 0; (b = event_log_file_at(l, &read, i)); i++) {
         double far = NAN;
         for (size_t k = 0; k < b->stretches.n; k++) {
@@ -157,9 +159,10 @@ static struct time_span period_by_writing(const struct event_log *l, const struc
     return (struct time_span){fmin(first, last), fmax(first, last)};
 }
 
-/* The period of a broken file's events, judged by its neighbours in the order of names. NaN if the names are not in
- * the order of time, or if the name sorts last, as it may for ever. If the neighbours leave no hole for the file, it
- * comes from another writer and overlaps them. */
+/* Estimates the time span of an unreadable event file from the files whose names come just before and after it. It
+ * is NaN if the names are not in the order of time, or if the name sorts last, since it may do so for ever. If those
+ * two files leave no gap in time between them, the broken one comes from another writer, and is taken to overlap
+ * both. */
 static struct time_span period_by_name(const struct event_log *l, const struct file_entry *broken)
 {
     const struct neighbours n = neighbours_of(l, broken, is_named_before);

@@ -1,7 +1,7 @@
-/* The joins, counters and log's clock as of the passes that the guard has judged, and the note files that bring a
- * pass's changes here. The saved state has the ledger (ledger.h) as JSON, the changes that wait to be counted, the
- * hash of those that were, and the clocks of the counters. The counters' groups are stored apart, because they are
- * large. */
+/* Holds a followed job's side tables, events, counters and log's clock, as of the last pass that the guard has
+ * judged. Each pass's changes reach it through a note file. A checkpoint stores the list of joined files (ledger.h)
+ * as JSON, the counters' changes that are not applied yet, a hash of those that are, and the counters' clocks. The
+ * states of the counters' groups are stored separately, because they are large. */
 #include "data/prepared/follow/joins/join_state.h"
 
 #include <assert.h>
@@ -23,11 +23,12 @@
 struct join_state {
     const struct settings *settings;
     struct ledger *ledger;
-    /* The changes to the counters from passes that were set aside and accepted later. The thread that makes passes
-     * may be at any point when that happens, so they are counted at the end of the next delivery. */
+    /* The counters' changes from passes that the guard set aside and that were accepted later. The thread that makes
+     * passes may be in the middle of a delivery when that happens, and the counts must not change under it. So they
+     * are applied at the end of the next delivery. */
     struct buffer deferred;
     struct buffer saved;
-    /* The pass that waits for join_state_count(), or 0, and its changes to the counters. */
+    /* The pass whose rows join_state_count() has yet to add to the counters, or 0. `changes` has those rows. */
     uint64_t uncounted;
     struct buffer changes;
     struct data_cfg data[2]; /* for join_state_tables(), without events and with them */
@@ -218,9 +219,9 @@ static enum status commit_deferred(struct join_state *s, struct error *err)
     return ST_OK;
 }
 
-/* Applies a judged pass to the ledger (ledger.h), and keeps its changes to the counters. A pass that was set aside
- * and is accepted later is in the ledger already. Only its changes to the counters are left, and they wait until a
- * delivery ends. */
+/* Applies a judged pass's changes of joined files to the ledger (ledger.h), and keeps its changes to the counters
+ * for join_state_count(). For a pass that was set aside and is accepted later, the ledger has the first kind
+ * already. Its changes to the counters are deferred until a delivery ends. */
 static enum status commit(struct join_state *s, const struct pass_record *record, struct text changes,
                           struct error *err)
 {
@@ -250,8 +251,9 @@ enum status join_state_count(struct join_state *s, struct error *err)
     return st;
 }
 
-/* Whether the guard's verdicts explain a pass's distance from the log's clock (`is_explained` of struct pass_time).
- * The pass's time is that of its rows with data.time, and otherwise the host's time in its journal record. */
+/* Whether a pass may be far from the log's clock because of the guard: it follows passes that were set aside, or it
+ * is an old one that is accepted now. The pass's time is that of its rows with data.time, and otherwise the host's
+ * time in its journal record. */
 static bool is_explained(struct join_state *s, const struct journal_record *record)
 {
     struct time_span period = {record->time, record->time};
@@ -292,8 +294,8 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
     return st;
 }
 
-/* Counts the waiting changes of passes that were accepted late before erasing, so that they neither keep nor bring
- * back an erased id's counts. */
+/* Passes that were set aside and then accepted may not be in the counters yet. They are added first, since adding
+ * them after the erasure would bring an erased id's counts back. */
 enum status join_state_erase(struct join_state *s, const char *column, const uint64_t *sorted_hashes, size_t n,
                              uint64_t *n_groups, struct error *err)
 {

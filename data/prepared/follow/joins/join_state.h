@@ -49,8 +49,9 @@ struct pass_time {
     /* Whether the log's clock surely shows the present: it is not doubted, and the pass is not an old one that was
      * first set aside and is accepted now. */
     bool is_present;
-    /* Whether the guard's verdicts explain why the pass's time is far from the log's clock: it follows on from
-     * passes that were set aside, or it is itself an old one that is accepted now. */
+    /* Whether a pass whose time is far from the log's clock has an innocent reason for that. Either it follows
+     * passes that the guard set aside, which did not advance the clock, or it is itself an old pass that was set
+     * aside and is accepted now. */
     bool is_explained;
 };
 /* Applies a pass's changes of side tables and events to the state. Call it for every pass in turn as soon as the
@@ -58,8 +59,9 @@ struct pass_time {
  * the counters, and advances the log's clock. */
 enum status join_state_pass(struct join_state *s, const struct journal_record *record, bool trained,
                             struct pass_time *out, struct error *err) MUST_USE;
-/* Adds the rows of the pass to the counters, and must follow join_state_pass(). Until then the thread that makes
- * passes begins no other delivery, so followed_counts_find() still has the values of a new pass's last delivery. */
+/* Adds the rows of the last pass to the counters. Call it after join_state_pass(). Until this call, the thread that
+ * makes passes begins no other delivery, so followed_counts_find() can still look up the counter values of a new
+ * pass's last delivery. */
 enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that older copies of side tables and events can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
@@ -104,8 +106,9 @@ struct pass_note {
 bool pass_note_is_needed(const struct data_cfg *data);
 enum status pass_note_write(const struct settings *settings, uint64_t pass, const struct pass_note *note,
                             struct error *err) MUST_USE;
-/* Whether the run has the pass's note (its time and its changes to the counters) in a form that fits the
- * configuration. If only `replayed_run` (or NULL) has one, it is copied from there. `lineage` may be NULL. */
+/* Whether the run has a pass's note file, which holds its time and its changes to the counters, and whether that
+ * fits the configuration. If only the run directory `replayed_run` has one, it is copied from there. *lineage gets
+ * the hash of the counts from which the pass was made. `replayed_run` and `lineage` may be NULL. */
 bool pass_note_find(const struct settings *settings, uint64_t pass, const char *replayed_run, uint64_t *lineage);
 
 #endif

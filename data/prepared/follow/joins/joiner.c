@@ -66,8 +66,8 @@ enum status joiner_open(const struct joiner_spec *spec, struct joiner **out, str
     return st;
 }
 
-/* No copies of joined files are deleted while passes of the journal remain to be replayed, because the ledger does
- * not list their copies yet. */
+/* Nothing is deleted while passes of the journal remain to be replayed. Their copies of side tables and event files
+ * are not in the ledger (ledger.h) yet, and would look unused. */
 void joiner_prune(struct joiner *j)
 {
     uint64_t covered = join_state_covered(j->spec.state);

@@ -66,7 +66,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
 const struct raw_followed *joiner_followed(const struct joiner *j, uint64_t *version);
 /* Says that rows of the file of joiner_prepare() have been added to the pass being made. */
 void joiner_added(struct joiner *j);
-/* Says that the delivery has no more rows. */
+/* Tells the joiner that the current delivery has no more rows. `entries` is the number of files in the pass being
+ * made so far. */
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err) MUST_USE;
 /* Ends the pass being made: writes the note file with its time and its changes to the counters (join_state.h), and
  * completes its journal record with members that are valid until the next call. It may be called again after a

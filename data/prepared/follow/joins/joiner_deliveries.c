@@ -73,7 +73,8 @@ static enum status load_events(struct joiner *j, struct error *err)
     if (!j->counts_late_events) return ST_OK;
     if (!j->late_scan) TRY(open_scan(j, true, &j->late_scan, err));
     TRY(delivery_scan_counters(&j->delivery, ledger_delivery(j->ledger), j->late_scan, err));
-    /* Resets the number of rows without a key or a time, since parsing counts them again. */
+    /* The scan has counted the rows that lack the key or the time for matching events. Parsing counts them again, so
+     * that number is reset. */
     for (size_t i = 0; i < j->cfg->n_joins; i++)
         if (j->joins[i].log) events_take_unmatchable(j->tables[i]);
     return ST_OK;
@@ -128,9 +129,9 @@ static enum status add_file(struct file_list *l, const char *path, uint64_t from
     return ST_OK;
 }
 
-/* Begins a delivery that the journal does not describe, because its passes were recorded under a configuration
- * without joins. The delivery has the remaining files of the pass being replayed, and those of the following passes
- * for as long as each one's record has `more` set. */
+/* Begins a delivery while replaying passes that were recorded without joins, so that the journal does not list the
+ * delivery's files. They are taken to be the remaining files of the current pass, and those of each following pass
+ * while the one before says that its delivery goes on (`more`). */
 static enum status begin_recorded(struct joiner *j, struct file_list *l, struct error *err)
 {
     const struct pass_record *record = j->record;
@@ -272,7 +273,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
     }
     if (!j->is_loaded) {
         TRY(load_delivery(j, err));
-        /* Unless the delivery begins here, its earlier files are in earlier passes. */
+        /* If the journal's record did not begin the delivery just now, it began in an earlier pass, which has the
+         * files before this one. */
         if (n_changes == j->next_change)
             for (size_t i = 0; i < file; i++) j->delivery.taken[i] = true;
     }

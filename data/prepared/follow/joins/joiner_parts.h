@@ -16,7 +16,8 @@
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/prepared/follow/joins/waiting.h"
 
-/* If the deliveries of one pass lie further apart, the time of some is wrong. */
+/* A delivery that is more than so many seconds from the others of its pass has a wrong time. One that is so far
+ * behind the log's clock counts as old. */
 enum { DELIVERIES_APART_S = 2 * 3600 };
 
 /* A join of a followed job: a watched side table or an event log, or neither if its rows come from a command alone. */
@@ -24,14 +25,14 @@ struct followed_join {
     struct side_watch *side;
     struct event_log *log;
     struct join_id id;
-    bool decides; /* the passes being replayed were recorded without this event log */
+    bool decides; /* the replayed passes predate this event log, so its files are chosen anew */
 };
 
 struct joiner {
     struct joiner_spec spec;
     const struct data_cfg *cfg;
     struct ledger *ledger;
-    uint64_t pruned; /* join_state_covered() when unused copies of joined files were last deleted */
+    uint64_t pruned; /* the oldest checkpoint's pass when unused copies of joined files were last deleted */
     struct followed_join *joins;
     struct events **tables;
     struct arena arena;
@@ -45,16 +46,16 @@ struct joiner {
     bool data_is_current;
     uint64_t version;
     struct counter_reader *counters;
-    /* Whether counters read late events. The rows are then scanned for the counters separately, once those events
-     * are loaded. */
+    /* Whether some counter reads a column of an event log. The counters' inputs are then read in a second scan of
+     * the delivery, once its events are loaded. */
     bool counts_late_events;
     struct row_scan *scan, *late_scan;
 
     /* The members of this group describe the current delivery, if `is_loaded` says that its events and counter
      * values are in memory. */
     bool is_loaded, said_no_time;
-    /* Whether the journal does not describe the current delivery. It then ends with the first pass whose record has
-     * no `more`. */
+    /* Whether the current delivery is replayed from passes that were recorded without joins. The journal then does
+     * not mark its end, so it ends with the first pass whose record does not say that more rows follow (`more`). */
     bool ends_with_record;
     bool is_timed; /* the pass being made includes this delivery's time span already */
     struct delivery delivery;
@@ -79,7 +80,8 @@ struct joiner {
 enum status joiner_no_memory(struct error *err);
 enum status joiner_stopped(struct error *err);
 
-/* Ties the joins to the columns of the first file. */
+/* Tells the joins the log's columns, which the first file has given, and checks their expressions against those. It
+ * is called once. */
 enum status joiner_bind(struct joiner *j, const struct layout *layout, struct error *err) MUST_USE;
 /* Locks the shared state of joins (join_state_acquire()), once the guard has judged all passes before the one being
  * made. */
@@ -90,12 +92,13 @@ void joiner_prune(struct joiner *j);
 /* Applies a new change of joined files to the ledger (ledger.h), and keeps a copy for the pass's journal record.
  * `expired` is as in ledger_change(). */
 enum status joiner_decide(struct joiner *j, struct join_change change, uint64_t *expired, struct error *err) MUST_USE;
-/* Applies the changes of joined files that the pass being replayed made before its file number `entries`. `parses`
- * says that its rows are being parsed again. */
+/* Replays the changes of side tables and event files in the current pass's journal record, up to those made before
+ * the pass's file with the index `entries`. `parses` says that the pass's rows are being parsed again. */
 enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, struct error *err) MUST_USE;
 
-/* Makes j->data name the side tables to join with, and waits for those that have no version yet. Without
- * `may_change`, a table keeps its version if the run directory has a copy of that. */
+/* Points j->data, the settings with which rows are parsed, at the current copy of each side table, and waits for
+ * tables that have no files yet. Without `may_change`, a table is not checked for a new version if the run directory
+ * has a copy of its present one. */
 enum status joiner_update_sides(struct joiner *j, bool may_change, struct error *err) MUST_USE;
 /* Marks j->data as outdated if a change gives a side table other contents. Call it before ledger_change(). */
 void joiner_outdate_sides(struct joiner *j, const struct side_change *change);

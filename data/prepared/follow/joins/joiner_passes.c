@@ -77,8 +77,8 @@ enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *r
     return ST_OK;
 }
 
-/* Ends a replayed pass whose rows are not parsed again. It still takes the copies of side tables that the replayed
- * run has: the pass does not depend on them, but publishing wants them. */
+/* Ends a replayed pass whose prepared rows are reused, and not parsed again. Its side tables are still copied from
+ * the replayed run, if that has them: the pass does not need them, but published versions do. */
 enum status joiner_skip(struct joiner *j, struct error *err)
 {
     if (!j) return ST_OK;
@@ -126,9 +126,9 @@ static bool has_raw_files(const struct pass_record *record)
     return true;
 }
 
-/* Whether a pass's stored note file (join_state.h) may be used. After a rollback, the counter values of later passes
- * still include the dropped rows, so the note's hash of the counts differs from the present one. Such a pass is made
- * again, unless its raw files are gone. */
+/* Finds whether a pass's stored note file (join_state.h), and so its prepared rows, may be reused. The note has a
+ * hash of the counts from which the rows got their counter values. After a rollback, those counts include dropped
+ * passes, so the hash differs from the present one. Such a pass is parsed again, unless its raw files are gone. */
 static enum status check_note(struct joiner *j, uint64_t pass, bool *fits, struct error *err)
 {
     uint64_t then, now;
@@ -146,7 +146,8 @@ enum status joiner_replay(struct joiner *j, const struct pass_record *record, bo
     if (!j) return ST_OK;
     TRY(catch_up(j, pass, err));
     j->record = record;
-    /* A pass that was set aside and is accepted later must not apply its changes of joined files again. */
+    /* A pass that was set aside and is accepted later has applied its changes of side tables and event files
+     * already, so they are skipped. */
     if (pass <= ledger_pass(j->ledger)) j->next_change = SIZE_MAX;
     return pass_note_is_needed(j->cfg) ? check_note(j, pass, has_note, err) : ST_OK;
 }

@@ -46,7 +46,7 @@ struct retired_copy {
 struct ledger {
     uint64_t pass, learnt;
     LIST_OF(table_entry) tables; /* the versions of side tables, oldest first */
-    LIST_OF(table_entry) sides;  /* the versions of side tables, if a stored ledger has them under this name */
+    LIST_OF(table_entry) sides;  /* `tables` under its key in older stored ledgers; moved there on loading */
     LIST_OF(log_entry) events;
     LIST_OF(retired_copy) retired;
     struct delivery_files delivery;
@@ -89,7 +89,8 @@ static enum status status_of(const struct ledger *l, struct error *err)
     return arena_status(&l->arena, "the state of the joins", err);
 }
 
-/* Makes room for more elements. False when memory is short, which the arena remembers. */
+/* Enlarges one of the ledger's lists by room for `more` elements, by copying it within the arena. False when memory
+ * is short, which the arena remembers. */
 #define MAKE_ROOM(l, list, more) make_room(l, &(list).v, (list).n, more, sizeof *(list).v)
 static bool make_room(struct ledger *l, void *array, size_t n, size_t more, size_t size)
 {
@@ -339,8 +340,8 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err)
     if (pass > l->learnt) l->learnt = pass;
     for (size_t i = l->tables.n; i-- > 0;) {
         struct table_entry *t = &l->tables.v[i];
-        /* A side table's versions are in order of age, and none is needed before that of the newest pass that was
-         * trained on. */
+        /* A side table's versions are listed oldest first. Those before the one that the newest trained pass used
+         * are no longer needed, and are removed. */
         const struct table_entry *learnt = find_table(l, t->id, l->learnt);
         assert(learnt);
         if (t >= learnt) continue;
@@ -402,9 +403,9 @@ static bool is_configured(const struct data_cfg *data, const char *id)
     return false;
 }
 
-/* Forgets the files of an event log that have been deleted and are not in memory. The latest one before the current
- * period stays, because it shows that the log did not begin after it. If no file is left at all, the folder may only
- * be missing for a while. */
+/* Removes the entries of event files that have been deleted and are not in memory. The latest one before the current
+ * rows stays; without it, the event log would seem to have begun later. Nothing is removed if all files are gone,
+ * since the folder may only be missing for a while. */
 static void forget_deleted(struct ledger_log *log)
 {
     struct event_batches *all = &log->batches;

@@ -14,8 +14,8 @@
 #define LEDGER_NEVER (-1e18)
 
 struct ledger_log {
-    double from, until;        /* the period of events that the rows needed, from the last events_change */
-    struct time_spans unknown; /* periods without labels, from the last events_change */
+    double from, until;        /* the time span of the events that the last delivery needed */
+    struct time_spans unknown; /* the times at which the last delivery's rows get no label */
     /* All files that have been read. Those with a hash are *held*: their events are in memory. */
     struct event_batches batches;
 };
@@ -43,8 +43,8 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err) MUS
 uint64_t ledger_pass(const struct ledger *l);
 uint64_t ledger_learnt(const struct ledger *l);
 
-/* Names a join across changes of the configuration. It covers the files and, of an event log,
- * whatever decides which events a row needs. */
+/* A hash that identifies a join even after the configuration has changed. It covers the join's file patterns and,
+ * for an event log, the settings that decide which events a row needs. */
 struct join_id {
     char text[17];
 };
@@ -68,8 +68,9 @@ enum status ledger_data(const struct ledger *l, const struct settings *settings,
 /* Returns ST_NOINPUT if a side table or an event file that the pass's record adds can no longer be read. */
 enum status ledger_check_record(const char *run_dir, const struct pass_record *record, struct error *err) MUST_USE;
 
-/* Forgets what only passes up to `covered` need, the joins that are not configured, and old files
- * of events that have been deleted. */
+/* Removes from the ledger what is no longer needed: copies of files that only passes up to `covered` have used,
+ * joins that are no longer configured, and old event files that have been deleted. No checkpoint is older than the
+ * pass `covered`. */
 void ledger_forget(struct ledger *l, const struct data_cfg *data, uint64_t covered);
 /* Adds the hashes that name the copies of side tables and event files that are still needed. False when memory is
  * short. */

@@ -1,5 +1,6 @@
-/* A delivery far ahead of the log's clock has wrong times, or else follows a pause. After a pause
- * its events will come, so it waits unless something else shows its times to be wrong. */
+/* Decides how long a delivery waits for its events. If its times are far ahead of the log's clock, they are either
+ * wrong, and no events will come, or the traffic has paused, and they will. So the delivery waits, unless other
+ * evidence shows that its times are wrong. */
 #include "data/prepared/follow/joins/patience.h"
 
 #include <math.h>
@@ -36,8 +37,9 @@ double patience_end(const struct waiting_rows *w)
     if (isnan(w->rows.last) || w->watermark > w->rows.last + cfg->wait) return -INFINITY;
     if (is_ahead_of_host(w, FUTURE_S) || has_log_gone_on_elsewhere(w)) return -INFINITY;
     if (is_ahead_of_host(w, reach)) return w->since + cfg->timeout;
-    /* The timeout begins when the events should have come. For old rows that is at once, unless the
-     * log is still catching up with them. */
+    /* events.timeout runs from the moment at which the rows' last events should have arrived. For old rows that has
+     * passed, so it runs from the start of the wait, or from the event log's last advance if that is still catching
+     * up. */
     double expected = w->now + (w->rows.last + longest - w->time_of_day);
     double stalled = fmax(w->since, fmax(expected, w->advanced_at));
     return fmin(stalled, w->since + longest) + cfg->timeout;

@@ -1,5 +1,6 @@
-/* Reading only the added files can accept a side table, but never refuse it. If they raise any doubt, the whole
- * table is read, so the verdict and its message never depend on what was known before. */
+/* If a side table has only gained files since its last check, just those are read at first. That shortcut can accept
+ * the table, but never refuse it. If it raises any doubt, the whole table is read, so the verdict and its message
+ * are the same as without the shortcut. */
 #include "data/prepared/follow/joins/side_trial.h"
 
 #include <math.h>
@@ -11,7 +12,7 @@
 #include "data/raw/join/raw_join.h"
 
 enum {
-    ALWAYS_TOLERATED = 10, /* so many bad rows are accepted if the limit is a share */
+    ALWAYS_TOLERATED = 10, /* if data.bad_rows is a share, even a small table may have so many bad rows */
     PEAK_GROWTH = 3        /* an array that doubles needs this many times its bytes */
 };
 

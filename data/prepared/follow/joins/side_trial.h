@@ -13,7 +13,7 @@ struct known_rows {
     struct text_set folders; /* the hashes that name the copies of the table's files */
     struct key_set keys;
     uint64_t n_good, n_bad;
-    uint64_t bytes; /* at least what data.join_memory counts for the table */
+    uint64_t bytes; /* an upper bound on the table's memory, as data.join_memory counts it */
 };
 void side_trial_forget(struct known_rows *known);
 
@@ -36,8 +36,8 @@ bool side_trial_has_separate_files(const struct join_cfg *join);
  * a pattern. */
 bool side_trial_takes_uploads(const struct join_cfg *join, struct text_list files);
 
-/* Returns ST_DATA if a file that is joined has more bad rows than data.bad_rows allows. `bad` has counted them
- * without a limit. */
+/* Returns ST_DATA if a side table or an event file has more bad rows than data.bad_rows allows. `bad` has counted
+ * them without applying a limit, and n_good is the number of the other rows. */
 struct bad_rows;
 enum status side_trial_check_rows(const struct data_cfg *data, struct bad_rows *bad, uint64_t n_good,
                                   struct error *err) MUST_USE;

@@ -1,5 +1,6 @@
-/* A key appears only once in a table, so files that stay cannot have a vector that has changed. With
- * `replace` they can, and the new files are compared with all earlier ones. */
+/* Checks a side table's new vectors, and compares them with the old vectors of the same keys to notice a change of
+ * encoder. A key appears only once in a table, so its old vector can only be in a file that the table has lost. With
+ * `replace`, a key may be in several files, so all earlier files are compared. */
 #include "data/prepared/follow/joins/side_vectors.h"
 
 #include "common/base/containers/array.h"

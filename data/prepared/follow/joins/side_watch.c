@@ -19,7 +19,8 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/listing.h"
 
-/* A side table's version counts as a mere extension of an earlier one until it has gained this share of rows. */
+/* A side table that gains rows keeps its name (side_watch_name()), and so does not count as changed, until it has
+ * grown by this share. */
 static const double MOST_ADDED = 0.1;
 static const double LEAST_KEPT = 0.9; /* a new version with a smaller share of the old one's rows may be cut off */
 
@@ -120,7 +121,8 @@ static enum status await_files(struct side_watch *w, struct side_files *f, bool 
     look_inside(f);
     *settled = !f->written;
     if (!*settled || left <= 0) return ST_OK;
-    if (w->unsettled) { /* the table is being written, and must not hold up every delivery */
+    /* The table was still being written at the last check too. Waiting again would delay every delivery. */
+    if (w->unsettled) {
         *settled = false;
         return ST_OK;
     }
@@ -235,7 +237,8 @@ static void note_extension(struct side_version *made, const struct side_version 
     made->extended_rows = rows;
 }
 
-/* The side table's files whose vectors a new file may replace: those of `held` with `replace`, and otherwise none. */
+/* Returns the files of the old version `held` in which a new file may replace rows: all of them if the join has
+ * `replace`, and otherwise none. */
 static struct copy replaceable(const struct side_watch *w, const struct side_version *held)
 {
     return join_of(w)->replaces ? copy_of(w, held) : (struct copy){0};
@@ -336,7 +339,7 @@ struct upload {
 
 struct selection {
     const struct side_files *files;
-    struct file_copies copies; /* the copies of all the side table's files, of which some are chosen */
+    struct file_copies copies; /* a copy of each of the table's files, be it accepted or not */
     bool *is_taken;            /* [copies.n] the file is chosen for the side table's new version */
     bool needs_line_ends;
     struct side_version *made; /* the side table's new version, which lists the chosen files and has room for all */
@@ -388,9 +391,9 @@ static enum status try_upload(struct side_watch *w, const struct schema *schema,
     return st;
 }
 
-/* Gives the side table's new version `made` the files of the old version `held`, and each new file with which it
- * stays sound. They are tried in the order of their arrival, so that all watches choose the same of two files with
- * one key. */
+/* Builds a side table's new version, `made`, from the files of the old version `held` and each new file that can be
+ * added without an error. New files are tried in the order of their arrival. So if two of them have the same key,
+ * every watch accepts the same one. */
 static enum status select_uploads(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                   const struct side_version *held, struct file_copies copies, struct side_version *made,
                                   struct error *err)

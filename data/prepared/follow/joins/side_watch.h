@@ -15,10 +15,11 @@ struct side_watch {
     /* A hash of the names, sizes and times of the side table's files when their refusal was last reported. All
      * watches of one table share it. */
     _Atomic uint64_t *reported;
-    /* For a watch with a folder of its own: the side table's version whose copied files a new version may reuse.
-     * These may lie in the run directory. NULL: it is the current version. */
+    /* Only for a watch that copies into a folder of its own: a version of the side table whose copied files a new
+     * version may reuse instead of copying them again. They may lie in the run directory. NULL stands for the
+     * current version. */
     const struct side_version *held;
-    uint64_t seen;     /* a hash of file names, sizes and times that also counts as unchanged */
+    uint64_t seen;     /* files with this hash of names, sizes and times count as unchanged too */
     uint64_t n_copies; /* how often the watch has begun to copy the side table */
     uint64_t refused;  /* a hash of the files' names, sizes and times when they were last refused */
     bool retries;      /* the refusal was for a failed read or write, which may pass */
@@ -28,14 +29,15 @@ struct side_watch {
     uint64_t awaited;
     double awaited_since; /* when the files were first seen as in `awaited`, by clock_seconds() */
     struct known_rows known;
-    uint64_t prepared;       /* the `state` of the version that side_watch_prepare() has read */
+    uint64_t prepared;       /* identifies the version whose keys side_watch_prepare() has read */
     struct key_set left_out; /* hashes of the bad new files that have been reported */
-    /* Hashes of the new files that could not be added to the side table, and the hash of the version that they do
-     * not fit. Each failure reads the whole table, so they are not tried again while it only grows. */
+    /* The hashes of the new files that were refused as additions to the side table. `unfit_with` is the hash of the
+     * table's version that they conflict with. Each failed attempt reads the whole table, so they are not tried
+     * again as long as the table only gains files. */
     struct key_set unfit;
     char unfit_with[COPY_HASH_TEXT];
     bool lacked_schema; /* set by the caller when it uses a version that no schema has checked */
-    uint64_t unusable;  /* the `state` of a side table's version with bad vectors, or 0 */
+    uint64_t unusable;  /* the `state` hash of a version that was found to have bad vectors, or 0 */
 };
 void side_watch_close(struct side_watch *w);
 
@@ -56,8 +58,8 @@ void side_watch_prepare(struct side_watch *w, const struct schema *schema, const
 /* Whether a table has lost so many rows that its export may have broken off. */
 bool side_watch_may_be_cut(uint64_t rows_before, uint64_t rows);
 
-/* Returns a name for the contents of a side table's version. One that only adds a few keys to an earlier version has
- * that one's name. A failed allocation is noted in the arena. */
+/* Returns a name that identifies the contents of a side table's version. A version that only adds a few keys to an
+ * earlier one keeps that one's name, and so does not count as changed. A failed allocation is noted in the arena. */
 const char *side_watch_name(const struct side_version *v, struct arena *arena);
 
 #endif

@@ -100,8 +100,8 @@ static void sleep_until(struct waiting *w, struct event_log *log, double until)
     watch_sleep(event_log_watch(log), (now < overdue ? fmin(overdue, until) : until) - now);
 }
 
-/* The wait for the event log's first file is recorded as a wait for rows of the earliest possible time. It then
- * counts for the first real rows too, which do not wait for the whole timeout again. */
+/* The wait for the event log's first file goes into the journal as a wait for rows of the earliest possible time.
+ * The first real rows then count it as part of their own wait, and do not wait for the whole timeout again. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log, const char **path, struct error *err)
 {
     const struct events_cfg *cfg = &event_log_cfg(log)->events;
@@ -119,8 +119,9 @@ enum status waiting_for_sample(struct waiting *w, struct event_log *log, const c
     return stopped(err);
 }
 
-/* The time span of the rows whose events are worth waiting for: most of the delivery, and a large later part if its
- * times are near the host's clock, as after a pause. */
+/* Returns the time span of the delivery's rows whose events are worth waiting for. Rows far later than most may have
+ * wrong times, and are left out. They are included if their times are near the host's clock, as they are after a
+ * pause in the traffic. */
 static struct time_span awaited_rows(const struct waiting *w)
 {
     const struct delivery *d = w->delivery;
