@@ -90,9 +90,8 @@ static bool was_learnt(const struct row_selection *j, const struct group *g, siz
 static bool differs_little(const struct row_selection *j, const struct group *g)
 {
     if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
-    if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered)
-        /* A record of the oldest format lacks the counts for this comparison. */
-        return false;
+    /* A record of the oldest format lacks the counts for this comparison. */
+    if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered) return false;
     if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share = fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
     return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;

@@ -409,7 +409,8 @@ static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, s
     return ST_OK;
 }
 
-/* No earlier file is forgotten here, since a resumed run must leave out the same validation rows. */
+/* The list is not shortened here, however long it gets. Its entries decide which rows are held out for validation,
+ * and a resumed run must hold out the same. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train, struct error *err)
 {
     const struct inputs *in = &train->inputs;
@@ -457,8 +458,8 @@ enum status learnt_add_sample(struct learnt *l, const struct dataset *train, str
 
 /* ---- a followed log ---- */
 
-/* Whether an earlier run has learnt some of the file's rows that `f` lists. The rows themselves are not at hand, so
- * an earlier run with another `where` does not count. */
+/* Whether an earlier run has learnt some of the rows in the entry `f`, a range of rows of one file. The rows are not
+ * at hand to evaluate filters on, so an earlier run that had a different `where` does not count. */
 static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file *f)
 {
     for (size_t i = 0; i < l->n_earlier; i++) {
@@ -515,8 +516,8 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
         l->has_repeated = l->has_repeated || repeats_earlier_run(l, &f);
         struct learnt_file *entry = find_rows_before(l, &f);
         f.stamp = stamp_of_entry(e);
-        /* If the file was written to between two passes, rows that were read may have been repaired, so its stamp
-         * proves nothing. */
+        /* A stamp proves that a file has not been written to. If it differs between two passes over this file, rows
+         * of the first may have been changed, so no stamp is kept. */
         if (entry && entry->stamp != f.stamp) f.stamp = 0;
         if (entry)
             f.first_row = entry->first_row;

@@ -1,12 +1,13 @@
-/* The record of what a model has learnt. Its samples (sample.h) have the range of time, and know rows in
- * any file. Its list of files, with the splits that selected their rows, makes the answer exact for a
- * file that comes again, however large. A file is known by its bytes
- * (data/prepared/identity/log_file.h), and its name is not stored. Not thread-safe.
+/* The record of which rows a model has learnt. It has three parts, and is not thread-safe.
  *
- * Only its periods (slots.h) know the labels, so they alone decide what a hot start skips.
- * Metrics ask it through overlap.h, and the guard through passes.h. Counters and
- * catalogues must count each row exactly once, and counters also count rows that no model learns. A
- * sample cannot tell them that, so they compare rows with their own latest events. */
+ * Samples of row fingerprints (sample.h) recognise rows in any file, and have the range of their times. A list of
+ * files, with the filters that selected their rows, gives the exact answer for a file that comes again, however
+ * large. A file is known by its bytes (data/prepared/identity/log_file.h), and its name is not stored. Checksums by
+ * time span or file (slots.h) are the only part that covers the labels, so they alone decide what a hot start skips.
+ *
+ * Metrics use the record through overlap.h, and the guard through passes.h. Counters and catalogues do not use it:
+ * they must count each row exactly once, which a sample cannot ensure, and counters also count rows that no model
+ * learns. They compare rows with their own latest events instead. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_RECORD_H
 #define MTPS_DATA_PREPARED_LEARNT_RECORD_H
 
@@ -38,8 +39,8 @@ enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 
 /* The end_row of a file that data.one_pass has read, which does not count its rows. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
-/* The `where` that is recorded for a training file from which test rows were left out (tested_rows.h). Only the
- * sample of fingerprints knows which of its rows are learnt. */
+/* The `where` that is recorded for a training file from which test rows were left out (tested_rows.h). It selects no
+ * row, because no filter describes the learnt ones. They are recognised only by the sample of fingerprints. */
 #define LEARNT_IN_PART "0"
 
 /* How a training has selected its rows. A text is "" if it is not given. */
@@ -55,12 +56,15 @@ struct learnt_file {
     /* The size and hashes of the file, as in struct log_file. `hash` is 0 for an object in a store of which only the
      * first bytes were fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t is_void; /* the rows may be unlearnt: the run was cut short, or its periods (slots.h) were forgotten */
-    uint64_t stamp;   /* changes with every write to the file (learnt_stamp()); 0 if unknown or not needed */
+    /* Set if the file's rows may not count as learnt: the run that read them did not finish, or the checksums of
+     * learnt rows (slots.h) were dropped since. */
+    uint64_t is_void;
+    uint64_t stamp; /* changes with every write to the file (learnt_stamp()); 0 if unknown or not needed */
     uint64_t unused;
     uint64_t first_row, end_row; /* the learnt range of the file's rows, not counting bad ones */
-    /* The number that the training gave to the file's first row, on which data.valid.fraction depends. A followed
-     * job has no such fraction, and stores the file's id here. */
+    /* The number of the file's first row in the training data. data.valid.fraction chooses validation rows by their
+     * numbers, so this lets a later run choose the same. A followed job has no such split, and stores the file's id
+     * here. */
     uint64_t number;
     uint32_t split;
     uint32_t is_whole; /* the file had no rows outside first_row to end_row */
@@ -68,9 +72,9 @@ struct learnt_file {
 
 /* What a hot start does with the rows of earlier runs. A resume must do the same. */
 struct learnt_plan {
-    uint64_t skips;      /* the tasks skip the rows that they have learnt */
+    uint64_t skips;      /* set if each task skips the rows that it has learnt in earlier runs */
     uint64_t new_tasks;  /* a learnt_task_bit() for each task that the checkpoint lacks */
-    uint64_t continues;  /* an unchanged model gets only new rows */
+    uint64_t continues;  /* set if the model is unchanged, and just goes on with new rows */
     uint64_t is_idle;    /* there are no new rows, and no step is taken */
     uint64_t is_unsplit; /* no training rows go to validation */
 };
@@ -94,8 +98,9 @@ struct learnt {
     size_t n_earlier;   /* so many of the first files are those of earlier runs */
     bool is_incomplete; /* the model has also learnt files that are not listed */
     bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
-    /* Whether the samples of fingerprints may lack learnt rows too, as after a run that recorded none. A stored
-     * record may not tell this case from forgotten files. */
+    /* Whether the samples of row fingerprints may lack learnt rows, as after a run that recorded none. Without this,
+     * `is_incomplete` only means that old files have been dropped from the list. A stored record that does not say
+     * which of the two holds sets this. */
     bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
@@ -110,15 +115,17 @@ struct learnt {
     /* A sketch of the positive rows that a run without times has last trained on. It recognises a log that is sorted
      * anew. */
     struct min_hashes positives;
-    /* The tasks whose learnt periods are not recorded and must be recovered from the files of the previous run, and
-     * the tasks that were frozen in that run. From here on, no member is stored. */
+    /* Two sets of tasks, as bits. The first have no recorded checksums of their learnt rows, which must be computed
+     * again from the previous run's files. The second were frozen in that run. This member and all below are not
+     * stored in checkpoints. */
     uint64_t tasks_of_files, frozen_in_files;
-    bool was_cut_short; /* the run before has taken steps, but did not finish an epoch */
-    /* How the model has changed in a hot start that keeps the record of learnt periods all the same. */
+    bool was_cut_short; /* the run that this one starts from stopped before it had finished an epoch */
+    /* For a hot start that changes the model but still skips the rows that it has learnt: the kind of that change. */
     enum model_change change;
     struct twin_files twins; /* training files that seem to be duplicates, from learnt_add_files() */
-    /* Whether a file matches a learnt one only if its `stamp` proves it unchanged. learnt_read_own_files() sets
-     * this. A stored record may have no stamps. */
+    /* Whether a file counts as a learnt one only if it is provably unchanged, as by its `stamp`, and not if merely
+     * samples of its bytes agree. learnt_read_own_files() sets this. Otherwise it is off, because a stored record
+     * may have no stamps. */
     bool needs_stamps;
     struct arena texts;
 };
@@ -143,8 +150,9 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out);
 /* Reads the checksums of the learnt periods, as learnt_pack_periods() has packed them, into `l`. ST_NOINPUT if they
  * are damaged. */
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
-/* Leaves in l->before the checksums of those learnt periods that a hot start can rely on. This must precede
- * learnt_hand_on_files(). */
+/* For a hot start, puts into l->before the checksums of the rows that count as learnt. Those include the earlier
+ * run's own rows only if that run `is_finished`. Without `keeps_periods`, no checksums are kept. Files whose rows
+ * are not covered are marked `is_void`. Call it before learnt_hand_on_files(). */
 void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods);
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
@@ -158,8 +166,8 @@ bool learnt_lacks_own_files(const struct learnt *l);
 
 /* Counts the files of the data set's source, including those that the run leaves unread. */
 size_t learnt_count_present(const struct dataset *train);
-/* For a hot start, marks all learnt files as those of earlier runs, and drops repeated entries. It keeps the
- * n_present + LEARNT_MOST_FILES that were read last. */
+/* For a hot start, marks all learnt files as those of earlier runs, and drops repeated entries. It keeps only the
+ * files that were read last: n_present, the number that the source has now, plus LEARNT_MOST_FILES. */
 enum status learnt_hand_on_files(struct learnt *l, size_t n_present, struct error *err) MUST_USE;
 /* For a hot start, marks all samples of row fingerprints as those of earlier runs. */
 enum status learnt_hand_on_samples(struct learnt *l, struct error *err) MUST_USE;

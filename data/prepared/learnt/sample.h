@@ -15,11 +15,11 @@ struct learnt_sample {
         double first, last;    /* the earliest and the latest time of all rows, or NaN */
         double usual_last;     /* the last time, without a few rows that lie far ahead */
         double chance;         /* the share of the rows that look like another one */
-        double rows_of_passes; /* a followed job's learnt rows, distinct within each pass; 0 without `origins` */
+        double rows_of_passes; /* the rows that a followed job has learnt, counting duplicates in a pass once */
     } head;
     uint64_t *v; /* [n] row fingerprints; distinct, unless `origins` gives each its pass */
     struct row_origin {
-        float rate; /* at which the rows of `pass` are sampled by now */
+        float rate; /* the share of that pass's rows that the sample still keeps */
         uint32_t pass;
     } * origins; /* [n] each fingerprint's pass, while a followed job adds to the sample (passes.h) */
     size_t n, capacity, origins_capacity;
@@ -32,7 +32,8 @@ void learnt_sample_close(struct learnt_sample *s);
 /* Appends n row fingerprints to a sample. `origins` has the pass of each, and is NULL if the sample keeps no passes. */
 enum status learnt_sample_append(struct learnt_sample *s, const uint64_t *v, const struct row_origin *origins, size_t n,
                                  struct error *err) MUST_USE;
-/* Reduces a followed job's sample of row fingerprints to what later runs need. */
+/* Prepares a followed job's sample of row fingerprints for later runs: it drops which pass each came from, shortens
+ * them (fingerprint_shorten()), and removes duplicates. */
 enum status learnt_sample_end_passes(struct learnt_sample *s, struct error *err) MUST_USE;
 
 /* Collective. Gives every worker a sample of the selected rows' fingerprints. Close it also after a failure. */

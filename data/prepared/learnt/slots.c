@@ -43,7 +43,8 @@ double sketch_distance(uint64_t a, uint64_t b)
 
 /* ---- tasks ---- */
 
-/* Returns the entry of `sums`, which has the tasks of `from`, for index k of `to`; 0 if `from` lacks that task. */
+/* Translates checksums between two lists of tasks. `sums` is in the order of the tasks of `from`. Returns its entry
+ * for index k of `to`, which is 0 for the rows and 1 + t for task t. The result is 0 if `from` lacks that task. */
 static uint64_t sum_for(const struct learnt_slots *to, size_t k, const struct learnt_slots *from, const uint64_t *sums)
 {
     const uint64_t *wanted = (void *)to->tasks.text, *known = (void *)from->tasks.text;
@@ -128,9 +129,9 @@ static void add_slot(const struct learnt_slots *p, const struct learnt_slot *s, 
     for (size_t k = 0; k < (1 + SLOT_LISTS) * slots_width(p); k++) to->sums[k] += s->sums[k];
 }
 
-/* Joins neighbouring time spans that lie in one interval of this level (slots_cell()), while there are too many. The
- * oldest are joined first, and the newest, which still get late rows, never. Two periods become one only if whole
- * days are too many. */
+/* Merges neighbouring time spans that lie in the same interval of a time grid (slots_cell() at this level), as long
+ * as there are too many. The oldest are merged first. The newest never are, since they may still get late rows.
+ * Spans that different runs have learnt first (periods) are merged only once the intervals are whole days. */
 static void join_slots(struct learnt_slots *p, unsigned level)
 {
     const size_t n = slots_count(p, &p->timed);

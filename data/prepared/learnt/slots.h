@@ -1,12 +1,14 @@
-/* The exact record of the labels that each task has learnt (docs/spec/checkpoint-format.md).
+/* Checksums of the rows and labels that each task has learnt, from which a hot start tells exactly what is new or
+ * changed (docs/spec/checkpoint-format.md).
  *
- * A *period* is the part of a day that one run was the first to read, or that part of a file without times.
- * If any of its labels changes, all of it is learnt again: the changed rows alone would be a biased
- * sample. A period of time is stored as short *slots*, so that it is still recognised when a rolling
- * export or a split cuts it in two. Without times, *chunks* serve that purpose. A chunk begins where the
- * hash of the last few rows is a multiple of 2^level, so the same rows are cut alike wherever they stand.
+ * A *period* is the rows of one day, or of one file without times, that the same run was the first to read. If any
+ * of its labels changes, all of it is learnt again, because the changed rows alone would be a biased sample. A
+ * period of time is stored as short time spans (*slots*), each with its own checksums, so that it is still
+ * recognised when a rolling export or a split cuts it in two. A file without times is cut into *chunks* for that
+ * purpose. A chunk begins where the hash of the last few rows is a multiple of 2^level, so the same rows are cut
+ * alike wherever they stand.
  *
- * The *sums* of a set of rows are [1 + n_tasks] sums of hashes: one of the rows, and one for each task
+ * The checksums (*sums*) of a set of rows are [1 + n_tasks] sums of hashes: one of the rows, and one for each task
  * of its labelled rows with their labels. They ignore the order, add up, and are 0 for no rows. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_SLOTS_H
 #define MTPS_DATA_PREPARED_LEARNT_SLOTS_H
@@ -41,14 +43,15 @@ static inline uint64_t sketch_of(uint64_t hash)
 double sketch_distance(uint64_t a, uint64_t b);
 
 struct learnt_slot {
-    /* The first and last time of the rows. Without times, a whole file has 0, and a chunk of a file has the hash at
-     * which it begins, or 0. */
+    /* For a time span: the first and last time of its rows. For a whole file without times, they are 0. For a chunk
+     * of such a file, `first` is the hash that marks its beginning, or 0 at the start of the file. */
     double first, last;
     double period;   /* names the period of these rows: its first time or, without times, a serial number */
-    double fraction; /* the share of its rows that data.valid.fraction has held out */
+    double fraction; /* the share of these rows that data.valid.fraction has held out */
     uint64_t n_offered;
-    /* The checksums of the learnt rows, and then the lists (enum slot_list) of the *offered* rows: all that `where`
-     * has selected, with the validation rows. A record of SLOT_RULES_FIRST has only the first of these lists. */
+    /* First come the checksums of the rows that were learnt. The checksums and counts (enum slot_list) of all rows
+     * that passed `where` follow, which include the validation rows. The oldest format (SLOT_RULES_FIRST) has only
+     * the checksums of those. */
     uint64_t sums[];
 };
 
@@ -104,9 +107,9 @@ uint64_t slots_hash_feature(const char *name);
 
 /* Gives the record of learnt rows the tasks of the settings. A task that it lacked has learnt nothing. */
 enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s, struct error *err) MUST_USE;
-/* Gives the tasks of `s` to a checkpoint's record of learnt rows, as slots_set_tasks() does. `then` are the
- * checkpoint's settings. A renamed task gets the checksums of its old name. With a NULL `then`, no task counts as
- * renamed. */
+/* Rearranges a checkpoint's checksums of learnt rows for the tasks of the settings `s`, as slots_set_tasks() does. A
+ * renamed task gets the checksums of its old name in `then`, the checkpoint's settings. With a NULL `then`, no task
+ * counts as renamed. */
 enum status slots_hand_on_tasks(struct learnt_slots *p, const struct settings *s, const struct settings *then,
                                 struct error *err) MUST_USE;
 /* Joins neighbouring time spans of the record of learnt rows until they are few enough. Their checksums stay exact. */
@@ -124,8 +127,8 @@ enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_U
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
 /* Fills an empty record of learnt rows from the bytes of slots_pack(), which it copies. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
-/* Unpacks a record of learnt rows in the oldest format (SLOT_RULES_FIRST), which has only one list of enum
- * slot_list. */
+/* Unpacks the checksums of learnt rows from the oldest format (SLOT_RULES_FIRST), which has no counts and no
+ * sketches beside them. */
 enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
 
 #endif

@@ -49,7 +49,8 @@ static bool has_same_counts(const struct search *s, const struct learnt_slot *sl
     return now[labelled] && now[labelled] == then[labelled] && now[positive] == then[positive];
 }
 
-/* Returns s->offered or s->listed, whichever counts as many rows as were recorded in `slot`, or NULL. */
+/* Finds today's rows that correspond to the learnt time span or file `slot`, by their number alone. It tries all
+ * rows that pass `where`, and then only those in learnt files. Returns their checksums and counts, or NULL. */
 static const uint64_t *find_old_rows(const struct search *s, const struct learnt_slot *slot)
 {
     if (has_same_counts(s, slot, s->offered, 0)) return s->offered;
@@ -64,14 +65,14 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     if (s->listed[0] && (s->listed[0] == recorded[0] || s->listed[0] == slot->sums[0])) return;
     if (old) s->n_stale_rows += s->n_listed_rows;
     for (size_t k = 0; s->replaces && k < s->width; k++) {
-        /* The recorded sketch covers the old features, so today's replaces it. The counts alone then estimate how
-         * many rows have changed. */
+        /* The recorded sketch, which estimates how many rows differ, was made from the old features, and would show
+         * all rows as changed. So today's replaces it, and only the counts show changes. */
         const size_t sketch = SLOT_SKETCH * s->width + k;
         recorded[sketch] = (old ? old : s->offered)[sketch];
         if (!old || !has_same_counts(s, slot, old, k)) continue;
         if (slot->sums[k] == recorded[k])
             slot->sums[k] = old[k];
-        else if (slot->sums[k] && s->listed[k]) /* some rows were held out */
+        else if (slot->sums[k] && s->listed[k]) /* only the training rows were learnt, not the validation rows */
             slot->sums[k] = s->listed[k];
         recorded[k] = old[k];
     }

@@ -42,13 +42,13 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     if (!c->after.snapshots.n || data->eval_counters == EVAL_COUNTERS_SEPARATE) return ST_OK;
     TRY(names_own_files(data, ckpt, &is_own, err));
     if (!is_own) return ST_OK;
-    /* All ranks get the counters' saved states. Ranks may see different files, and the leader's view decides whether
-     * the states are used. */
+    /* Every rank gets the counters' saved states, even if it sees no need for them. Ranks may see different files,
+     * and the leader decides whether the states replace the training files. */
     c->past.stand_in.snapshots = c->after.snapshots;
     /* Training rows from standard input cannot be read again, so the counters' saved states replace them. */
     if (data->train.files.n && !strcmp(data->train.files.v[0], SOURCE_STREAM))
         return carried_stand_in(c, (struct list_cfg){0}, true, err);
-    /* Files that cannot be read are reported later, when the counters read them. */
+    /* A training file that cannot be read is no error here. It is reported when the counters read it. */
     enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     if (own.is_list_cut)
@@ -58,7 +58,8 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
                  "score with a bundle from 'mtps export --with-counters'",
                  LEARNT_MOST_FILES);
     if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
-    /* Counting the remaining files again would lose the rows of the deleted ones. */
+    /* If training files were deleted, counting the remaining ones again would lose their rows, so the saved states
+     * must be used. */
     const bool lacks_files = own.has_deleted || (own.n_lost && stand_in_are_gone(&data->train));
     return carried_stand_in(c, own.newer, lacks_files, err);
 }

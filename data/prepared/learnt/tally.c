@@ -1,5 +1,6 @@
-/* The checksums of each segment, or of each range with data.one_pass, are added up in a table of their own.
- * Checkpoints store them, so the way of computing them must not change. */
+/* Computes the checksums of the training rows. Each cached segment, or each range of a file with data.one_pass, is
+ * summed separately, and the results are added up. Checkpoints store the checksums, so the way of computing them
+ * must not change. */
 #include "data/prepared/learnt/tally.h"
 
 #include <math.h>
@@ -20,8 +21,8 @@
 /* The most time spans into which the new rows are divided. One day then has spans of a minute, and a week of five
  * minutes. */
 enum { MOST_NEW_CELLS = 2048 };
-/* A chunk of a file without times has at least 32 rows on average. The hash that decides where it begins covers four
- * rows. */
+/* How files without times are cut into chunks: into at most about MOST_CHUNKS, of at least 2^LEAST_CHUNK_LEVEL rows
+ * on average. The hash of the last ANCHOR_ROWS rows decides where one begins. */
 enum { MOST_CHUNKS = 2048, LEAST_CHUNK_LEVEL = 5, ANCHOR_ROWS = 4 };
 
 void tally_release(struct tally *t)
@@ -61,8 +62,9 @@ void tally_choose_features(const struct schema *s, struct learnt_slots *record)
         record->features[i] = name_of_feature(s, chosen.features[i]);
 }
 
-/* Only data without times is cut into chunks, and not with data.one_pass, which can skip only whole ranges. The
- * level never falls, since the chunks that earlier runs have recorded cannot be divided. */
+/* Only data without times is cut into chunks, and not with data.one_pass, which can skip only whole ranges of files.
+ * Chunks grow with the data but never shrink, because the checksums that earlier runs have recorded for them can be
+ * added up, but not divided. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record)
 {
     if (d->spec.one_pass || seen_clock(&d->spec.schema->settings->data)) return 0;
@@ -147,7 +149,7 @@ static bool is_listed(const struct tally *t, uint64_t row)
 /* ---- tables ---- */
 
 struct table {
-    struct tally t; /* its buffer remembers any failed allocation */
+    struct tally t; /* the summed entries; their buffer remembers a failed allocation */
     struct key_set keys, new_cells;
 };
 
@@ -243,8 +245,8 @@ struct reader {
     uint64_t hashes[PAGE_ROWS];
 };
 
-/* Opens a reader that adds up the checksums of one range's rows. Dropped negative rows count as learnt, since the
- * kept ones stand for them. */
+/* Opens a reader that adds up the checksums of the rows in one range of a file. It includes the negative rows that
+ * training drops: they count as learnt, since the kept ones stand for them. */
 static enum status reader_open(struct reader *r, const struct dataset *d, const struct tally *t, size_t range,
                                struct error *err)
 {
@@ -314,8 +316,9 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
     }
 }
 
-/* Adds a row to the rolling hash of the last rows, and begins a new chunk there if that hash says so. Rows that
- * repeat in a short cycle might all begin chunks, so a segment has a limit. */
+/* Adds a row to the rolling hash of the last few rows, and begins a new chunk at this row if that hash is a multiple
+ * of the mean chunk size. If rows repeat in a short cycle, far too many might begin a chunk, so each segment may
+ * begin only r->n_anchors_left more. */
 static void cut_chunk(struct reader *r, uint64_t hash, uint64_t row_in_segment)
 {
     r->context = (r->context << 64 / ANCHOR_ROWS) + hash_mix(hash);
@@ -336,7 +339,8 @@ static void add_row(struct reader *r, const struct page_slice *all, size_t i)
     const struct tally_entry e = {next_place(t, time, r->file, &r->last_place),    r->kinds[i], at, at, r->anchor, 1,
                                   !filter_drops(&r->dropper, all->page, i, number)};
     if (e.kind == TALLY_LISTED && is_gap(t, e.place)) return;
-    /* If all features are joined, only its position tells a row without a time from others. */
+    /* If no feature comes from the log itself and there is no time, the row has nothing to hash, so its position is
+     * hashed. */
     if (!r->n_features && !isfinite(time)) r->hashes[i] = number - r->first_row;
     r->hashes[i] = fingerprint_finish(r->hashes[i] + 1, time);
     r->entries[i] = table_add(&r->table, &e);
@@ -397,8 +401,9 @@ static bool depends_on_record(const struct tally *t)
     return t->record->timed.n || t->listed || t->whole_files;
 }
 
-/* Assigns a learnt segment's cached checksums, `plain`, to the time spans that the model has recorded. False if some
- * rows lie outside a single span. */
+/* Converts the cached checksums of a segment whose rows are all learnt, `plain`, into entries for the time spans
+ * that earlier runs have recorded. False if the rows of some cached entry do not lie within a single such span; the
+ * segment must then be read. */
 static bool place_listed(const struct tally *t, const struct buffer *plain, struct buffer *out)
 {
     struct unpacker u = unpacker_of(plain);
@@ -420,8 +425,9 @@ static bool place_listed(const struct tally *t, const struct buffer *plain, stru
     return fits;
 }
 
-/* Computes the checksums of a learnt segment, independently of the recorded time spans. A learnt file comes again in
- * every retraining, so these are kept in the cache. */
+/* Gives the checksums of a segment whose rows are all learnt, from the cache if possible. Such a file comes again in
+ * every retraining. They are computed as if no time spans were recorded, so that they stay valid while the record
+ * changes. */
 static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment, struct buffer *plain,
                                struct error *err)
 {
@@ -439,8 +445,9 @@ static enum status read_learnt(const struct reading *r, struct cursor *c, size_t
     return ST_OK;
 }
 
-/* Computes the checksums of one segment, through the cache if all its rows are learnt and none is filtered. A filter
- * may change with every retraining, and its checksums would then only fill the cache. */
+/* Computes the checksums of one segment. It uses the cache only if all the segment's rows are learnt and no filter
+ * applies. A filter such as a range of dates may change with every retraining, and results for it would never be
+ * used again. */
 static enum status read_segment(void *reading, struct cursor *c, size_t segment, struct buffer *out, struct error *err)
 {
     const struct reading *r = reading;
@@ -491,8 +498,8 @@ static enum status take_segment(void *reading, size_t segment, struct unpacker *
     return st;
 }
 
-/* Adds up the checksums of all segments. Results that depend on an earlier run would never be used again, so they
- * are not cached. */
+/* Adds up the checksums of all cached segments. A segment's result is itself cached only if it does not depend on
+ * what earlier runs have learnt, since that differs in every run. */
 static enum status read_prepared(struct reading *r, struct error *err)
 {
     const struct tally *t = r->spec;
@@ -516,7 +523,7 @@ static enum status parse_pages(struct reading *all, struct parser *parser, struc
         if (!s.page) return ST_OK;
         s.n = s.page->n_rows;
         TRY(add_page(r, &s, err));
-        pthread_mutex_lock(&all->lock); /* shows other ranks that this one is at work */
+        pthread_mutex_lock(&all->lock); /* counting pages shows the other ranks that this one is not stuck */
         if (spec->progress) spec->progress(spec->arg, ++all->n_pages, 0, 0, "reading");
         pthread_mutex_unlock(&all->lock);
     }
@@ -711,8 +718,8 @@ enum status tally_mark(const struct dataset *d, const struct tally *t, const uin
     return st;
 }
 
-/* Makes data.one_pass leave out the time spans and files that `skipped` marks. Its rows have no numbers yet, so its
- * filter gets times, and ranges of files. */
+/* Makes data.one_pass leave out the time spans and files that `skipped` marks. Its rows are parsed only during
+ * training, so they cannot be marked one by one. Its filter gets the time spans and the files' byte ranges instead. */
 static enum status exclude_places(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err)
 {
     const struct learnt_slots *p = t->record;

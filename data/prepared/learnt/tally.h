@@ -1,10 +1,11 @@
 /* A *tally* reads all rows of the training data, and adds up their checksums (slots.h) by time span or file, so that
  * a hot start can compare them with the learnt rows.
  *
- * With n recorded time spans, or slots, a row's *place* is 2i + 1 within slot i, 2i in the gap before it, and 2n
- * after the last. Without a time, it is 2n + 1 + the row's file. Gaps are divided by the finest grid of time that
- * gives few enough entries. The places of chunks of files follow those of the files, and only say which rows are
- * skipped. The result does not depend on who has read a row. */
+ * A row's *place* is the number of the time span or file under which it is added. If earlier runs have recorded n
+ * time spans, it is 2i + 1 within span i, 2i in the gap before that span, and 2n after the last. For a row without a
+ * time, it is 2n + 1 + the index of its file. Rows in gaps are divided further, by the finest grid of time that
+ * gives few enough entries. Chunks of files have places after those of the files, but only for saying which rows are
+ * skipped. The result does not depend on which worker or thread has read a row. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_TALLY_H
 #define MTPS_DATA_PREPARED_LEARNT_TALLY_H
 
@@ -15,16 +16,16 @@
 enum {
     TALLY_OFFERED = 1,  /* `where` selects the row */
     TALLY_SELECTED = 2, /* `where` selects the row, and it is no validation row */
-    TALLY_LISTED = 4,   /* by the list of learnt files, a run has trained on the row */
-    TALLY_BY_CHUNK = 8  /* only in `skipped`: the file's rows are skipped or not chunk by chunk */
+    TALLY_LISTED = 4,   /* the list of learnt files says that an earlier run has trained on the row */
+    TALLY_BY_CHUNK = 8  /* in place of a file's kinds of rows to skip: each of its chunks has its own */
 };
 
 struct tally_entry {
     uint64_t place, kind;
     double first, last; /* the rows' first and last time; in a chunk of a file, the first row's number */
-    uint64_t anchor;    /* the hash of the preceding rows, if a chunk (slots.h) begins at the first row; or 0 */
+    uint64_t anchor;    /* the hash that marks the start of a chunk (slots.h) at the first row; or 0 */
     uint64_t n_all;
-    uint64_t n_rows; /* the entry's rows, without the negative ones that training drops */
+    uint64_t n_rows; /* the rows summed here, without the negative ones that training drops */
     uint64_t sums[]; /* the rows' checksums and counts (enum slot_list) */
 };
 
@@ -32,21 +33,23 @@ struct tally_entry {
  * The caller sets the first members, which are borrowed, and zeroes the others. */
 struct tally {
     const struct learnt_slots *record; /* what the model has learnt, with the data set's tasks */
-    const uint64_t *listed;            /* NULL, or a bit for each parsed row: the list of learnt files has it */
-    /* NULL, or a flag for each file. In a file without the flag, a row counts as selected exactly if `listed` has
-     * it. */
+    const uint64_t *listed;            /* NULL, or a bit for each parsed row: learnt, by the list of learnt files */
+    /* NULL, or a flag for each file, for recovering the checksums of an earlier run: set if that run has read the
+     * whole file with today's filters. In the other files, the filters are not applied, and the rows in `listed`
+     * count as its training rows. */
     const bool *whole_files;
     uint64_t ignored_tasks; /* a learnt_task_bit() for each task that counts as unlabelled */
-    /* For learnt_verdict_make(): the tasks that are frozen at the first step, and for the whole first epoch. */
+    /* Two sets of tasks, as bits, for learnt_verdict_make(): those that are frozen at the run's first step, and
+     * those that stay frozen for its whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
-    bool lacks_learnt_files; /* some learnt files are unchanged, and stay unread */
+    bool lacks_learnt_files; /* the run leaves out some files because they are learnt and unchanged */
 
     uint64_t chunk_level; /* files without times are cut into chunks of about 2^chunk_level rows; 0: not cut */
 
     struct buffer entries; /* struct tally_entry, sorted by `place` and then by time */
     unsigned level;        /* of the grid that divides new times into spans (slots_cell()) */
-    /* NULL, or for each segment: the time spans or files (places) that its rows belong to, if this worker has read
-     * it and all rows pass `where`. */
+    /* NULL, or for each cached segment of rows: the numbers (places) of the time spans or files that its rows lie
+     * in. A list is filled only if this worker has read the segment, and all its rows pass `where`. */
     struct buffer *places;
     size_t n_segments;
     struct buffer chunks; /* the first row's number of each chunk of the files without times, ascending */
@@ -68,8 +71,8 @@ uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *r
 enum status tally_take(const struct dataset *d, struct tally *t, struct error *err) MUST_USE;
 size_t tally_count(const struct tally *t);
 struct tally_entry *tally_at(const struct tally *t, size_t i);
-/* Returns the interval of the grid of time (slots_cell()) that has the entry's rows. Entries with the same `place`
- * and interval are recorded as one time span. */
+/* Returns the number of the interval of the time grid (slots_cell()) in which the entry's rows lie. Entries that
+ * agree in this and in `place` are recorded as one time span. */
 double tally_cell(const struct tally *t, const struct tally_entry *e);
 
 static inline size_t tally_place_of_file(const struct tally *t, size_t file)
@@ -80,8 +83,8 @@ static inline size_t tally_place_of_file(const struct tally *t, size_t file)
 /* Returns the index of the chunk (slots.h) that has this row of a file without times. */
 size_t tally_chunk_of(const struct tally *t, uint64_t row);
 
-/* Collective. Makes the data set leave out its learnt rows. `skipped` has an element for each time span, file and
- * chunk (the places of tally.h), with the TALLY_ flags of the rows to leave out there. */
+/* Collective. Makes the data set leave out the rows that a hot start skips. `skipped` has an element for each time
+ * span, file and chunk, numbered as at the top of this file. Its TALLY_ flags say which rows to leave out there. */
 enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err) MUST_USE;
 /* Gives a bit for each parsed row (mem_free, also after a failure), which is set for the selected rows that
  * tally_skip() would leave out with `skipped`. Collective, and not with one_pass. */

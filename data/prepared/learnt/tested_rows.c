@@ -1,4 +1,5 @@
-/* Rows travel and are stored as *marks*: the nonzero words of a bitmap of the accepted training rows. */
+/* Finds the training rows that are test rows too. A set of them is sent and stored as *marks*: the nonzero words of
+ * a bitmap of the parsed training rows, each with its index. */
 #include "data/prepared/learnt/tested_rows.h"
 
 #include <inttypes.h>
@@ -32,8 +33,8 @@ void tested_rows_pack(const struct dataset *train, struct buffer *out)
 
 /* ---- leaving rows out ---- */
 
-/* Marks rows of the data set as test rows. `marks` has the nonzero words of a bitmap of them. Bits beyond its rows
- * are from other files, which a resume refuses later. */
+/* Marks rows of the data set as test rows. `marks` has the nonzero words of a bitmap of them. Bits beyond the last
+ * row are ignored: they mean that the files have changed, for which a resume is refused later. */
 static enum status set_bits(struct dataset *d, const struct buffer *marks, struct error *err)
 {
     struct row_overrides *o = &d->overrides;

@@ -1,8 +1,10 @@
-/* Keeps the rows of data.eval and of validation files out of a training whose own files have them too.
+/* Keeps test and validation rows out of training, if the training files contain the rows of data.eval or of the
+ * validation files too.
  *
- * They are found as learnt rows are (overlap.h): by their files and `where`, and by a sample, which also knows copied
- * rows. Rows that only may be the same stay. If hardly any others are left, the user means to measure the training
- * rows, and all stay. */
+ * They are found in the same way as learnt rows (overlap.h): by their files and `where`, and by a sample of
+ * fingerprints, which also recognises rows that were copied to other files. A row stays in training if it is only
+ * possibly a test row. If hardly any training rows would be left, the user means to test on the training rows, and
+ * all stay. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_TESTED_ROWS_H
 #define MTPS_DATA_PREPARED_LEARNT_TESTED_ROWS_H
 

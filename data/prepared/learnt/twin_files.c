@@ -35,8 +35,8 @@ static const char *extension_of(const char *path)
 }
 
 /* Whether one file seems to be a compressed copy of another, given that their texts begin alike and have as many
- * rows. Only a small compressed file has the length of its text. Unpacking a large one would hold up all ranks, so
- * its name must do. */
+ * rows. The unpacked length is known only for a small compressed file. Unpacking a large one would hold up all
+ * ranks, so it only has to be smaller and have another extension. */
 static bool seems_to_unpack_to(const struct search *s, size_t packed, size_t other)
 {
     const struct learnt_file *a = &s->files[packed], *b = &s->files[other];
@@ -65,7 +65,8 @@ enum status twin_files_find(const struct input_file *inputs, const struct learnt
     enum status st = ST_OK;
     *out = (struct twin_files){0};
     for (size_t i = 0; st == ST_OK && i < n; i++) {
-        /* data.one_pass does not count rows, so its small files may have only a header. */
+        /* Files without rows are not compared, since they would all look like copies. data.one_pass does not count
+         * rows, so there every small file is left out. */
         const bool has_rows = files[i].end_row == LEARNT_UNCOUNTED ? files[i].bytes > LEARNT_HEAD_BYTES
                                                                    : files[i].bytes && files[i].end_row;
         size_t original = i;

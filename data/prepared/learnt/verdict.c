@@ -1,5 +1,6 @@
-/* Compares the checksums of today's rows with those of the learnt rows, and writes the next record of learnt rows.
- * The list of learnt files merely proposes which rows to compare. */
+/* Compares the checksums of today's rows with those of the learnt rows, and writes the checksums for the next run.
+ * Only checksums decide that rows are learnt. The list of learnt files just suggests a subset of the rows whose
+ * checksums may match. */
 #include "data/prepared/learnt/verdict.h"
 
 #include <math.h>
@@ -10,8 +11,9 @@
 
 #define WHAT "the comparison of learnt periods"
 
-/* The label checksums of a frozen task are stored times this odd number, so they still add up. They then match only
- * in runs that freeze the task too, which would otherwise learn all its rows again in every retraining. */
+/* A frozen task sees rows without learning them, so its label checksums are stored multiplied by this number. They
+ * then match only in later runs that freeze the task too. Such a run skips the rows, while one that trains the task
+ * learns them. Multiplying keeps the checksums additive. */
 static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
 
 static void add_entry(const struct row_selection *j, const struct tally_entry *e, struct group *g)
@@ -100,8 +102,8 @@ bool selection_offers_the_same(const struct row_selection *j, const struct group
     return g->slot != NULL;
 }
 
-/* Each task is checked by its own checksum. Tasks may have learnt different rows of a time span or file, as when one
- * was added in a run that held out validation rows. */
+/* Each task has its own checksum, because tasks may have learnt different rows of one time span or file. For
+ * example, a task may have been added in a run that held out validation rows. */
 uint8_t selection_proven_by(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
@@ -110,8 +112,9 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
         return TALLY_OFFERED;
     if (g->sums[LISTED][0] && covers(j, k, s->sums[k], g->sums[LISTED][k]))
         return g->sums[LISTED][k] == g->sums[LISTED_OR_TRAINING][k] ? TALLY_OFFERED : TALLY_LISTED;
-    /* In a rewritten file, data.valid.fraction chooses other validation rows. It counts as learnt all the same, and
-     * the share that was held out stays unlearnt. */
+    /* If a file is rewritten, its rows get other numbers, so data.valid.fraction holds out other rows. With the same
+     * fraction and the same rows in all, they still count as learnt. The rows that were held out before then stay
+     * unlearnt. */
     const bool splits_alike = j->fraction > 0 && j->fraction == s->fraction;
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
@@ -156,7 +159,8 @@ static const struct learnt_slot *timed_slot(const struct row_selection *j, size_
     return slots_at(j->record, &j->record->timed, i);
 }
 
-/* Returns the learnt period that has this time span or gap (a place of tally.h), or NaN. */
+/* Returns the period (the unit that is learnt again as a whole) of a recorded time span, or of the gap between two
+ * spans of one period. It is NaN for any other gap. `place` numbers the spans and gaps as in tally.h. */
 static double period_of(const struct row_selection *j, size_t place)
 {
     if (!place || place == 2 * j->n_slots) return NAN;
@@ -164,9 +168,10 @@ static double period_of(const struct row_selection *j, size_t place)
     return period == timed_slot(j, (place - 1) / 2)->period ? period : (double)NAN;
 }
 
-/* Finds where the new rows' period (the unit that is learnt again as a whole) begins among the recorded time spans,
- * numbered as in tally.h. Deliveries often overlap a little in time. So if later rows follow, new rows within the
- * last learnt hours begin the new period, and are no late rows of the old one. */
+/* Finds the first recorded time span, numbered as in tally.h, whose rows count as part of this run's new period.
+ * Usually that is after the last one. But deliveries often overlap a little in time. So if the run also has later
+ * rows, new rows within the last learnt hours begin the new period. Otherwise they would count as late rows of the
+ * old one. */
 static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;
@@ -174,15 +179,16 @@ static size_t find_seam(const struct row_selection *j)
     const double last = timed_slot(j, j->n_slots - 1)->last;
     /* If less than a day was learnt, the allowed overlap of deliveries is shorter in proportion. */
     const double from = last - fmin(last - timed_slot(j, 0)->first, 86400) * (SLOTS_OVERLAP_S / 86400.0);
-    if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* the times are dates */
+    if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* spans are too coarse, as with dates */
     const struct group *g = j->groups;
     while (g->first < from || !selection_has_other_rows(j, g)) g++;
     return g->place;
 }
 
-/* Adds the recorded checksums of a time span to today's in `g`. They stand for the learnt files that this run leaves
- * unread, which have just those rows. Without them, the span's new rows would seem to replace the old ones. A frozen
- * task's checksums are stored times FROZEN_FACTOR, so it learns the span again when it catches up. */
+/* Adds the recorded checksums of a time span to today's in `g`, because the span's learnt rows lie in files that
+ * this run leaves unread. Otherwise its new rows would seem to replace the old ones. A frozen task's recorded
+ * checksums are multiplied by FROZEN_FACTOR, so they will not match once it is unfrozen, and it then learns the
+ * span. */
 static void add_unread_rows(const struct row_selection *j, struct group *g)
 {
     g->n_offered += g->slot->n_offered;
@@ -207,8 +213,9 @@ static void judge_times(struct row_selection *j)
 
 /* ---- files ---- */
 
-/* An index of the learnt files without times, by the checksums of their rows. File i has the links 2i + 1 and 2i +
- * 2, for its learnt rows and for all that passed `where`. 0 ends the list of a checksum. */
+/* A hash index that finds the learnt files without times by a checksum of their rows. `first` and `next` chain the
+ * entries with one checksum, and 0 ends a chain. File i has entry 2i + 1 for its learnt rows, and 2i + 2 for all
+ * rows that passed `where`. */
 struct slots_by_sum {
     struct key_set sums;
     uint32_t *first, *next;
@@ -255,8 +262,9 @@ static enum status judge_files(struct row_selection *j, struct error *err)
     return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : ST_OK;
 }
 
-/* Decides chunk by chunk which rows to skip, in the files without times that match no learnt file as a whole. The
- * chunks of the other files must not count as late or new. */
+/* Decides chunk by chunk which rows to skip, in the files without times that match no learnt file as a whole. Files
+ * that do match are decided already, and their chunks are left out here, so that they do not count as late or new
+ * rows. */
 static enum status judge_chunks(struct row_selection *j, struct error *err)
 {
     struct group *unknown;
@@ -278,8 +286,9 @@ static enum status judge_chunks(struct row_selection *j, struct error *err)
 
 /* ---- the next record ---- */
 
-/* The factor with which the label checksum of task k - 1 is stored: FROZEN_FACTOR if the task has had some rows of
- * `g` only while it was frozen, and else 1. */
+/* Returns the factor by which the label checksum of task k - 1 is multiplied when it is stored. It is FROZEN_FACTOR
+ * if the task has seen some rows of the time span or file `g` only while it was frozen, and so has not learnt them.
+ * Otherwise it is 1. */
 static uint64_t factor_of(const struct row_selection *j, const struct group *g, size_t k)
 {
     if (!selection_is_of_tasks(k, j->frozen_tasks | j->tally->frozen_throughout)) return 1;
@@ -291,8 +300,9 @@ static uint64_t factor_of(const struct row_selection *j, const struct group *g, 
     return was_frozen || selection_is_of_tasks(k, j->tally->frozen_throughout) ? FROZEN_FACTOR : 1;
 }
 
-/* Appends the checksums of one time span, file or chunk to the next record of learnt rows. An old checksum that
- * proves today's training rows to be learnt stays, since it may cover more rows. */
+/* Appends the checksums of one time span, file or chunk to the record of learnt rows for the next run. If an old
+ * checksum shows that today's training rows are all learnt, it is kept, since it may cover more rows, such as
+ * today's validation rows. */
 static void write_slot(const struct row_selection *j, const struct group *g, double period, struct buffer *out)
 {
     const struct learnt_slot *old = g->slot;
@@ -313,7 +323,7 @@ static void write_slot(const struct row_selection *j, const struct group *g, dou
 static void write_times(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct group *g = j->groups, *end = g + j->n_timed;
-    double own = NAN; /* the period that this run has begun last */
+    double own = NAN; /* the start time of the newest period that this run has begun */
     for (size_t place = 0; place <= 2 * j->n_slots; place++) {
         const double recorded = place < j->seam ? period_of(j, place) : (double)NAN;
         if (!isnan(recorded)) own = NAN;

@@ -1,4 +1,5 @@
-/* Compares a tally with its record, and decides which rows a hot start may skip. Local, and the same at
+/* Compares the checksums of today's rows (tally.h) with those of the learnt rows, and decides which
+ * rows a hot start may skip. It needs no communication, and gives the same result at
  * every worker. The invariants go on from those of cli/retrain/from_scratch.h, and tests/unit/prepared/test_row_verdict.c has
  * stories for each:
  *
@@ -25,10 +26,10 @@ struct learnt_verdict {
     uint64_t n_rows;      /* training rows */
     uint64_t n_skipped;   /* training rows that are skipped */
     uint64_t n_again;     /* rows that are not skipped, although their time span or file was learnt before */
-    uint64_t n_cut;       /* of n_again, those in a first or last time span that has lost rows */
-    uint64_t n_spared;    /* about so many late rows are among the skipped ones */
+    uint64_t n_cut;       /* those of n_again in the data's first or last time span, if that has lost rows */
+    uint64_t n_spared;    /* about how many rows are skipped although they came late and were never learnt */
     uint64_t n_corrected; /* about so many changed labels are among the skipped rows */
-    uint64_t n_unlisted;  /* skipped rows that only their checksums, not the list of learnt files, show to be learnt */
+    uint64_t n_unlisted;  /* skipped rows that are in no learnt file, but whose checksums match learnt rows */
     bool has_news;        /* some row or label that passes `where` is new, if only for validation */
     uint64_t hash;        /* a hash of `skipped` */
     /* By task: the labels of the training rows that are not skipped, and those above 0. */

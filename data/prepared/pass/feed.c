@@ -6,7 +6,8 @@
 
 void slice_pack(const struct page_slice *s, struct page_writer *writer, struct buffer *out)
 {
-    /* A slice with at most half of its page's rows gets a smaller page of its own. */
+    /* Usually the whole page is packed with the list of the wanted rows. If they are at most half of it, they are
+     * copied to a smaller page instead. */
     bool own_page = writer && s->n <= s->page->n_rows / 2;
     pack_u64(out, s->first_row);
     pack_u64(out, s->n);
@@ -98,7 +99,8 @@ enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct fe
     f->spec = *spec;
     const struct step_shape *cut = &spec->shapes.now;
     uint64_t steps = window / cut->batch_size;
-    /* The rows of a pass are sent to their workers during the pass before it, which therefore needs some steps. */
+    /* A pass gets at least LEAST_STEPS steps if they fit into memory. The next pass is read and sent to the workers
+     * while this one is trained on, which takes some steps. */
     if (steps < LEAST_STEPS && cut->lanes * cut->window_rows / cut->batch_size >= LEAST_STEPS) steps = LEAST_STEPS;
     f->pass_rows = (steps ? steps : 1) * cut->batch_size;
     f->next = (struct pass){.start.first_step = step, .parts = &f->part, .n_parts = 1};

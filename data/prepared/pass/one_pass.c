@@ -82,7 +82,7 @@ static bool ends_with_batch(const struct one_pass *f)
 /* Lowers the rows to read, so that the selected ones are expected to nearly fill whole batches. */
 static uint64_t fit_to_batches(const struct one_pass *f, uint64_t rows)
 {
-    const double margin = 1.0 / 16; /* of a batch, for the error of the estimate */
+    const double margin = 1.0 / 16; /* aim so much of a batch short, since the estimate may be off */
     double per_batch =
         (double)shape_of_next(f)->batch_size * (double)f->next.sample_rows / (double)f->next.sample_selected;
     double batches = floor((double)rows / per_batch);
@@ -136,8 +136,8 @@ static enum status plan_pass(struct one_pass *f, struct error *err)
         }
         if (!add_share(f, s)) return mem_error(err, "ranges of a pass", turn);
     }
-    /* With shuffling, the large ranges equally supply the rows that the pass still wants after the small ones. None
-     * gives fewer than `large` rows. */
+    /* Small ranges are read whole. With shuffling, the rows that the pass still needs are divided equally among the
+     * large ranges, but each gives at least `large` rows. */
     uint64_t quota = n_large && wanted > small_rows ? (wanted - small_rows) / n_large : 0;
     for (struct share *s = f->shares; s < f->shares + f->n_shares; s++)
         if (s->quota != UINT64_MAX) s->quota = quota > large && f->shuffle ? quota : large;
@@ -345,7 +345,7 @@ static enum status finish_pass(struct feed *feed, struct pass *out, struct error
         f->parts[i].position = out->n_rows;
         out->n_rows += f->shares[i].outcome.n_selected;
     }
-    /* A limit that is a share of the rows applies to the rows so far. */
+    /* If data.bad_rows is a share, it is checked against the rows read so far, since the total is not known. */
     if (st == ST_OK) st = bad_rows_check(&f->total.bad, true, err);
     TRY(team_agree(f->team, st, err));
     out->n_steps = step_shapes_steps(&f->spec.shapes, f->next.first_step, out->n_rows);
@@ -410,7 +410,8 @@ static enum status fill(struct one_pass *f, struct error *err)
     f->total.bad = d->limit;
     f->total.bad.n_good = from->n_good;
     f->total.bad.n_bad = from->n_bad;
-    f->total.has_side_rows = true; /* the side tables' bad rows were counted when the data was sampled */
+    /* The side tables' bad rows must not be added again. They were counted when the data was sampled. */
+    f->total.has_side_rows = true;
     return ST_OK;
 }
 

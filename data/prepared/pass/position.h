@@ -7,8 +7,8 @@
 
 enum { PASS_MOST_OPEN = 64 };
 
-/* The position of data.one_pass in its source. Ranges are named by their turn: their index in the order in which
- * they are read. */
+/* How far data.one_pass has read its source. The source's files are divided into ranges of bytes, and a range is
+ * named here by its *turn*: its index in the order in which they are read. */
 struct pass_position {
     uint64_t rows; /* the rows trained on so far */
     /* The bytes, rows and selected rows of the data's sample, by which passes are planned. They are stored so that a

@@ -189,7 +189,8 @@ static enum status run_round(struct sample_job *j, struct error *err)
     return st;
 }
 
-/* Whether the sample is large enough: half the wanted rows are, and after MOST_ROUNDS a single row is. */
+/* Whether the sample has enough rows. Half of SAMPLE_ROWS is enough, and after MOST_ROUNDS rounds, even a single row
+ * is. */
 static bool has_enough(uint64_t rows, size_t rounds_done)
 {
     return rows >= SAMPLE_ROWS / 2 || (rounds_done >= MOST_ROUNDS && rows > 0);
@@ -241,7 +242,7 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
     }
     if (team_self(d->spec.team)) return ST_OK;
     if (d->overrides.ranges || d->overrides.erased)
-        return ST_OK; /* this is a second sample, and the first has done what follows */
+        return ST_OK; /* a second sampling: the first has logged the notes and set the digest */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
     return digest_set(d, err);
 }
@@ -251,8 +252,8 @@ enum status dataset_sample(struct dataset *d, struct error *err)
     if (!d->counted && counters_read_earlier_rows(&d->spec.schema->settings->data)) TRY(one_pass_count(d, err));
     struct sample_job j = {.d = d, .parsers = d->counted};
     enum status st = run_rounds(&j, err);
-    /* Only training reads the files again, and needs the parsers that hold the
-     * counters. */
+    /* The parsers hold the computed counters. They are kept only for training data, whose files are parsed again
+     * after this sample. */
     if (d->spec.use != USE_TRAIN) d->counted = NULL;
     if (!d->counted) parsers_close(j.parsers);
     if (st == ST_OK) st = team_agree(d->spec.team, add_segments(d, j.segments, j.n_segments, err), err);

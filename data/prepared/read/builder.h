@@ -10,7 +10,7 @@
 #include "data/feature/batch.h"
 #include "data/prepared/read/store.h"
 
-/* Scratch memory for batches of up to max_rows rows. */
+/* One thread's scratch memory for building batches of up to max_rows rows. */
 struct builder;
 enum status builder_create(const struct record *r, size_t max_rows, struct builder **out, struct error *err) MUST_USE;
 void builder_destroy(struct builder *b);
@@ -62,8 +62,8 @@ struct batch_rows {
     size_t n_exchanged;
     const uint32_t *donor;
     const bool *only; /* [n_features] the only id features that get keys; NULL: all */
-    /* The batch is for training, so a row gets only a sample of each history without times. The sample follows from
-     * the seed, the step and the row's number. */
+    /* Whether the batch is for training. A row then gets only a random sample of the ids in each history without
+     * times. The sample depends on the seed, the step and the row's number. */
     bool trains;
     uint64_t seed;
     /* With batch_buffer_add_pool(): all items, and the catalogue indices of the step's negatives. They are borrowed

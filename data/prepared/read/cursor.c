@@ -169,7 +169,8 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
         c->walked_from = from;
         c->n_walked = n_walked;
         struct page_slice s = c->selected;
-        /* The slice is cut to the rows from `row` on, less those to skip, and to at most n. */
+        /* Narrows the page's selected rows to the wanted ones: it drops those before `row` and then `skip` more, and
+         * keeps at most n. */
         size_t first = 0;
         while (first < s.n && c->first_row + s.rows[first] < row) first++;
         n_walked += s.n - first;

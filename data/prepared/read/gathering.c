@@ -79,7 +79,8 @@ static const struct schema_feature *id_feature(const struct gathering *g, size_t
     return &s->features[s->plan->ids[id]];
 }
 
-/* The stored rows from which an id feature takes its values: the batch's own, or others if the feature is exchanged. */
+/* Returns the stored rows from which an id feature takes its values. They are the batch's own, unless the caller has
+ * asked to swap in that feature's values from other rows (batch_rows.exchanged). */
 static const uint32_t *const *records_of(const struct gathering *g, size_t id)
 {
     for (size_t i = 0; i < g->rows->n_exchanged; i++)
@@ -132,8 +133,8 @@ static struct list_reference reference_at(const uint32_t *record, size_t bound)
     return r;
 }
 
-/* Some rows of a batch with their histories. A history is several dependent cache misses away
- * from its row, so all these rows take each step together. */
+/* Histories are looked up for HISTORY_ROWS rows at a time. Getting from a row to its history takes several dependent
+ * memory loads, so each load is done for all these rows before the next, and their cache misses overlap. */
 enum { HISTORY_ROWS = 64, SAMPLED_LINES = 8 };
 struct history_rows {
     size_t n;
@@ -166,8 +167,9 @@ ALWAYS_INLINE void prefetch_histories(const struct history_rows *h, size_t most_
     }
 }
 
-/* Prefetches the keys of all ids if the batch has more ids than the keys have cache lines, and so reads most of
- * those lines. They come several times faster in order than one miss at a time. */
+/* Prefetches the whole table of the ids' keys, if it fits into the processor's cache and the batch will read most of
+ * it anyway. That is so if the batch has more ids than the table has cache lines. Reading in order is several times
+ * faster than one miss at a time. */
 ALWAYS_INLINE void prefetch_keys(const struct counter_histories *c, size_t occurrences)
 {
     enum { LINE = 64, CACHED = 1 << 20 }; /* bytes */

@@ -11,8 +11,9 @@ struct gathering {
     const struct record *record;
     const uint32_t **own, **donors; /* [rows->n] the batch's rows, and those that supply its exchanged features */
     size_t capacity;
-    /* The words of a stored row whose keys are copied in `strip`, one column after another for all rows of the
-     * batch. */
+    /* `strip` caches the keys of a few neighbouring id features for all rows of the batch, one feature after
+     * another, so that each stored row is fetched once for all of them. `strip_words` are the words of a stored row
+     * that it has. */
     struct range strip_words;
     uint64_t *strip;
 };

@@ -77,7 +77,7 @@ enum status kept_values(struct kept_reader *r, const char *const *columns, size_
 
 size_t dataset_skipped(const struct dataset *d)
 {
-    /* The entry after the last segment has the totals. */
+    /* d->segments has an extra entry at its end, whose first bad row is the total number of bad rows. */
     return d->segments[d->n_segments].first_skipped;
 }
 

@@ -15,8 +15,8 @@
 #include "data/prepared/read/survey.h"
 
 enum { SAMPLED_ROWS = 1 << 18 };
-/* If the time limit of newest() would divide a list of rows, the resolved condition names that list, to keep it
- * whole. It names at most so many. */
+/* The rows of one list, such as a request, may lie on both sides of the time limit that newest() finds. The
+ * resulting condition then names that list, to keep it on one side. It names at most so many lists. */
 enum { MOST_NAMED_LISTS = 200 };
 #define LIST_KEY "abs(hash(%.*s) %% 1000000000000)"
 #define TEXT(t) (int)(t).n, (t).s
@@ -31,8 +31,8 @@ struct resolver {
     struct dataset_spec spec;
     struct dataset *rows; /* the rows among which newest() takes its share */
     const struct text_cfg *where;
-    /* The time expression whose values were collected, or NULL until they are. The training and the test condition
-     * ask for the same times. */
+    /* The expression whose values are in `times`, or NULL before they are collected. They are reused, because the
+     * conditions for training and test rows need the same times. */
     const char *time;
     struct sorted times;
     struct arena arena;
@@ -48,7 +48,9 @@ enum { MARKED_TASKS = 64 };
 
 struct collection {
     struct text_cfg text;
-    uint64_t one_in;      /* takes one row in so many; 0: each value that differs from the one before */
+    /* Collects the value of one row in so many. With 0, it collects every row's value, but skips one that equals the
+     * previous row's. */
+    uint64_t one_in;
     struct buffer values; /* an array of struct row_value */
 };
 
@@ -157,8 +159,9 @@ static double find_limit(struct sorted times, double share)
     return limit;
 }
 
-/* Moves the time limit to the middle of a task's labels if too many of them are newer than it, as for an added task.
- * The task is then both learnt and tested. */
+/* Moves the split's time limit later if nearly all of a task's labels are newer than it, as for a task whose label
+ * was added lately. The limit then divides that task's labels in half, so that the task has both training and test
+ * rows. */
 static enum status leave_labels_to_learn(struct resolver *r, struct sorted times, double share, double *limit,
                                          struct error *err)
 {
@@ -183,8 +186,9 @@ static enum status leave_labels_to_learn(struct resolver *r, struct sorted times
     return ST_OK;
 }
 
-/* Assigns the lists of rows that have rows on both sides of the time limit to the older side. To find them, each row
- * gets twice its list's key, plus 1 if it is newer, so such a list has two neighbouring values. */
+/* Finds the lists of rows, such as requests, that lie on both sides of the time limit, and appends a condition that
+ * puts them on the older side. To find them, it sorts a number for each row: twice its list's key, plus 1 if the row
+ * is newer. A divided list then has two consecutive numbers. */
 static enum status keep_lists_whole(struct resolver *r, struct text list, const char *is_newer, struct buffer *out,
                                     struct error *err)
 {
@@ -196,7 +200,8 @@ static enum status keep_lists_whole(struct resolver *r, struct text list, const 
     for (size_t i = 1; i < sides.n; i++)
         if (sides.v[i].value == sides.v[i - 1].value + 1 && fmod(sides.v[i].value, 2) == 1)
             sides.v[n++].value = sides.v[i - 1].value / 2;
-    /* If no list lies wholly after the time limit, keeping lists whole would leave no newer row. */
+    /* The lists stay divided if they are too many to name, or if moving them to the older side would leave no newer
+     * row. */
     const bool are_torn = n > MOST_NAMED_LISTS || (n && n == n_newer);
     if (are_torn && !team_self(r->spec.team) && r->where == &r->settings->data.eval.where)
         log_line(LOG_WARN, "data",
@@ -299,8 +304,9 @@ static enum status resolve(struct resolver *r, struct text_cfg *where, struct er
     return st;
 }
 
-/* Makes data.train.where pass the rows on both sides of its time limit. The calls of newest() stay in the text
- * without being evaluated, so that the prepared rows keep their columns. */
+/* Rewrites data.train.where so that it passes the rows on both sides of its time limit, among which that limit is to
+ * be found. The calls of newest() stay in the text, in a branch that is never taken, so that the prepared rows still
+ * keep the columns that they read. */
 static enum status widen_training_rows(struct resolver *r, struct error *err)
 {
     struct text_cfg *where = &r->settings->data.train.where;
@@ -334,7 +340,8 @@ static enum status resolve_all(struct resolver *r, struct error *err)
     struct data_cfg *data = &r->settings->data;
     TRY(widen_training_rows(r, err));
     TRY(open_rows(r, err));
-    /* The order of resolving matters, because the rows in r->rows are those that data.train.where selects. */
+    /* The order matters. r->rows holds the rows that data.train.where selects, so resolving that changes them. The
+     * test data's limit is found before that, and that of data.valid.where after it. */
     TRY(resolve(r, &data->eval.where, err));
     TRY(resolve(r, &data->valid.source.where, err));
     TRY(resolve(r, &data->train.where, err));
@@ -351,7 +358,8 @@ enum status newest_resolve(const struct dataset_spec *spec, bool again, struct e
     if (!has_call(s, &data->train.where, again) && !has_call(s, &data->eval.where, again) &&
         !has_call(s, &data->valid.where, again) && !has_call(s, &data->valid.source.where, again))
         return ST_OK;
-    /* A source without newest() needs no training files, so it can be scored when they are gone. */
+    /* Nothing is resolved for a test source whose `where` has no newest(). That would read the training files, and
+     * scoring must work when they are gone. */
     if (!again && spec->source != &data->train && !has_call(s, &spec->source->where, false)) return ST_OK;
     struct resolver r = {.settings = s, .spec = *spec};
     r.spec.source = &data->train;

@@ -55,8 +55,9 @@ static void take_warning(struct selection *s, struct unpacker *u)
     if (!s->warning[0]) snprintf(s->warning, sizeof s->warning, "%s", warning);
 }
 
-/* Adds one of a segment's bitmaps of rows to the blocks' counts, a word at a time but never across the end of a
- * block. Each entry of d->before has the count of one block until count_selected() adds these up. */
+/* Counts the set bits of one of a segment's bitmaps of rows, separately for each block of rows. `kind` 0 is the
+ * bitmap of the selected rows, which is added to d->before, and 1 + t that of task t's positive rows. d->before has
+ * plain counts until count_selected() turns them into running totals. */
 static void count_bits(struct dataset *d, size_t segment, size_t kind, struct unpacker *u)
 {
     uint64_t first = d->segments[segment].first_row, n = d->segments[segment].n_rows;
@@ -129,8 +130,8 @@ static enum status count_selected(struct dataset *d, struct buffer *message, str
     return ST_OK;
 }
 
-/* Whether the training rows may fill several shuffle windows. The batch and the lanes are not known yet, but
- * rounding to whole batches at most halves a window. */
+/* Whether the training rows may need more than one shuffle window. The window's exact size is not known yet, since
+ * it is rounded to whole batches, but that at most halves it. */
 static bool may_fill_windows(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

@@ -28,8 +28,9 @@ struct store_block {
 /* A page's column with transformed values, and the words of a stored row to which they go. */
 struct field {
     struct column column;
-    size_t at,
-        words; /* more than KEY_WORDS words: a vector or, in a page without dictionaries, several columns of keys */
+    /* The first word of the value in a stored row, and its number of words. It has more than KEY_WORDS if it is a
+     * vector or, in a page without dictionaries, the keys of several neighbouring columns. */
+    size_t at, words;
 };
 
 /* A cached result of transforming one number of a column. */

@@ -335,8 +335,9 @@ enum status catalogue_merge(struct catalogue *to, const struct catalogue *from, 
     return merge_except(to, from, how, NULL, NULL, err);
 }
 
-/* Merges a catalogue of unlearnt rows, `rest`, into `to`. Latest rows that both have count once, since `rest` may
- * have rows that were learnt, or that the other such catalogue has too. */
+/* Merges `rest`, a catalogue of rows that training left out, into `to`. A row that is among the latest positive rows
+ * of both counts once. That happens because `rest` may share rows with an earlier training, or with the other such
+ * catalogue. */
 static enum status take_rest(struct catalogue *to, const struct catalogue *rest, struct error *err)
 {
     struct latest_rows learnt = to->latest;

@@ -103,7 +103,7 @@ enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column,
 struct catalogue_merging {
     bool adds_items; /* else the items that `to` lacks are ignored */
     bool keeps_steps;
-    uint64_t step; /* unless keeps_steps, all items of `from` get this as their catalogue_step() */
+    uint64_t step; /* the training step recorded as each merged item's last, unless keeps_steps */
 };
 /* Merges a catalogue of later rows into `to`: adds its items' counts and its latest positive rows, and takes the
  * items' column values unless `to` has later ones. Columns are matched by name. The catalogues of unlearnt rows in
@@ -111,8 +111,9 @@ struct catalogue_merging {
 enum status catalogue_merge(struct catalogue *to, const struct catalogue *from, struct catalogue_merging how,
                             struct error *err) MUST_USE;
 
-/* Copies a catalogue, and merges its catalogues of unlearnt rows up to `last` into the copy, as far as they have the
- * same items. */
+/* Copies a catalogue, and adds what the rows that were not trained on tell of its items: later column values, and
+ * counts. It merges the catalogues of those rows (enum rest_kind) up to and including `last`, but adds no new items
+ * from them. */
 enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last, struct catalogue **out,
                                  struct error *err) MUST_USE;
 
@@ -121,9 +122,9 @@ enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
 typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place);
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
 
-/* Forgets which of the latest rows were those of some users, also in the catalogues of unlearnt rows. Their rows
- * that did not count for popularity (latest_users.h) are subtracted from the items' counts, since nothing would mark
- * them any more. `user` is hash_id() of an id. */
+/* Removes some users from the catalogue's list of who had the latest positive rows, also in the catalogues of
+ * unlearnt rows. That list tells which rows do not count for popularity, such as a user's repeats (latest_users.h).
+ * So those rows of these users are subtracted from the items' counts for good. `user` is hash_id() of an id. */
 typedef bool catalogue_user_leaves(void *arg, uint64_t user);
 enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves, void *arg,
                                    struct error *err) MUST_USE;

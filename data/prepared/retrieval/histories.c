@@ -197,8 +197,9 @@ static enum status set_moment(struct group_history *g, size_t j, double moment, 
     return ST_OK;
 }
 
-/* The earlier of two moments at which an item was seen (histories.h). MOMENT_LEFT_OUT counts as earlier than
- * MOMENT_EVAL, so that pair gives MOMENT_VALID. */
+/* Returns the earlier of two moments since which an item counts as seen (histories.h). An item of a left-out row is
+ * seen by all test rows, although MOMENT_LEFT_OUT is the larger number. So together with MOMENT_EVAL it gives
+ * MOMENT_VALID, the moment before the test rows. */
 static double earlier_moment(double a, double b)
 {
     bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;
@@ -330,8 +331,8 @@ enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct 
     return st;
 }
 
-/* Sets the training step of a group's or id's last row to `now` if it is 0 or in the future, and lowers *oldest to
- * it. A hot start that counts its steps anew inherits steps of the future. */
+/* *step is the training step of a group's or an id's last row. Sets it to `now` if it is not set yet or lies in the
+ * future, and lowers *oldest to it. Steps lie in the future after a hot start that counts from 0 again. */
 static void stamp(uint64_t *step, uint64_t now, uint64_t *oldest)
 {
     if (*step == 0 || *step > now) *step = now;
@@ -363,8 +364,8 @@ enum status histories_expire(struct counter_histories *c, struct histories_expir
         idle.id_leaves = id_is_idle;
         for (size_t i = 0; i < c->ids.n; i++) stamp(&c->id_steps[i], steps.now, &oldest);
     }
-    /* Nothing is removed without new rows: the group that changed last must stay, or histories_next_turn() would go
-     * back. */
+    /* Nothing is removed after a pass without new rows, because the group that changed last might go. The next
+     * merge's serial number (histories_next_turn()) follows from that group's, and must never decrease. */
     if (!has_new_rows || oldest >= steps.overdue) return ST_OK;
     return histories_remove(c, &idle, err);
 }
@@ -501,8 +502,8 @@ static uint64_t unpack_step(struct merging *m)
     return m->turn == HISTORIES_OWN_TURNS ? step : 0;
 }
 
-/* Computes a group's key for this counter. A key includes its counter's name, and the stored key may
- * belong to another counter. */
+/* Computes a group's key in this counter from the hashes of its `of` values. A stored key cannot be reused, because
+ * keys include the counter's name, and the histories may come from another counter. */
 static uint64_t key_for_counter(const struct counter_cfg *cfg, const uint64_t *parts)
 {
     uint64_t key = counter_key_begin(cfg->name);

@@ -22,13 +22,14 @@
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of histories_pack(). */
 #define HISTORIES_ARRAY "histories"
 
-/* A *moment* tells since when a user has seen an item. That of a learnt row is before all times, since a bundle of
- * the model knows that row. The moment of any other row is its time, or else one of the last four constants. */
+/* A *moment* is the time from which an item counts as seen by a user, so that an evaluated row does not see its own
+ * future. An item of a learnt row counts as seen before all times, since a bundle of the model knows that row. For
+ * any other row, the moment is its time. If it has none, it is one of the four constants below, by the row's use. */
 #define MOMENT_LEARNT (-(double)INFINITY)
 #define MOMENT_VALID 1e300
 #define MOMENT_EVAL 2e300
-/* An item from a row with MOMENT_LEFT_OUT or MOMENT_UNUSED counts as seen at all times, except by that row itself if
- * it is evaluated later. */
+/* An item from a row with one of the next two moments counts as seen at all times. The exception is when that very
+ * row is evaluated later: it must not hide its own item. */
 #define MOMENT_LEFT_OUT 3e300            /* neither training, validation nor testing selects the row */
 #define MOMENT_UNUSED ((double)INFINITY) /* training has not selected the row, but data.eval may */
 
@@ -44,9 +45,9 @@ struct group_history {
 /* The histories of all groups of one counter. */
 struct counter_histories {
     const struct counter_cfg *cfg;
-    uint64_t earlier_definition; /* the definition of the counter that a hot start continues, or 0 */
-    bool is_restarted;           /* histories_merge() skips this counter while a hot start merges the earlier run's */
-    struct text_set ids;         /* the distinct ids; a history holds their indices, or *codes* */
+    uint64_t earlier_definition; /* counter_definition() of the older counter whose histories this continues, or 0 */
+    bool is_restarted;   /* the counter begins anew, so merging skips the histories of a hot start's checkpoint */
+    struct text_set ids; /* the distinct ids; a history holds their indices, or *codes* */
     /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
     struct id_keys {
         uint64_t hash, number;
@@ -61,9 +62,9 @@ struct counter_histories {
     struct key_set pairs;
     uint32_t *pair_places;
     size_t max_pair_places;
-    /* The changes since histories_restart_changes(): the groups whose `turn` is at least `changed_since` have
-     * changed, and those in `forgotten` have been removed or have lost ids. Before the first call, changed_since is
-     * 0, and `forgotten` is empty. */
+    /* What has changed since histories_restart_changes(). A group has changed if the serial number of its last merge
+     * (`turn`) is at least `changed_since`. The groups in `forgotten` have been removed or have lost ids. Before the
+     * first call, changed_since is 0, and `forgotten` is empty. */
     uint64_t changed_since;
     struct key_set forgotten;
 };
@@ -122,9 +123,9 @@ enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct 
 struct histories_expiry {
     uint64_t now, expired, overdue;
 };
-/* Removes the groups whose last row came before the step `expired`, and such ids from everybody's seen items.
- * Removing copies all that remains, so it waits until some group or id is older than `overdue`. Call it after each
- * pass, whose groups and ids get the step `now`. */
+/* Removes the groups that have had no row since the training step steps.expired. Ids that no row has had since then
+ * are removed from everybody's seen items. Removing copies all that remains, so it is put off until some group or id
+ * is older than steps.overdue. Call it after each pass; the groups and ids of that pass get the step steps.now. */
 enum status histories_expire(struct counter_histories *c, struct histories_expiry steps, struct error *err) MUST_USE;
 /* The serial number (`turn`) with which to merge the next rows. It is above those of all groups. */
 uint64_t histories_next_turn(const struct histories *h);
@@ -136,9 +137,11 @@ void histories_restart_changes(struct histories *h);
 /* Appends the bytes of all histories. Equal histories give equal bytes, which have only the ids that some group
  * holds. */
 void histories_pack(const struct histories *h, struct buffer *out);
-/* Whether packed histories have the first format, whose seen items are only those of the longest list. */
+/* Whether packed histories have the oldest format. That stores no separate seen items, only the items of the longest
+ * list counter. */
 bool histories_are_released(struct text bytes);
-/* The `turn` to give histories_merge() so that the groups keep the `turn` and `step` with which they were packed. */
+/* A value for the `turn` of histories_merge() that restores stored histories: each group keeps the serial number and
+ * the training step of its last change, as they were packed. */
 #define HISTORIES_OWN_TURNS UINT64_MAX
 /* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
  * changed are ignored. ST_DATA if the bytes are damaged. */

@@ -102,8 +102,8 @@ struct user_items {
     uint32_t *n_items; /* [users.n] */
 };
 
-/* Counts in `surplus` all but a user's latest row of each item, which alone counts for popularity, and counts each
- * user's items. Returns false if memory is short. */
+/* A user counts only once for an item's popularity, with the latest row. This writes the number of each entry's
+ * other rows to `surplus`, and counts each user's distinct items. Returns false if memory is short. */
 static bool find_repeats(const struct latest_users *l, struct user_items *u, uint32_t *surplus)
 {
     for (size_t i = 0; i < l->n; i++) {

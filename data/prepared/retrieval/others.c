@@ -34,9 +34,9 @@ static size_t below(uint64_t random, size_t n)
     return (size_t)((random >> 32) * n >> 32);
 }
 
-/* Writes a random sample of n ids from a group's history. The history is rotated by a random distance and cut into n
- * + 1 stretches, each of which offers one id. So the ids are distinct, and all are equally likely. The last stretch
- * is needed only if another has offered the row's own value. */
+/* Writes a random sample of n ids from a group's history, without the row's own id. The history is rotated by a
+ * random distance and cut into n + 1 stretches, and one id is drawn from each. So the ids are distinct, and all are
+ * equally likely. The last stretch is a spare, used only if another has given the row's own id. */
 static void write_sample(const struct others *o, const struct group_history *g, struct list_reference row,
                          uint64_t random, uint64_t *keys)
 {

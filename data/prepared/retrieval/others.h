@@ -1,4 +1,5 @@
-/* The ids that a row gets from a list without times (histories.h). */
+/* Gives a row the value of a history without times (histories.h): the ids of the other rows of its group, such as
+ * the user's other items. */
 #ifndef MTPS_DATA_PREPARED_RETRIEVAL_OTHERS_H
 #define MTPS_DATA_PREPARED_RETRIEVAL_OTHERS_H
 
@@ -9,8 +10,8 @@
 struct others {
     const struct counter_histories *histories;
     const struct feature_cfg *feature;
-    /* Whether a row gets a sample of its group's history that lacks its own value, as a training row does. Any other
-     * row gets the whole history. */
+    /* Whether a row gets a random sample of its group's history, without the row's own id. That is so in training.
+     * Otherwise a row gets the whole history. */
     bool samples;
 };
 

@@ -1,8 +1,9 @@
-/* Ages are counted in rows, not in seconds. A quiet night then forgets little, and a few wrong times shift the ages
- * by only a few rows.
+/* Computes the items' popularity from positive rows whose weights decay with age. A row's age is the number of later
+ * rows, not of seconds. So little is forgotten during a quiet night, and a few wrong times shift the ages by only a
+ * few rows.
  *
- * The decaying weights and the search for their half-life serve both the list of popular items and the trends. These
- * differ in how a forecast is judged: the list needs only the first few items, while every item has a trend. */
+ * The list of popular items and the items' trends each search for their own half-life. They judge a forecast
+ * differently, because the list needs only the top few items to be right, while every item has a trend. */
 #include "data/prepared/retrieval/popularity.h"
 
 #include <assert.h>
@@ -17,10 +18,10 @@
 
 enum {
     SHORTEST_HALF_LIFE = 32, /* rows */
-    MOST_HALVINGS = 20,      /* of the rows' weights between one time and the next */
+    MOST_HALVINGS = 20,      /* from one timestamp to the next, older weights halve at most so often */
     FORECAST_ROWS = 16384,   /* the newest rows, on which a forecast of the popular items is judged */
-    /* The forecast of the popular items for a row does not know so many rows just before it, which are often those
-     * of the same visit. */
+    /* When a half-life is tested, the forecast for a row ignores so many rows just before it. Those are often of the
+     * same visit, which a served list would not know. */
     FORECAST_LAG = 64,
     FEWEST_JUDGES = 100, /* the fewest rows by which trends are judged */
     FEWEST_TICKS = 4096  /* distinct times that show a clock, if the times are no dates */
@@ -29,8 +30,9 @@ enum {
 /* Each row adds this weight, so that old rows still order the items that have no newer ones. */
 static const double LEAST_WEIGHT = 1e-6;
 static const double JUDGED_SHARE = 0.1; /* the share of the rows, the latest, by which trends are judged */
-static const double SLOWEST_PACE =
-    0.25; /* times are no clock if the newest rows come at less than this share of the mean pace */
+/* The rows' times are taken for positions, and not for clock times, if the newest rows come at less than this share of
+ * the mean rate of all rows. */
+static const double SLOWEST_PACE = 0.25;
 /* The least gain in log-likelihood for which trends are used, in nats for each row. A smaller one would only add
  * noise to the biases. */
 static const double LEAST_GAIN = 0.005;
@@ -47,7 +49,7 @@ struct fading {
     double n_taken;       /* rows that have been weighed */
     double unit;          /* the weight of the row that was weighed last */
     double sum, squares;  /* of the weights */
-    double growth_of_one; /* the factor by which `unit` grows at a time with one row */
+    double growth_of_one; /* the factor by which `unit` grows for each row: 2^(1 / half_life) */
 };
 
 /* A catalogue's counts and latest positive rows, without a user's repeats of an item and without crawlers. */
@@ -55,7 +57,7 @@ struct popularity {
     struct latest_rows latest; /* the arena owns its entries */
     double n_rows;             /* in `latest` */
     size_t n_items;
-    double *counts; /* [n_items] all rows, or those that a forecast may know */
+    double *counts; /* [n_items] each item's positive rows; while judging a forecast, only the older ones */
     struct fading fading;
     struct arena arena;
 };
@@ -203,8 +205,9 @@ static struct forecast weigh_by_best(struct popularity *p, judge_fn *judge, unsi
 
 /* ---- popular lately ---- */
 
-/* Scores the items' shares of the weight as forecasts of the newest rows, by the quadratic score. Unlike the
- * likelihood, that depends most on the frequent items, which a list of popular items shows. */
+/* Scores how well the items' shares of the decayed weights predict the items of the newest rows. It uses the
+ * quadratic (Brier) score. Unlike the likelihood, that depends mostly on the frequent items, which are those that a
+ * list of popular items shows. */
 static struct forecast judge_list(struct popularity *p)
 {
     struct fading *f = &p->fading;
@@ -257,8 +260,9 @@ static double ratio_of(const struct popularity *p, size_t item, double total, do
     return (p->fading.weights[item] + smoothing) / (expected + smoothing);
 }
 
-/* By how much the items' trends raise the mean log-likelihood of the newest rows, which p->fading has not weighed.
- * The items that are new in those rows have no forecast either way. */
+/* Returns by how much the items' trends improve the forecast of the newest rows, as mean log-likelihood, over the
+ * all-time counts alone. Those rows are held out: p->fading does not include them. Rows of items that first occur
+ * among them are ignored. */
 static double gain_of(const struct popularity *p, double smoothing)
 {
     double total = all_rows(p), forecast = 0, sum = 0, n_rows = 0;
@@ -297,9 +301,9 @@ static double time_of_rows(const struct latest_rows *l, double n_rows)
     return l->v[0].time - l->v[end < l->n ? end : l->n - 1].time;
 }
 
-/* Whether the rows' times are those of a clock, and not positions such as a user's third event. A position mostly
- * has few values. If a few users have very many events, its last values come at a pace that would never have given
- * all the rows. */
+/* Whether the rows' times are real clock times, and not positions such as "a user's third event". Dates always are.
+ * Small numbers are if they have many distinct values, and the rows at the latest ones are not sparse. The highest
+ * positions are sparse, because only a few users have so many events. */
 static bool is_clock(const struct catalogue *c)
 {
     const struct latest_rows *l = catalogue_view_latest(c);

@@ -1,8 +1,9 @@
-/* How popular the items of a catalogue are: ever, lately, and the one against the other.
+/* Measures the popularity of a catalogue's items: over all time, recently, and as a trend, which compares the two.
  *
- * All three count the positive rows without the surplus ones (latest_users.h), so no single user
- * makes an item popular. A row's weight halves every so many later rows. That half-life is the one
- * that would have forecast the newest rows best: minutes on a news site, months where tastes last.
+ * All three count the positive rows, without a user's repeats of an item and without crawlers (latest_users.h), so
+ * no single user makes an item popular. For recent popularity, a row's weight halves every so many later rows. That
+ * half-life is chosen as the one that would have forecast the newest rows best: minutes on a news site, months where
+ * tastes last.
  *
  * Each function fills an array of catalogue_size() values. */
 #ifndef MTPS_DATA_PREPARED_RETRIEVAL_POPULARITY_H

@@ -243,7 +243,8 @@ enum status filter_open(const struct layout *l, const struct source_cfg *source,
     TRY(open_part(out, l, &source->where, "where", &out->where, err));
     if (is_always_true(&out->where)) row_expr_close(&out->where);
     if (use == USE_TRAIN) filter_drop_negatives(out, s);
-    /* data.valid without files of its own divides the training files between training and validation. */
+    /* If data.valid names no files of its own, its rows are taken out of the training files. The filter must then
+     * keep only one side of that split. */
     bool splits_training = v->given && !v->source.files.n;
     bool reads_training = use == USE_TRAIN || use == USE_VALID;
     if (!splits_training || !reads_training) return ST_OK;

@@ -27,7 +27,8 @@ struct row_expr {
     const struct page *page;
     struct unix_times *unix_times; /* evaluates a whole page of Unix times at once; or NULL */
     const double *results;         /* the result for each dictionary code; NULL unless the page has only Unix times */
-    /* `results` and `parsed` are made when a row of the page first needs them. */
+    /* Whether `results` has been tried, and `parsed` has been filled, for the current page. Each is done only when a
+     * row first needs it. */
     bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
     char text[ROW_EXPR_TEXT];
@@ -69,7 +70,7 @@ struct filter {
     const struct negatives_cfg *negatives; /* NULL: all negative rows are kept */
     struct rng negatives_rng;
     struct row_overrides overrides;
-    struct source_hash hash; /* of all that decides the selection */
+    struct source_hash hash; /* a hash of everything that decides which rows are selected */
     uint32_t rows[PAGE_ROWS];
 };
 

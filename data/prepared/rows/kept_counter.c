@@ -1,4 +1,5 @@
-/* Hands the kept columns of a row to a reader of one counter. */
+/* Reads a list counter's group and value from a prepared row, by passing the row's stored raw texts to the counter's
+ * own reader. */
 #include "data/prepared/rows/kept_counter.h"
 
 #include <stdio.h>

@@ -75,8 +75,8 @@ static enum status add_filters(struct choice *c, const struct data_cfg *d, const
     TRY(add_filter(c, &source->where, err));
     if (source == &d->train && !c->is_followed && !d->one_pass) TRY(add_holdout(c, d, err));
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        /* newest() finds its time limit in the training rows, so these keep the columns of another source's `where`
-         * that calls it. */
+        /* The training rows also keep the columns of any other source's `where` that calls newest(), because its
+         * time limit is found among the training rows. */
         const char *where = all[i]->where.text;
         const bool gives_limit = source == &d->train && where && strstr(where, "newest");
         if (all[i] == source || !(gives_limit || layout_shares_filters(source, all[i]))) continue;
@@ -117,8 +117,8 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
     return ST_OK;
 }
 
-/* Keeps a raw column, if the source has it, and marks it to be kept also when rows are copied to a smaller page.
- * Rows that lack it can still be scored, so it is missed only when it is read. */
+/* Keeps a raw column's text, also when rows are copied to a smaller page (`stays`). A source that lacks the column
+ * is no error here, since its rows can still be scored. The error comes only when something reads the column. */
 static enum status add_staying(struct choice *c, const char *name, struct error *err)
 {
     for (size_t i = 0; name && i < c->columns.n; i++)
@@ -140,8 +140,9 @@ static enum status add_history(struct choice *c, const struct data_cfg *data, si
     return st;
 }
 
-/* Keeps the item's columns and data.user for the catalogue, which reads its side tables itself. In a followed job it
- * does so only when they change, so there a row also keeps its item's joined values. */
+/* Keeps the raw columns that the catalogue needs: the item's columns and data.user. Columns from side tables are not
+ * kept, because the catalogue reads those tables itself. A followed job keeps them too, since there it reads the
+ * tables only when they change. */
 static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
 {
     struct item_columns item;
@@ -153,9 +154,9 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
     return add_staying(c, s->settings->data.user.text, err);
 }
 
-/* Keeps the log's columns for which the rows are checked to tell whether they belong to the user or the item
- * (worker/checks/column_roles.h), unless a feature gives their values, as it does for most. The time is not kept: it
- * has a new value in each row, and is known to be no item's. */
+/* Keeps the raw columns that worker/checks/column_roles.h examines to tell whether they belong to the user or to the
+ * item. Most need not be kept, because a feature has their values unchanged. The time is left out too: it has a new
+ * value in each row, and is known not to belong to the item. */
 static enum status add_checked(struct choice *c, const struct schema *s, struct error *err)
 {
     const char *time = s->settings->data.time.text;
@@ -216,8 +217,9 @@ static enum status add_staying_of_main_rows(struct choice *c, const char *name, 
     return ST_OK;
 }
 
-/* Keeps the rows' times, which the record of learnt rows needs, and the columns that may name the shown item, for
- * comparing the model with the items' recent rates. */
+/* Keeps two kinds of raw columns: those of the rows' times, which the record of learnt rows needs, and those that
+ * may name the shown item. The latter let evaluation compare the model with a baseline, each item's recent rate of
+ * positives. */
 static enum status add_shown(struct choice *c, const struct schema *s, const struct source_cfg *source,
                              struct error *err)
 {

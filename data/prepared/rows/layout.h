@@ -23,7 +23,7 @@ struct kept_column {
     bool as_written;
     const char *name;
     bool as_number; /* a filter reads the column as a number, so other texts make a row bad */
-    bool strict;    /* even yes, no and times make a row bad */
+    bool strict;    /* with as_number: even yes, no and times, which usually pass, make a row bad */
     bool stays;     /* a catalogue or a history reads the column, so page_write_slice() keeps it */
 };
 
@@ -44,7 +44,7 @@ struct keep_request {
     const char *const *names;
     size_t n;
     const char *option; /* the option that asks for the columns, such as "--keep" */
-    size_t n_shown;     /* so many of the first names also keep their texts as the file spells them */
+    size_t n_shown;     /* the first n_shown columns also keep the file's own spelling of numbers and dates */
 };
 
 /* Reads the source's header, and packs the list of the raw columns whose texts its prepared rows keep. These cover
@@ -70,8 +70,9 @@ size_t layout_kept(const struct layout *l, const char *name);
 /* The first column of a feature in a page of prepared rows; for a list, the column of its items. */
 size_t layout_column(const struct layout *l, size_t feature);
 
-/* Whether the ranking tasks get metrics under each named score, for which every row keeps the scores' input columns.
- * A feed whose score blends counts is judged by its recommended lists, and is spared that cost. */
+/* Whether the ranking tasks get metrics under each named score, for which every row must keep the scores' input
+ * columns. That needs data.group. A retrieval model with retrieve.candidates is spared that cost, since it is judged
+ * by the lists that it recommends. */
 bool layout_measures_named_scores(const struct settings *s);
 
 /* The ST_USAGE for a column that the data lacks. `reader` is the key or the option that names it. */

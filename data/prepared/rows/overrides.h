@@ -23,8 +23,8 @@ struct row_overrides {
         uint64_t row, number;
     } * starts; /* [n_starts] sorted by row */
     size_t n_starts;
-    /* The time spans whose rows data.one_pass excludes, in place of `excluded`. Rows without a time are excluded
-     * through `ranges`. */
+    /* The time spans whose rows are left out with data.one_pass. Its rows are not parsed in advance, so it cannot
+     * use the bitmap `excluded`. Rows without a time are left out through `ranges`. */
     struct excluded_times {
         double first, last;
     } * times; /* [n_times] ascending and disjoint */

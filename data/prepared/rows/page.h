@@ -119,7 +119,7 @@ struct page_writer {
     struct item_column *lists; /* [M] */
     struct text_column *texts; /* [n_kept] */
     uint32_t skipped[PAGE_ROWS];
-    size_t n_skipped, extra_bytes; /* the bytes of items and texts */
+    size_t n_skipped, extra_bytes; /* the page's bad rows; the bytes of its list items and texts */
     struct page_dictionary *dictionary;
     struct arena arena;
 };

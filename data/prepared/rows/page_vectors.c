@@ -4,7 +4,9 @@
 #include "common/math/transpose.h"
 #include "data/prepared/rows/page_format.h"
 
-enum { LEAST_WIDTH = 32 }; /* a shorter vector is not worth a separate read from the segment's file */
+/* Only vectors of at least so many numbers are stored once for all rows that share them. A shorter one is not worth
+ * the extra read from the cache file. */
+enum { LEAST_WIDTH = 32 };
 
 bool page_vectors_apply(const struct feature_plan *p)
 {

@@ -24,7 +24,7 @@ enum { WHY_BYTES = 256 };
 struct feature_group {
     size_t *features, n;
     _Atomic(const void *) *known; /* [n_known] the packed feature values of each row of the side table, or NULL */
-    size_t n_known;               /* the last entry stands for rows without a match */
+    size_t n_known;               /* the side table's rows, plus one entry for log rows that have no match */
 };
 
 struct parsers {
@@ -59,7 +59,7 @@ struct parser {
     size_t n_deferred_rows;   /* the page's last rows, whose block of expressions is not evaluated yet */
     struct arena arena;
     struct feature_keys list;
-    struct kept_counter *untimed; /* [n_multi] open for the lists without times */
+    struct kept_counter *untimed; /* [n_multi] a reader for each list feature that is a history without times */
     struct page_writer writer;
     struct buffer bytes, side_values, kept_list;
     struct page page;
@@ -74,8 +74,8 @@ struct parser {
 
 /* ---- shared by all parsers ---- */
 
-/* Whether the source is for training. A followed log reads a copy of data.train, so any but data.eval and data.valid
- * is. */
+/* Whether the source is the training data. A followed job parses a copy of data.train, so the pointer cannot be
+ * compared with that. Anything but data.eval and data.valid counts. */
 static bool is_training_source(const struct parsers *all)
 {
     const struct data_cfg *data = &all->layout->schema->settings->data;
@@ -489,8 +489,9 @@ static enum status set_plain(struct parser *p, const struct plain_row *row, stru
     for (size_t i = 0; i < runs->n_other_columns; i++) plain_row_set_field(row, runs->other_columns[i]);
     const bool *is_put_off = put_off(p, row->fields);
     for (const struct run *r = runs->v; r < runs->v + runs->n; r++) {
-        /* `left` has a bit for each feature of `r` that is not parsed straight from the line, and needs
-         * compute_feature(). A RUN_OTHER is a single such feature. */
+        /* `r` is a run of neighbouring features of one kind, which are parsed together straight from the line.
+         * `left` gets a bit for each of them that needs the general compute_feature() instead. A RUN_OTHER is a
+         * single such feature. */
         uint32_t left = 1;
         if (is_put_off[r->first]) continue;
         if (r->kind == RUN_KEYS)
@@ -641,7 +642,8 @@ static enum status set_up(struct parser *p, const char *path, const struct raw_r
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
     TRY(raw_take_range(p->raw, path, range, err));
     p->starts_file = !range->begin;
-    /* Ranges after a file's first check only some of their values for warnings about misreading (feature_notes.c). */
+    /* The first values of a column are all checked for being misread, and later ones only in part (feature_notes.c).
+     * A range that does not begin its file counts as later from the start. */
     if (p->starts_file || !p->scratch->notes) return ST_OK;
     for (size_t c = 0; c < l->schema->plan->n_columns; c++) p->scratch->notes[c].seen = UINT16_MAX;
     return ST_OK;

@@ -37,8 +37,8 @@ static struct text_cfg time_of(const struct schema *s)
     const struct data_cfg *data = &s->settings->data;
     const struct text_cfg *clock = seen_clock(data);
     if (clock) return *clock;
-    /* If data.group is a feature, it is probably the user. Guessing a time column is then not worth the bytes of
-     * keeping it. */
+    /* Without a configured time, the column that a feature takes the hour of is used. That is skipped if data.group
+     * is a feature, and so probably the user and not a request: the guess is then not worth storing the column. */
     if (column_plain_feature(s, data->group.text) != SIZE_MAX) return (struct text_cfg){0};
     return (struct text_cfg){column_of_hour(s), data->group.at, &data->values};
 }

@@ -18,7 +18,9 @@ struct ahead {
     size_t n_threads, n_lanes, n_parts;
     size_t most_steps;
     struct ahead_thread *threads;
-    size_t *first_part; /* [n_threads + 1] the first part of a batch (builder.h) from i / n_threads of its cost on */
+    /* [n_threads + 1] Divides a batch's parts (builder.h) into n_threads shares of equal cost. Entry i is the first
+     * part of share i. */
+    size_t *first_part;
     struct batch_buffer **buffers; /* [n_ring, n_lanes] by step */
     size_t n_ring;
     uint64_t seed;

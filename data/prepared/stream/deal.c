@@ -53,8 +53,8 @@ static enum status assign_lanes(struct dealer *d, const struct layout *layout, s
         struct range lanes = lane_table_range(spec->lane_table, spec->n_lanes, w);
         for (size_t l = lanes.first; l < lanes.end; l++) d->workers[l] = (uint32_t)w;
     }
-    /* A single worker that streams only some of the lanes drops the rows of the
-     * others. */
+    /* A lone worker may be asked for only some of the lanes. No worker then has the others, and their rows are
+     * dropped. */
     if (n == 1)
         for (size_t l = 0; l < spec->n_lanes; l++)
             if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
@@ -154,7 +154,7 @@ static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position, con
     }
 }
 
-/* Whether all n rows from this position on belong to this worker's lanes. */
+/* Whether the n rows from this position of a pass, which has n_rows in all, are all for this worker's lanes. */
 static bool stays_here(const struct dealer *d, uint64_t n_rows, uint64_t position, size_t n)
 {
     for (uint64_t end = position + n; position < end;)
@@ -294,7 +294,8 @@ static enum status order_lane(const struct dealer *d, const struct pass *pass, s
     const struct stream_spec *spec = d->spec;
     uint32_t *order = hand->order + hand->first[own];
     size_t n = 0, stride = (spec->lane_end - spec->lane_first) * d->lane_rows;
-    /* Unshuffled, the store has the batches of this worker's lanes in turn. */
+    /* Without shuffling, the store has one batch of each of this worker's lanes in turn, so this lane's batches lie
+     * `stride` rows apart. */
     if (!d->shuffle) {
         for (size_t batch = own * d->lane_rows; batch < hand->store->n; batch += stride)
             for (size_t i = batch; i < batch + d->lane_rows && i < hand->store->n; i++) order[n++] = (uint32_t)i;

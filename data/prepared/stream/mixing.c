@@ -15,7 +15,7 @@
 enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
-    uint64_t kind; /* a bit for each task of whose rarer label the block has a large excess */
+    uint64_t kind; /* a bit for each task whose rarer class is far more frequent here than in the log */
     uint64_t turn; /* the block's rank among the blocks with equally many parts */
     uint32_t block;
     uint16_t log2_parts;
@@ -58,13 +58,17 @@ static double work_of_row(const struct dataset *d, size_t n_params)
     return (double)(n_params + OF_ROW + OF_ID * d->spec.schema->n_ids);
 }
 
-/* Going through the log more than once in an epoch may take about 3 % of the time (tests/bench/studies.md). */
+/* Each sweep reads the whole log again. Their number is chosen so that the extra reading takes at most about 3 % of
+ * the training time (tests/bench/studies.md). */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params)
 {
     enum {
         MOST_SWEEPS = 32,
-        WORK_PER_CELL = 400, /* training so many dense parameters takes over 30 times as long as reading an id */
-        MOST_CELLS = 1 << 28 /* about 1 GB of data; more may have to come from the disk in each sweep of the log */
+        /* One more sweep is allowed for every so many dense parameters per id that a row has. Training those takes
+         * over 30 times as long as reading the id. */
+        WORK_PER_CELL = 400,
+        /* A log with more values, about 1 GB, gets only one sweep, since each might have to read it from the disk. */
+        MOST_CELLS = 1 << 28
     };
     const uint64_t rows = dataset_rows(d);
     if (d->spec.one_pass || !d->spec.schema->settings->data.shuffle) return 0;
@@ -96,8 +100,9 @@ static void split_by_label(struct mixer *m, size_t task, const struct step_shape
     for (size_t b = 0; b < d->n_blocks; b++) total += positives[b];
     const double rate = (double)total / (double)dataset_rows(d);
     const double rare = fmin(rate, 1 - rate);
-    /* A shuffle window counts as at least a block here. Tiny ones would need so many parts that reading took many
-     * times as long as training. */
+    /* The expected rows of the rarer class in a shuffle window. A window is taken to have at least a block's rows
+     * here. For a tiny one, blocks would be split into so many parts that reading took many times as long as
+     * training. */
     const double in_window = rare * fmax((double)window_rows(cut), BLOCK_ROWS);
     for (size_t b = 0; rare > 0 && b < d->n_blocks; b++) {
         const double n = (double)block_rows(d, b), excess = positives[b] - rate * n;
@@ -145,9 +150,9 @@ static int compare_times(const void *a, const void *b)
     return x->time != y->time ? COMPARE(x->time, y->time) : COMPARE(x->piece.block, y->piece.block);
 }
 
-/* Returns the shuffled rank of block i. It reverses the bits of i, and flips each one at random, depending on the
- * bits above it (Owen's scrambling). Of two neighbours, one then comes in each half of the order; of four, one in
- * each quarter; and so on. No two numbers have the same rank. */
+/* Returns a pseudo-random sort key for block i, which spreads neighbouring blocks evenly over the order. Of two
+ * neighbours, one comes in each half of it; of four, one in each quarter; and so on. It reverses the bits of i, and
+ * flips each at random, depending on the bits above it (Owen's scrambling). No two blocks get the same key. */
 static uint64_t turn_of(uint64_t i, uint64_t salt)
 {
     uint64_t turn = 0;

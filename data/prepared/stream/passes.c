@@ -27,7 +27,7 @@ struct passes {
     bool is_reading, has_next; /* the next pass has been begun; its rows have been sent */
     struct pass next;
     struct hand hands[2]; /* this worker's rows of the current pass, and of the next */
-    bool rows_stay;       /* no rows are sent to other workers, so `take` both reads and stores a pass */
+    bool rows_stay;       /* a single worker sends no rows, so one background stage reads and stores a pass */
     /* The latest passes, of which the current one is the last. Checkpoints may still name the earlier ones. */
     struct pass *recent;
     size_t n_recent, max_recent;
@@ -192,7 +192,7 @@ static enum status deal_next(struct passes *p, struct error *err)
     return ST_OK;
 }
 
-/* Makes the next pass, whose rows have been sent to their workers, the current one, once they are stored. */
+/* Advances to the next pass. Its rows have been sent to their workers already, and this waits until they are stored. */
 static enum status begin_next(struct passes *p, uint64_t step, struct error *err)
 {
     assert(p->has_next);

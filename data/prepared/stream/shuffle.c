@@ -5,8 +5,8 @@
 #include "common/config/lists.h"
 #include "data/feature/feature.h"
 
-/* separate_lists() searches at most so many lists for one with another data.group, since one group may have most
- * lists. */
+/* How many lists separate_lists() tries when it looks for one with another data.group to swap in. The search needs a
+ * limit, because a single group may have most of the lists. */
 enum { MOST_TRIES = 16 };
 
 struct lists {

@@ -1,9 +1,8 @@
-/* The batches of training. Their rows are a function of the seed, the shapes, the lane and the
- * step, so they are the same for any number of workers and threads.
+/* Gives the batches of training. A batch's rows depend only on the seed, the batch settings, the lane and the step,
+ * so they are the same for any number of workers and threads.
  *
- * Prepared rows that are shuffled are read by each lane for itself (windows.h). Rows in the
- * order of the files, and those of data.one_pass, are read by all workers together and then
- * sent to the lanes that need them (passes.h). */
+ * If prepared rows are shuffled, each lane reads its own (windows.h). Rows in the order of the files, and those of
+ * data.one_pass, are read by all workers together and then sent to the lanes that need them (passes.h). */
 #ifndef MTPS_DATA_PREPARED_STREAM_STREAM_H
 #define MTPS_DATA_PREPARED_STREAM_STREAM_H
 
@@ -21,8 +20,8 @@ struct stream_spec {
     size_t n_lanes, lane_first, lane_end;
     size_t batch_size; /* the rows of all lanes together */
     uint64_t start_step, end_step;
-    /* The batch settings of a run that had other ones before start_step. If it lists no earlier ones, only its
-     * number of sweeps through the log (mixing.h) counts. */
+    /* The history of the run's batch settings, for a resume that has changed them before start_step. If it has no
+     * earlier settings, only its number of sweeps through the log (mixing.h) is used. */
     struct step_shapes shapes;
     size_t n_slots; /* steps whose batches are valid at the same time; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source

@@ -95,7 +95,7 @@ static uint64_t window_number(const struct epoch_part *p, uint64_t step)
     return (uint64_t)((((__uint128_t)step + 1) * n_windows(p) - 1) / steps_left(p));
 }
 
-/* The rows that these steps take from a range, at so many in each step. */
+/* Returns the part of the range `all` that these steps consume, if each step takes `rows` rows. */
 static struct range rows_of_steps(struct range all, struct range steps, uint64_t rows)
 {
     return (struct range){smaller(all.first + steps.first * rows, all.end),
@@ -131,7 +131,8 @@ static struct epoch_part part_of(const struct windows *s, uint64_t step)
 static enum status remove_shuffled(struct windows *s, struct range window, const struct rng *r, size_t n,
                                    struct error *err)
 {
-    /* No shuffle window has been read yet, so their stores can serve as scratch. */
+    /* This runs before any shuffle window is loaded, so the windows' memory for rows is still free to use as
+     * scratch. */
     struct store *scratch = s->all ? s->all : s->window->store;
     const struct shuffle_rows rows = {scratch, .n = window.end - window.first};
     assert(!scratch->n && n <= rows.n);
@@ -161,8 +162,8 @@ static enum status remove_part(struct windows *s, const struct epoch_part *p, st
         const struct range whole = {window_positions(p, lane, 0).first, last.first};
         const struct rng r = window_rng(s, p, lane, number);
         if (begun) TRY(remove_shuffled(s, last, &r, begun, err));
-        /* If the epoch sweeps the log (mixing.h), the finished windows of all lanes lie together before lane 0's
-         * current one, and are removed at once. */
+        /* `whole` is the lane's finished windows. If the epoch sweeps the log (mixing.h), those of all lanes lie
+         * together before lane 0's current window, so lane 0 removes them all. */
         if (!p->cut.sweeps || !lane) TRY(block_order_remove(&s->order, whole, NULL, &s->arena, err));
     }
     return ST_OK;
@@ -276,8 +277,8 @@ static enum status start_reading(struct windows *s, const struct record *record,
     }
     s->n_threads = parallel_threads(s->d->spec.threads, s->d->n_blocks);
     TRY(loader_open(s->d, s->n_threads, &s->loader, err));
-    /* If the windows of the lanes would hold all rows anyway, these are read once, and a
-     * window is only an order of them. */
+    /* If the two shuffle windows of this worker's lanes would hold all rows anyway, the rows are read into memory
+     * only once. A window is then just a list of indexes into them. */
     if (n <= 2 * most && n <= UINT32_MAX) {
         TRY(make_store(s, record, &s->all, err));
         ARENA_WITH(mem_array, &s->arena, s->indexes, most);
@@ -357,7 +358,7 @@ enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows
 {
     assert(lane < s->n_lanes);
     while (!s->in_use || rows->step >= s->in_use->end_step) {
-        /* Nobody reads a window beyond the last step. */
+        /* No window is loaded beyond the run's last step, so waiting for one would never end. */
         assert(!s->in_use || rows->step < s->spec->end_step);
         TRY(take_window(s, err));
     }
@@ -372,7 +373,7 @@ enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows
 
 uint64_t windows_end(const struct windows *s, uint64_t step)
 {
-    /* The rows in memory end with the step's window, and the last window ends with the epoch. */
+    /* A shuffle window ends after its planned steps, or with the epoch if that comes first. */
     const struct epoch_part p = part_of(s, step);
     const struct range steps = window_steps(&p, window_number(&p, step));
     return smaller(p.first_step + steps.end, p.end_step);

@@ -6,8 +6,9 @@
  *             equal part of that stretch
  *   window    such a part: at most window_rows rows in whole batches, and shuffled (shuffle.h)
  *
- * In a shape without sweeps, each lane has a contiguous part of the whole sequence, and cuts it into
- * windows. That is the same if one window has the epoch, and runs whose shapes have no sweeps need it.
+ * If the batch settings have `sweeps` 0, each lane instead has a contiguous part of the whole sequence,
+ * and cuts it into windows. That gives the same order if one window holds the whole epoch. Runs that
+ * began with such settings need it to resume in their order.
  *
  * If the batch or the lanes change within an epoch, the learnt rows are removed from its sequence, and
  * the new lanes divide the rest in the same way.
