@@ -41,7 +41,8 @@ struct overlap_evidence {
     double seconds_ahead;     /* from the latest row in the stored states to the latest row read now */
 };
 
-/* The pending events in one stored snapshot, of the groups that overlap_note() has met. */
+/* An index of the latest events that one stored snapshot keeps one by one, for matching rows against them. It covers
+ * only the groups of the rows given to overlap_note(). */
 struct overlap_pending {
     struct key_set identities;
     uint32_t *unrepeated; /* [identities.n] how many stored events of each identity no row has matched yet */
@@ -74,7 +75,7 @@ struct overlap {
     struct text columns;                /* the columns of the rows' fingerprints */
     bool are_new; /* rows from already counted times are late arrivals, not repeats; false until known */
     struct redelivery again;
-    struct buffer *replaced; /* gets the marks (stored/marks.h) of the stored events that rows replace; or NULL */
+    struct buffer *replaced; /* NULL, or receives the stored events that rows with changed labels replace */
 
     struct key_set keys;
     struct overlap_group *groups; /* [keys.n] */
@@ -113,8 +114,9 @@ struct overlap_eras {
  * for each row of the group, because it counts the rows that match stored events. */
 struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g, const struct counter_row *row,
                                     uint64_t tag);
-/* The callback with which overlap_divide() gives a row to its eras. The era that computes the row's value gets the
- * tag, and the one that counts its event gets that; one era may get both. */
+/* The callback with which overlap_divide() hands a row to the stored state, or *era*, that it continues. The era
+ * that computes the row's counter value gets the row with its `tag`. The era that counts its event gets it with that
+ * event. One era may get both. */
 typedef enum status overlap_taker(void *arg, size_t era, const struct counter_row *row, uint64_t tag,
                                   struct error *err);
 enum status overlap_divide(struct overlap_eras eras, const struct counter_row *row, uint64_t tag, overlap_taker *take,
@@ -140,8 +142,8 @@ bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept 
 
 /* ---- the verdict ---- */
 
-/* Whether rows from this time on reach back into the stored states, so that overlap_are_new() must decide if they
- * are late or repeated. */
+/* Whether rows that begin at the time `first` lie partly in the time that earlier runs have counted, so that
+ * overlap_are_new() must decide if they are late arrivals or repeats. */
 bool overlap_needs_verdict(const struct counter_snapshot *newest, double first);
 void overlap_evidence_add(struct overlap_evidence *to, const struct overlap_evidence *from);
 /* Decides about the rows that lie in the time which an earlier run has counted, but cannot be matched with single

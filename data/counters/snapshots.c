@@ -43,7 +43,8 @@ struct counter_snapshot counter_snapshot_empty(void)
                                      .totals = {.unmarked = never, .reach = never}};
 }
 
-/* Takes n items and their padding off the bytes. NULL if there are too few. */
+/* Returns the array of n items at the front of *rest, and advances *rest past it and its padding. NULL if the bytes
+ * are too few. */
 static const void *take(struct text *rest, uint64_t n, size_t size)
 {
     const char *first = rest->s;

@@ -37,8 +37,8 @@ struct snapshot_times {
     uint64_t origin_row, first_row;
 };
 
-/* Where a state file has the groups whose hashes' upper halves are from `first` to `last` (stored/group_table.h),
- * for one or more counters. */
+/* The position of one block in a file of counter states. It has the states, for one or more counters, of the groups
+ * whose hashes' upper halves are from `first` to `last` (stored/group_table.h). */
 struct snapshot_block {
     uint64_t file, offset, bytes, checksum;
     uint32_t first, last;
@@ -53,9 +53,9 @@ struct snapshot_period {
 /* What is known of a counter's stored states without reading them. The totals of different groups add up. */
 struct snapshot_totals {
     uint64_t n_groups, state_bytes, n_marks;
-    uint64_t n_pending; /* events still held one by one that are no later than times.latest */
-    uint64_t n_latest;  /* events still held one by one whose time is exactly times.latest */
-    double unmarked;    /* the time of the latest pending event without a row fingerprint, or -INFINITY */
+    uint64_t n_pending; /* events up to times.latest that are stored singly, and not only in totals */
+    uint64_t n_latest;  /* those of n_pending whose time is exactly times.latest */
+    double unmarked;    /* the time of the last singly stored event whose row is unknown, or -INFINITY */
     double reach;       /* the latest time of a row, or of an event in the totals; may exceed times.latest */
 };
 
@@ -63,7 +63,7 @@ struct counter_snapshot {
     uint64_t definition; /* the counter's counter_definition() */
     struct snapshot_times times;
     struct snapshot_totals totals;
-    size_t slot;    /* this counter's index among the states stored for each group */
+    size_t slot;    /* which of the states that the files store for each group is this counter's */
     bool is_by_key; /* the files name each group by its key, and not by the hashes of its `of` values */
     const struct snapshot_block *blocks; /* [n_blocks] in the order of their groups' hashes */
     const struct snapshot_period *periods;
@@ -88,8 +88,8 @@ bool counter_past_is_valid(struct text past);
 bool counter_past_next(struct text *rest, struct counter_snapshot *out);
 bool counter_past_uses_file(struct text past, uint64_t file);
 struct counter_snapshots counter_past_find(struct text past, const struct counter_cfg *cfg);
-/* Appends a snapshot to `past`, relabelled for `heir`, the counter that takes its states over
- * (arithmetic/continued.h). */
+/* Appends a counter's stored states to `past` under the definition of `heir`, a counter of a new configuration that
+ * continues them (arithmetic/continued.h). */
 void counter_past_hand_on(const struct counter_snapshot *s, const struct counter_cfg *heir, struct buffer *past);
 
 /* Returns the columns that the row fingerprints cover in the last snapshot of `past`. */

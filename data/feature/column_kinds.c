@@ -32,8 +32,8 @@ static size_t note(struct survey *s, const char *name, struct column_kind kind)
     return i;
 }
 
-/* Records how an expression reads its columns. A column whose text it passes on unchanged is read as its `result`
- * is. */
+/* Records how an expression reads its columns: as ids, numbers, times or lists. If it passes a column's text on as
+ * its result, that column gets the kind `result`, which says how the result is read. */
 static void note_expression(struct survey *s, const struct text_cfg *text, struct column_kind result)
 {
     struct expr *e;

@@ -52,7 +52,7 @@ enum status feature_column_open(const struct schema *s, size_t feature, const bo
     TRY(arena_status(arena, "features", err));
     bool fits;
     TRY(try_ranges(&c, s, is_counted, -EXACT, &fits, err));
-    /* A ratio such as clicks / (views + 1) is only bounded without negative inputs. */
+    /* Tries again with inputs from 0 on, since a ratio such as clicks / (views + 1) is bounded only then. */
     if (!fits) TRY(try_ranges(&c, s, is_counted, 0, &fits, err));
     if (!fits) return ST_OK;
     ARENA_ARRAY(arena, c.inputs, c.n_inputs + 1);

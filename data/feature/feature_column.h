@@ -1,8 +1,8 @@
 /* Computes a feature that is one number for a block of rows at once, with vector instructions.
  *
- * Readers report a bad row while it is their current one. So a row is only *deferred* to the block if its value
- * cannot be bad: its inputs are numbers within ranges for which the expression always fits a float. Other rows go
- * through feature_numbers() at once. Both ways give the same bits. */
+ * A reader can report a row as bad only while it is reading that row. So a row's value is *deferred* to the block
+ * only if it cannot turn out bad: its inputs must be numbers within ranges for which the result always fits a float.
+ * Other rows go through feature_numbers() at once. Both ways give the same bits. */
 #ifndef MTPS_DATA_FEATURE_FEATURE_COLUMN_H
 #define MTPS_DATA_FEATURE_FEATURE_COLUMN_H
 
@@ -21,9 +21,9 @@ struct feature_column {
     struct expr_numbers *inputs; /* [n_inputs] the values of the block's rows */
 };
 
-/* Prepares a numeric feature for being computed for many rows at once. *out is NULL if no row of it can be computed
- * so, and else lives in the arena. is_counted[n_columns], which may be NULL, marks the counters: their values come
- * later, so the result must fit a float whatever they are. */
+/* Prepares to compute a numeric feature for many rows at once. *out lives in the arena, or is NULL if that is
+ * possible for no row. is_counted[n_columns], which may be NULL, marks the columns that are counters. Their values
+ * are not known yet when a row is read, so the result must fit a float for any value that they can have. */
 enum status feature_column_open(const struct schema *s, size_t feature, const bool *is_counted, struct arena *arena,
                                 struct feature_column **out, struct error *err) MUST_USE;
 

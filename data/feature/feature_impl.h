@@ -25,7 +25,7 @@ struct text feature_result_id(const struct values_cfg *values, struct text t, ch
 /* Gives the id of a single-valued feature in this row. out->s is NULL if it is missing. */
 enum status feature_text(const struct schema *s, size_t feature, const struct raw_field *fields,
                          struct feature_scratch *x, char *buf, struct text *out, struct error *err) MUST_USE;
-/* The key of an id of this feature. */
+/* Turns the text of one of the feature's ids into its 64-bit key. */
 enum status feature_text_key(const struct schema *s, size_t feature, struct text t, struct feature_scratch *x,
                              uint64_t *key, struct error *err) MUST_USE;
 

@@ -108,7 +108,8 @@ static enum status written_pieces(const struct schema *s, size_t feature, const 
     if (p->from == FROM_COLUMN) {
         const struct raw_field *f = &fields[p->column];
         const bool is_list = f->typed && datum_is_list(f->typed);
-        /* A single number is cut like its text, which may hold the separator: 10.25 has two items with `split: .`. */
+        /* A typed number is printed and then split like any text, since that may contain the separator: with `split:
+         * .`, 10.25 has two items. */
         const struct text number = f->typed && !is_list ? datum_text(values_of(s), f->typed, buf) : (struct text){0};
         const struct text *v = number.s ? &number : f->v;
         if (is_list) ok = add_typed(values_of(s), f->typed, x, n);

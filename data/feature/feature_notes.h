@@ -16,8 +16,8 @@ static inline void feature_note_id(const struct schema *s, struct feature_scratc
     uint32_t seen = x->notes[column].seen++;
     if (seen < CHECK_FIRST || seen % CHECK_EVERY == 0) feature_note_check_id(s, x, column, t);
 }
-/* Notes for a warning if an id looks hexadecimal, such as 123e45, but is normalized as a number because data.hex_ids
- * is not set. */
+/* Records, for a later warning, an id such as 123e45 that looks hexadecimal but is read as a number, because
+ * data.hex_ids is not set. */
 void feature_note_hex(const struct schema *s, struct feature_scratch *x, size_t column, struct text t);
 /* Checks a text that an expression reads as a number: beyond 64 bits digits are lost. */
 void feature_note_number(const struct schema *s, struct feature_scratch *x, size_t column, struct text t);

@@ -6,7 +6,8 @@
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema.h"
 
-/* The typed form that suits all features and tasks that read a column. Text always does. */
+/* The form in which a reader may deliver a column's values, so that it suits all features and tasks that read them.
+ * COLUMN_TEXT always does, and the others save printing and parsing. */
 enum column_use {
     COLUMN_TEXT,
     COLUMN_FLOAT,  /* a number that is only rounded to float32 */

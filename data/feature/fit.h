@@ -21,7 +21,8 @@ enum status fit_assume(const struct schema *s, size_t levels, struct fit **out, 
 double fit_presence(const struct fit *f, size_t task);
 /* The weighted mean target (common/math/target.h): a rate, or the mean label. */
 double fit_base(const struct fit *f, size_t task);
-/* What turns the task's output into the unit of its label. Call fit_relist() after setting it. */
+/* Get and set the mean and spread that turn a regression task's output into the unit of its label. Call fit_relist()
+ * after setting them. */
 struct label_scale fit_label_scale(const struct fit *f, size_t task);
 void fit_set_label_scale(struct fit *f, size_t task, struct label_scale scale);
 /* Returns about the task's loss for an error of one standard deviation of its labels. For a task without a label
@@ -81,7 +82,7 @@ bool fit_input_range(const struct fit *f, size_t k, double *low, double *high);
 struct fit_spread {
     double count;    /* the number of values that were not missing */
     double extreme;  /* the raw value that is farthest from the mean */
-    double distance; /* of `extreme` from the mean, after the earlier transforms */
+    double distance; /* how far `extreme` is from the mean, after the earlier transforms */
     /* How many values like `extreme` would account for the whole variance. If they are few, outliers decide it. */
     double values;
 };

@@ -91,7 +91,7 @@ static void fit_column_to_span(struct fit_column *c, const struct fit_observed *
 
 struct scale {
     double center, spread;
-    size_t transform; /* index of the transform that was fitted */
+    size_t transform; /* which of the feature's transforms has this center and spread */
 };
 
 /* Gives the scale of the column's first `standardize` or `minmax`; false when there is neither. */
@@ -170,7 +170,8 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     return constant && !same ? "a constant" : NULL;
 }
 
-/* Returns why the old model's statistics of the feature's column j are replaced by the new ones, or NULL. */
+/* Returns why the old model's scale of the feature's column j must be replaced, or NULL if it can stay. For a number
+ * that is constant within each run, it also fits the new scale to the range of those constants. */
 static const char *refit_column(const struct fit_pair *p, size_t j, bool keep)
 {
     struct fit_column *now = column(p->now, p->feature, j);

@@ -48,7 +48,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 /* Gives a task in a hot start the scale of its old output. If the new labels do not vary, it also keeps the old cap
  * on its loss weight (label_rules.h). */
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task);
-/* Gives a task the scale of its old output, for labels that are `factor` times the old ones. */
+/* For a hot start in which a task's labels have changed their unit, and are `factor` times the old ones. It gives
+ * the task the scale of its old output, converted to the new unit. */
 void fit_convert_task(struct fit *now, size_t task, const struct fit *old, size_t old_task, double factor);
 enum status fit_relist(struct fit *f, struct error *err) MUST_USE;
 

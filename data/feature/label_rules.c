@@ -44,9 +44,9 @@ static double slope_of_entry(const void *task, double z, double target)
     return slope;
 }
 
-/* Returns the size of the loss's derivative for targets at this distance from the mean. A formula may weigh the two
- * sides differently, as that of a quantile does. Behind a link function, a target below the mean may be outside the
- * loss's domain. */
+/* Returns the size of the loss's derivative when the model predicts the mean, for targets at this distance from it.
+ * It averages over both sides, which a loss such as a quantile's weighs differently. A loss with a link function
+ * uses only the upper side, since a target below the mean may be outside its domain. */
 static double slope_at(const struct task_cfg *t, label_slope_fn slope, const void *arg, double mean, double distance)
 {
     const double z = target_logit(t->loss, mean);

@@ -16,9 +16,9 @@
 /* Whether a feature tells one user from another, which the hour or the country does not. */
 bool list_is_personal(const struct schema *s, size_t feature);
 
-/* Whether an embedding row has left its initial values. A row is made for every id that training
- * meets, also if the id only occurs in rows from which nothing is learnt. `rounding` is the error of
- * a stored row, as a share of its largest value. */
+/* Whether an embedding row has been trained, that is, differs from its initial values. Its existence does not show
+ * that: training makes a row for every id that it meets, even in examples that give no gradient. `rounding` is the
+ * error of a stored row, as a share of its largest value. */
 bool list_is_learnt(const float *row, const float *initial, size_t dim, float rounding);
 
 /* Returns the key that orders items by popularity, the largest first; ties go by their positions in the catalogue.

@@ -25,8 +25,9 @@ struct named_items {
     bool may_begin[256];
 };
 
-/* Marks the bytes with which any spelling of an id may begin. The number 5 may also be written 0.5e1, 1 as True, and
- * 0 as -0.0. A time zone may change the year of a timestamp. */
+/* Marks the bytes with which any spelling of a missing id may begin, for a quick test that rules out most items. The
+ * number 5 may also be written 0.5e1, 1 as True, and 0 as -0.0. A timestamp may begin with any digit, since another
+ * time zone may change its year. */
 static void note_first_bytes(struct named_items *named, struct text id)
 {
     const bool is_timestamp = id.n >= strlen("2026-01-05") && id.s[4] == '-';
@@ -91,7 +92,8 @@ ALWAYS_INLINE bool is_named(const struct named_items *named, struct list_item it
 /* Finds which list features must stay aligned. Those that the model's blocks read side by side form a *group*. */
 struct grouping {
     const struct schema *schema;
-    /* The features that blocks read as sequences, in the order in which they name them. */
+    /* The n_lists list features that the model's blocks read as sequences, in the order in which the blocks name
+     * them. */
     size_t *order, n_lists;
     /* For each feature, the list feature that names its group of aligned lists, or SIZE_MAX if it is not in `order`. */
     size_t *group;

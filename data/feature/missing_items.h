@@ -21,8 +21,8 @@ struct list_item {
 struct list_gaps {
     bool *is_skipped; /* [n] */
     size_t n, n_kept, capacity;
-    /* The leading list's text in which these positions were found, so that the aligned lists need not split it
-     * again. Empty if that list was not a single text. */
+    /* The raw text of the leading list in which these positions were found. An aligned list that finds the same text
+     * in its row reuses the positions, and need not split it again. It is empty if that list was not a single text. */
     struct buffer cell;
     size_t leader;
 };

@@ -10,8 +10,8 @@
 
 #include "data/feature/fit_carry.h"
 
-/* Whether the feature is a single dense number whose configuration leaves out this setting, so that training chooses
- * it. */
+/* Whether the feature is a single dense number whose configuration leaves out the setting `key`, "transform" or
+ * "default", so that training chooses it. */
 bool open_numbers_has_key(const struct schema *s, size_t feature, const char *key);
 
 /* Turns the standardization of a feature without transforms on or off. Its statistics stay. */
@@ -27,9 +27,9 @@ void open_numbers_offer_mean(struct fit *f, size_t feature, double mean, uint64_
  * the size of 1 anyway. Call it after fitting. */
 void open_numbers_settle(struct fit *f);
 
-/* For a hot start: where a dense number's configuration leaves out `transform` or `default`, it takes the choice of
- * the old model, whose weights depend on it. `keeps_default` says whether the two features count as having the same
- * `default`. */
+/* For a hot start: if a dense number's configuration leaves out `transform` or `default`, the number gets what was
+ * chosen for the old model, because the loaded weights depend on that. `keeps_default` says whether the old and the
+ * new feature count as having the same `default`. */
 enum status open_numbers_inherit(const struct fit_pair *p, bool keeps_default, struct error *err) MUST_USE;
 /* Whether a dense feature has the same transforms in the old and the new model, be they configured or chosen
  * automatically. It is also true if the number was constant and unscaled in the old model, and is now standardized.

@@ -37,7 +37,7 @@ struct feature_plan {
     struct schema_expr expr;
     size_t cross[2]; /* FROM_CROSS: the two crossed features */
     enum feature_store store;
-    size_t at;    /* index among the single ids, lists or one-hots; STORE_NUMBER: its first number */
+    size_t at;    /* its index among the features of its kind of storage; for numbers, of the first */
     size_t width; /* STORE_NUMBER: how many numbers it has */
     int owner;    /* the index in data.joins of the side table that alone decides the value, or -1 */
     /* The ids that a list skips (data/feature/missing_items.h), or NULL. */
@@ -62,7 +62,7 @@ struct schema_plan {
     size_t *single;           /* [S] indices of the single-valued id features */
     size_t *multi;            /* [M] indices of the multi-valued ones */
     size_t *one_hot;          /* [O] indices of the one_hot features */
-    size_t *ids;              /* [n_ids] features in config order */
+    size_t *ids;              /* [n_ids] the indices of all id features, in the configuration's order */
     struct schema_expr group; /* data.group, if the rows have its columns */
     bool row_weights;         /* some task has row_weight */
     bool durations;           /* some task has duration */
@@ -73,7 +73,7 @@ struct schema_plan {
     const char *found, *cause; /* for an error about an absent column: what the data has, and a hint */
     size_t n_known;
     struct schema_index *index; /* finds names (data/feature/schema_index.h) */
-    const char *text;           /* schema_describe(); part of the cache key */
+    const char *text;           /* the schema as a text (schema_describe()); part of the cache key */
     const char *lists_warning;  /* a warning about lists that keep their missing items, or NULL */
     struct expr **exprs;        /* all parsed expressions, to be destroyed */
     size_t n_exprs;

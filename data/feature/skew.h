@@ -1,8 +1,8 @@
-/* What training and serving both measure of their rows, so that the two can be compared
- * (docs/reference/serving.md). Both sides count with these functions, and therefore mean the same.
+/* Statistics of features and scores that both training and serving collect, so that skew between the two can be
+ * detected (docs/reference/serving.md). Both count with these functions, so their numbers are comparable.
  *
- * A *subject* is a feature or a task. A profile has a weighted mean for each measure of each
- * subject. Training stores its profile in checkpoints and bundles, and scoring never reads it. */
+ * A *subject* is a feature or a task. A *profile* has a weighted mean for each measure of each subject. Training
+ * stores its profile in checkpoints and bundles, and no score depends on it. */
 #ifndef MTPS_DATA_FEATURE_SKEW_H
 #define MTPS_DATA_FEATURE_SKEW_H
 

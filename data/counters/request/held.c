@@ -5,7 +5,8 @@
 #include "common/base/text/raw_text.h"
 #include "data/counters/arithmetic/layout.h"
 
-/* The events of a group's stored state that no event of the request has matched or passed yet. */
+/* An iterator over the latest events of a group's stored counter state, for matching them with a request's events in
+ * sorted order. */
 struct unmatched {
     double n_folded; /* stored events of the latest time that are known only by their number */
     struct counter_walk *walk;

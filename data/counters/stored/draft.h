@@ -30,7 +30,8 @@ void snapshot_draft_close(struct snapshot_draft *d);
  * snapshot_draft_end_range(), groups must come in the order of their hashes. */
 enum status snapshot_draft_add(struct snapshot_draft *d, const struct group_table *t, size_t group,
                                const struct marked_state *states, struct error *err) MUST_USE;
-/* Like snapshot_draft_add(), for a group whose states have been encoded already. */
+/* Writes a group as snapshot_draft_add() does, but takes its states in encoded form, which saves encoding them
+ * again. */
 enum status snapshot_draft_add_coded(struct snapshot_draft *d, const struct coded_group *group,
                                      const struct marked_state *states, struct error *err) MUST_USE;
 enum status snapshot_draft_end_range(struct snapshot_draft *d, struct error *err) MUST_USE;

@@ -167,8 +167,9 @@ static enum status load_blocks(struct loader *l, const struct counter_snapshot *
     return ST_OK;
 }
 
-/* Lists the counters whose states were written to the same blocks as those of counter `first`. False if a counter
- * before it is among them. */
+/* Lists the counters whose states are stored in the same file blocks as those of counter `first`, so that these
+ * blocks are read once for all of them. False if an earlier counter is among them, since they have then been loaded
+ * already. */
 static bool list_sharers(struct loader *l, size_t first)
 {
     const struct counter_snapshot *v = l->from->snapshots;

@@ -57,7 +57,7 @@ struct group_table {
     uint64_t *names;          /* [hashes.n][n_name] the hashes of each group's `of` values, or its key */
     struct group_cell *cells; /* [hashes.n][family.n] */
     uint64_t *words;
-    struct sorted_group *sorted; /* [hashes.n] after group_table_sort() */
+    struct sorted_group *sorted; /* [hashes.n] the groups in the order of their hashes, after group_table_sort() */
     size_t n_words, max_words, max_names, max_cells, max_sorted;
 };
 /* Empties the table, and keeps its memory. */
@@ -73,7 +73,8 @@ static inline uint64_t group_table_key(const struct group_table *t, size_t group
 {
     return t->is_by_key ? t->names[group] : group_hash(seed, group_table_name(t, group), t->n_name);
 }
-/* The index of a group, or SET_NONE. */
+/* Returns the index of a group in the table, or SET_NONE. It is looked up by `parts`, the hashes of its `of` values,
+ * or by `key` if the table is_by_key. */
 static inline size_t group_table_find(const struct group_table *t, uint64_t key, const uint64_t *parts)
 {
     return key_set_find(&t->hashes, group_hash(0, t->is_by_key ? &key : parts, t->n_name));

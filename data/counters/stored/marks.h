@@ -14,8 +14,8 @@ struct counter_mark {
 
 /* Hashes an event. Equal events of one group have the same fingerprint. */
 uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e);
-/* Returns a hash of an event together with the fingerprint of its row. With the fingerprint 0, it is the hash of an
- * equal event whose row is unknown. */
+/* Returns one hash of an event and of its row's fingerprint, by which a repeated row finds its stored event. An
+ * event whose row is unknown has the fingerprint 0. */
 uint64_t counter_mark_identity(struct counter_mark mark);
 
 /* An iterator over the pending events of one group, with the fingerprints of their rows. The members are private. */
@@ -24,12 +24,12 @@ struct counter_kept {
     uint64_t key;
     const uint64_t *marks;
 };
-/* Begins to go through the pending events of a group's state. `marks` has the fingerprint of each event's row, or is
- * NULL. */
+/* Returns an iterator over the events that a group's state stores one by one. `marks` has the fingerprint of each
+ * event's row, or is NULL. */
 struct counter_kept counter_kept_begin(const struct counter_cfg *cfg, uint64_t key, struct text state,
                                        const uint64_t *marks);
-/* Gives the next pending event and its mark, or returns false. mark->row is the fingerprint of the event's row, or 0
- * if that is unknown. */
+/* Gives the state's next singly stored event, or returns false at the end. *mark gets the event's hash and the
+ * fingerprint of its row, which is 0 if that is unknown. */
 bool counter_kept_next(struct counter_kept *k, struct counter_event *event, struct counter_mark *mark);
 
 /* Appends to `marks` an event hash and a row fingerprint for each event that a group's state stores one by one.
@@ -41,8 +41,8 @@ enum status counter_marks_sort(struct buffer *marks, struct error *err) MUST_USE
  * dropped ones is added to *n_repeated. */
 enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier, struct buffer *replaced,
                                 uint64_t *n_repeated, struct error *err) MUST_USE;
-/* Looks up a state's pending events in the sorted `marks`, and returns the state with their rows' fingerprints.
- * These lie in `room`, which remembers a failure. */
+/* Finds the row fingerprint of each event that a state stores one by one, in the sorted list `marks`, and returns
+ * the state together with them. The fingerprints lie in `room`, which remembers a failed allocation. */
 struct marked_state counter_marks_find(struct text marks, const struct counter_cfg *cfg, uint64_t key,
                                        struct text state, struct buffer *room);
 

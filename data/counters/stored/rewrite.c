@@ -90,7 +90,7 @@ enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, 
     return group_table_put(&g->table, group, 0, counter_marks_find(marks, g->cfg, key, state, &g->found_marks), err);
 }
 
-/* The head of an entry in a list of groups. The group's state follows it. */
+/* The header of one group in the list that counter_groups_add() builds. `size` bytes of its counter state follow. */
 struct listed_group {
     uint64_t key, size;
 };

@@ -1,4 +1,4 @@
-/* Writes one snapshot of one counter, for the functions of rewrite.h. */
+/* Writes the stored states of all groups of one counter to a file, for the functions of rewrite.h. */
 #ifndef MTPS_DATA_COUNTERS_STORED_REWRITING_H
 #define MTPS_DATA_COUNTERS_STORED_REWRITING_H
 
@@ -12,7 +12,8 @@ struct rewriting {
     struct buffer marks, found_marks, state;
 };
 
-/* Begins to write one counter's stored states, with the times, prior, columns and is_by_key of `like`. */
+/* Begins to write one counter's stored states. Their description (times, prior, fingerprinted columns and is_by_key)
+ * is copied from `like`. */
 enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
                            struct error *err) MUST_USE;
 /* Whether the hashes of `of` values in a group's state fail to give the group's key. Such a group can be stored only

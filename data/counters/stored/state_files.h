@@ -65,8 +65,9 @@ enum status state_writer_open(const char *folder, bool is_named, struct state_wr
 /* Appends the bytes, and sets the offset, the size and the checksum of their block. Thread-safe. */
 enum status state_writer_add(struct state_writer *w, struct text bytes, struct snapshot_block *block,
                              struct error *err) MUST_USE;
-/* Ends a file of counter states. If `written` is ST_OK, the file joins `files` unless it is empty. `snapshots` lists
- * the blocks that were written, and each gets the file's id. */
+/* Finishes a file of counter states. `written` is the status of writing it. If that is ST_OK, the file is added to
+ * `files`, unless it is empty. The file's id is known only now, and is filled into the blocks that `snapshots`
+ * lists. */
 enum status state_writer_close(struct state_writer *w, enum status written, struct buffer *snapshots,
                                struct state_files *files, struct error *err) MUST_USE;
 

@@ -1,10 +1,11 @@
-/* The stack of a block of rows, for the machine in expr_eval.c.
+/* The stack on which expr_eval.c evaluates an expression for a block of rows at once.
  *
- * A level of the stack has its values either in *lanes*, which are doubles for vector code, or in
- * *cells*, which hold any value. It changes its form when an instruction needs the other.
+ * A level of the stack has a value for each row, either in *lanes*, which are doubles for vector code, or in
+ * *cells*, which hold any value. It is converted when an instruction needs the other form.
  *
- * Jumps only lead forward. A row that takes one waits until the others have come to its target, and
- * its value waits in its cell. Vector code also computes the lanes of such rows, which nobody reads. */
+ * Functions such as if() jump, but only forward. A row that takes a jump is inactive until the other rows have come
+ * to its target, and its value waits in its cell. Vector code computes the lanes of inactive rows too, but nobody
+ * reads them. */
 #ifndef MTPS_DATA_FEATURE_EXPR_EXPR_STACK_H
 #define MTPS_DATA_FEATURE_EXPR_EXPR_STACK_H
 
@@ -18,7 +19,7 @@ struct expr_block {
     bool is_in_lanes[EXPR_STACK];
     size_t n_active; /* rows that are not waiting at a jump's target */
     uint32_t active[EXPR_BLOCK_ROWS];
-    uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* per row: the target of its jump, if that is still to come */
+    uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* the instruction to which each row has jumped ahead, if any */
     uint32_t next_target;                 /* the earliest instruction to which a row has jumped ahead, or UINT32_MAX */
     uint32_t done;                        /* an instruction to skip, since it ran together with the one before */
     bool has_jumped;                      /* some row jumped: reset `active` and `resumes_at` */

@@ -128,8 +128,8 @@ VECTOR_CLONES static bool arithmetic(enum expr_op op, struct expr_numbers *a, co
     return true;
 }
 
-/* Computes an operation such as min(), max() or clip(), whose result is one of its arguments, and stays an integer
- * if that is one. */
+/* Computes min(), max(), clip() or another operation that picks one of its arguments, for n rows, into `a`. A result
+ * counts as an integer if the picked argument does. */
 VECTOR_CLONES static void choose(enum expr_op op, struct expr_numbers *restrict a,
                                  const struct expr_numbers *restrict b, const struct expr_numbers *restrict c, size_t n)
 {

@@ -13,7 +13,7 @@
 
 struct part {
     size_t begin, end; /* the subexpression's range of the parser's instructions */
-    bool is_range;     /* it reads no task or parameter, so stays parser's code; its step is filled in last */
+    bool is_range;     /* it reads no task or parameter, so is left uncompiled, as a range of that code */
     bool is_string;
 };
 
@@ -132,8 +132,8 @@ static enum status combine(struct compiler *c, enum expr_op op, size_t n, size_t
     return ST_OK;
 }
 
-/* Compiles min() or max(): min(a, b, c) becomes min(a, min(b, c)), unless it reads no task or parameter, and so
- * stays the parser's code. */
+/* Compiles min() or max() into steps of two arguments: min(a, b, c) becomes min(a, min(b, c)). A call that reads no
+ * task or parameter is not compiled, since it is evaluated from the columns. */
 static enum status combine_extreme(struct compiler *c, const struct expr_instr *now, size_t end)
 {
     const struct part *args = c->parts + c->n_parts - now->n_args;

@@ -26,7 +26,7 @@ struct digit_times {
     /* The smallest and the largest absolute value that was read in each way (enum digit_reading), or 0 without any. */
     double low[N_DIGIT_READINGS], high[N_DIGIT_READINGS];
     uint64_t n_values;
-    uint64_t hundreds;    /* a hashed set of the values without their last two digits: bit value / 100 % 61 */
+    uint64_t hundreds;    /* which hundreds the values fall into, as a set: bit value / 100 % 61 */
     unsigned unfit_forms; /* a bit for each date format, such as yyyymmddhh, that some value does not fit */
     bool fits_no_form, has_fractions, has_placeholders;
 };
@@ -47,8 +47,8 @@ void digit_times_add_text(struct digit_times *d, struct text t, double seconds);
 const char *digit_times_misread_form(const struct digit_times *d);
 /* Appends an expression that reads the digits of the expression `string` in a calendar form, such as "yyyymmddhh". */
 void digit_times_spell(const char *form, const char *string, struct buffer *out);
-/* Returns the text to add to an expression so that its count of seconds is not read as a date. It adds a fraction,
- * which no date has. */
+/* Returns a text to append to an expression that gives seconds, so that its results are never mistaken for dates
+ * such as 20260105. The text adds a fraction, which no date has. */
 const char *digit_times_fraction(bool has_fractions);
 
 /* Appends a warning if the values of the expression `time` are probably misread. It quotes no value, so all parts of

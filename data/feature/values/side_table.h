@@ -68,7 +68,8 @@ static inline bool side_table_is_dated(const struct side_table *t)
     return t->first != NULL;
 }
 
-/* The result of a lookup in a side table. It holds for every time with after < time <= until. */
+/* The result of a lookup in a side table. Looking the same key up at any time with after < time <= until gives the
+ * same row. */
 struct side_match {
     size_t row; /* SIZE_MAX if no row matches */
     double after, until;

@@ -78,7 +78,8 @@ struct values_screen {
     uint8_t first[256], last[256];
 };
 void values_screen_init(struct values_screen *s, const struct values_cfg *cfg, const struct list_cfg *missing);
-/* Whether a text, which is not empty, may be missing or need trimming. */
+/* A quick test of a text that is not empty. If it is false, the text is certainly a value and needs no trimming;
+ * otherwise the full test must decide. */
 static inline bool values_screen_doubts(const struct values_screen *s, struct text t)
 {
     return s->first[(unsigned char)t.s[0]] & s->last[(unsigned char)t.s[t.n - 1]];
@@ -206,10 +207,9 @@ struct values_items {
     size_t used;       /* bytes of the buffer that hold items */
 };
 struct values_items values_items(struct text t, const char *split);
-/* values_items() for weighted items, which may also be written as a mapping or a list
- * of pairs. With `pair` ":" the items of {"a": 2, 'b': 0.5} and of [["a", 2], ('b',
- * 0.5)] are a:2 and b:0.5. The buffer needs the text's length times strlen(pair)
- * bytes. */
+/* Returns an iterator like values_items() over weighted items, which may also be written as a mapping or a list of
+ * pairs. With `pair` ":" the items of {"a": 2, 'b': 0.5} and of [["a", 2], ('b', 0.5)] are a:2 and b:0.5. The buffer
+ * needs the text's length times strlen(pair) bytes. */
 struct values_items values_pairs(struct text t, const char *split, const char *pair);
 bool values_next(struct values_items *i, char *buffer, struct text *item);
 

@@ -101,7 +101,8 @@ bool values_present_as(const struct values_cfg *cfg, const struct list_cfg *miss
     return lists_nothing || cfg->matches_spelling || !is_listed_by_value(cfg, missing, is_numeric, *t);
 }
 
-/* Flags for the bytes of a values_screen. A text needs the full test if its first and its last byte share a flag. */
+/* The reasons why a text may be missing or need trimming, as flags. The quick test (struct values_screen) has them
+ * for each first and each last byte. A text needs the full test only if its first and its last byte share a flag. */
 enum { SPACE_FIRST = 1, SPACE_LAST = 2, LISTED = 4, MARKER = 8, DIGIT_MARKER = 16, RESPELT = 32, LIST = 64 };
 
 static void screen_word(struct values_screen *s, const char *word, uint8_t flag)

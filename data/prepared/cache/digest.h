@@ -17,8 +17,9 @@ enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
 enum status digest_of_listed(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                              struct error *err) MUST_USE;
 
-/* Leader. Computes a data set's digest in the older form that hashes whole files (dataset_digest_is_released()). It
- * is "" for Parquet, where that form depended on another reader. */
+/* Leader. Computes a data set's digest as earlier releases did, from whole files, for comparing with their
+ * checkpoints (dataset_digest_is_released()). It is "" for Parquet, since that digest depended on the reader of
+ * those releases. */
 enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                             struct error *err) MUST_USE;
 
@@ -31,7 +32,8 @@ void digest_list_paths(const struct dataset *train, const struct dataset *valid,
  * their paths. */
 void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST]);
 
-/* Hashes how the files are read, the schema and the side tables: the `meaning` of struct inputs. For cache/ only. */
+/* Hashes what gives a file's bytes their meaning: the reading options, the schema and the side tables. That is
+ * `meaning` in struct inputs. For cache/ only. */
 enum status digest_meaning(const struct dataset_spec *spec, const struct former_paths *former, struct source_hash *h,
                            struct error *err) MUST_USE;
 

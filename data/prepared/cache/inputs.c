@@ -423,8 +423,8 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
-/* Hashes what decides how a file with an unconfigured decimal sign or order of dates is read
- * (data/raw/raw_spelling.h). The data set's digest leaves it out. */
+/* Hashes the rules by which a file is read if its decimal sign or its order of day and month is not configured
+ * (data/raw/raw_spelling.h). Cached rows depend on them, but the data set's digest leaves them out. */
 static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
 {
     const struct named_files *named = &s->named;
@@ -461,8 +461,8 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
     source_hash_add(h, past, sizeof past);
 }
 
-/* Hashes the names of the kept raw columns in which a list of one value is read as that value. Filters decide that,
- * and they are no part of the schema. */
+/* Hashes the names of the raw columns, kept as text, in which a list of one value such as [12.7] is read as that
+ * value. That depends on the filters that read them, which the schema's hash does not cover. */
 static void hash_unwrapping(struct inputs *in)
 {
     const struct source_cfg *source = in->spec->source;

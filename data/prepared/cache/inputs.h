@@ -27,7 +27,7 @@ struct inputs {
     struct source_hash form;     /* a hash of how the source's files are read */
     struct source_hash meaning;  /* a hash of the reading options, the schema and the side tables' contents */
     struct source_hash contents; /* a hash of the reading options, schema and side tables, without paths */
-    struct source_hash rules;    /* a hash of all that parsed rows depend on besides the raw range */
+    struct source_hash rules;    /* a hash of everything that parsed rows depend on, except their own raw bytes */
     struct buffer packed;
 };
 
@@ -49,9 +49,9 @@ void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes);
 /* Adds to the hash the parts of a path that rows may depend on: the folders that give columns (raw_path.h), and the
  * ending, which may name a compression. */
 void inputs_hash_path(struct source_hash *h, const char *path);
-/* Adds to the hash the address of an object that has no checksum, and nothing for any other file. Call it wherever
- * source_hash_object() stands for the contents in the name of a cache file: that hash then has only the size and the
- * modification time in seconds, which other objects can share. */
+/* Adds the address to the hash if `path` is an object whose store gives no checksum, and otherwise nothing. Call it
+ * wherever source_hash_object() stands for the contents in the name of a cache file. Without a checksum, that hash
+ * covers only the size and the modification time in seconds, which another object could share. */
 void inputs_hash_address(struct source_hash *h, const char *path);
 /* Adds to the hash how a source's files are read. */
 void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);

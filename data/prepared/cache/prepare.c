@@ -162,8 +162,9 @@ static void expect_check(const struct preparation *p, size_t i)
         inputs_expect(p->in, p->own[i], SOURCE_SAMPLE);
 }
 
-/* Looks for the segment of this worker's range i in the cache. If the cache knows no file with this path, or with
- * this size and sample of bytes, the range counts as new without being hashed. A damaged segment counts as missing. */
+/* Looks in the cache for the parsed rows (the segment) of this worker's range i. That needs the hash of the range's
+ * bytes. Hashing is skipped, and the range counts as new, if the cache knows no file with this path, or with this
+ * size and sample of bytes. A damaged segment counts as missing. */
 static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct preparation *p = arg;
@@ -328,7 +329,8 @@ static enum status take_outcomes(struct preparation *p, bool parsing, struct err
 }
 
 /* Runs `work` on this worker's ranges, unless `st` is a failure already, and exchanges the outcomes with the other
- * workers. Only the leader's failure, or a stop, ends the preparation. */
+ * workers. Only the leader's failure, or a stop, ends the preparation. Another worker just reports its failure, and
+ * the leader takes over its ranges later. */
 static enum status run_round(struct preparation *p, enum status st, struct error *why, parallel_work *work,
                              struct error *err)
 {

@@ -40,8 +40,8 @@ static enum status decode_page(void *rehearsal, UNUSED size_t thread, size_t ran
     return st;
 }
 
-/* Opens the parsers, and decodes a page on each thread. Rows with counters cannot be parsed unless all have been
- * counted, so with `counts` it counts them instead. */
+/* Opens the parsers, and decodes a page on each thread. With counters, no row can be parsed before all have been
+ * counted. It then only computes the counters, and only with `counts`. */
 static enum status rehearse(struct rehearsal *r, bool counts, struct error *err)
 {
     const struct dataset *d = r->d;

@@ -5,9 +5,9 @@
 
 #include "data/prepared/dataset.h"
 
-/* Reads the side tables, and lets each thread decode a page of Parquet files. With `counts`, it also computes
- * the counters, which reads all rows. It stores nothing, logs no warning, and is not collective. It does nothing
- * if this process has parsed some of the data set. */
+/* Does a trial parse, so that its memory can be measured: reads the side tables, and lets each thread decode a page
+ * of Parquet files. With `counts`, it also computes the counters, which reads all rows. It stores nothing, logs no
+ * warning, and is not collective. It does nothing if this process has really parsed some of the data set. */
 enum status rehearsal_run(const struct dataset *d, bool counts, struct error *err) MUST_USE;
 
 #endif

@@ -115,7 +115,8 @@ static bool is_same_path(const char *text, const char *path)
     return !strcmp(text, path);
 }
 
-/* Packs the file that a text names, if the segment depends on it. */
+/* Finds which of the segment's input files a warning or a bad row, `text`, names. Packs that file's role (inputs.h)
+ * and path, or an empty path if there is none. */
 static void pack_named_file(struct segment_files files, bool is_shared, const char *text, names_path *names,
                             struct buffer *out)
 {

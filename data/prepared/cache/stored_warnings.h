@@ -1,9 +1,9 @@
-/* The warnings that the cache stores with each segment (common/base/read_warnings.h), so that every
- * run gives them. A segment has those of its own range, and those of the side tables and counters,
- * which all ranges share.
+/* Stores the warnings from parsing (common/base/read_warnings.h) with each cached segment of rows, so that a run
+ * which finds its rows in the cache gives them too. A segment has those of its own range of a file, and those of the
+ * side tables and counters, which all segments share.
  *
- * Warnings and bad rows name files, and a later run may find these elsewhere. So a segment also stores
- * the role of each such file (inputs.h), and the run names the file that has this role now. */
+ * Warnings and bad rows name files, and these may have moved by a later run. So a segment also stores each such
+ * file's *role*, its number in its source (inputs.h), and the later run names the file that has this role then. */
 #ifndef MTPS_DATA_PREPARED_CACHE_STORED_WARNINGS_H
 #define MTPS_DATA_PREPARED_CACHE_STORED_WARNINGS_H
 
@@ -22,8 +22,8 @@ struct segment_files {
     const char *own; /* the segment's raw file; NULL for the warnings that all segments share */
 };
 
-/* Returns an empty collection for a segment's warnings, which borrows `files`. Readers also look into other files of
- * the source, and the collection ignores warnings about those, since their own segments store them. */
+/* Returns an empty collection for a segment's warnings, which borrows `files`. It ignores warnings about the
+ * source's other files, into which a reader may look too, since the segments of those files store them. */
 struct read_warnings stored_warnings_begin(const struct segment_files *files);
 
 /* Appends a segment's own warnings, and those that all segments share, to its packed parse report. */

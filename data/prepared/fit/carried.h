@@ -9,28 +9,28 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/counters/finished/finished_counts.h"
 
-/* The saved states of all counters, as an array of a checkpoint. It is absent if `stored` is empty. */
+/* The saved states of all counters. `stored` is their array in a checkpoint, and is empty if there are none. */
 struct carried_states {
     struct text stored;
-    struct text snapshots; /* `stored` without the format's mark at its start */
+    struct text snapshots; /* `stored` without its first word, which names the format */
 };
 
 struct carried {
     struct data_cfg *data;        /* the settings, whose counter_past is `past` */
     struct arena *arena;          /* owns all memory of this struct */
-    struct carried_states before; /* the counters' states that a hot start has brought */
+    struct carried_states before; /* the counters' states that a hot start inherits from its checkpoint */
     struct carried_states after;  /* the counters' states after the training files; a followed job has none */
     struct state_files files;     /* the files that hold the counters' states of `before` and `after` */
     struct erased_ids erased;
     struct text counted; /* the files that counters have read (worker/counters/counted_files.h), or empty */
-    bool is_recounted;   /* all counted files are read again, so the inherited states are not needed */
+    bool is_recounted;   /* this run reads all files again that the inherited states have counted */
     bool is_followed;
     /* Whether later runs may read further rows that erased ids had before `mtps forget`. In a log without times, a
      * run lists such rows once, and takes all others for new. This run must not do that yet, since its list would be
      * incomplete. */
     bool awaits_old_rows;
     struct counter_past past;      /* counters' view of the inherited states (`before`) and erased ids */
-    struct counter_keeper keeper;  /* collects the counters' states from carried_expect() to carried_finish() */
+    struct counter_keeper keeper;  /* receives the counters' final states while the training files are counted */
     struct state_watcher watcher;  /* hashes the file of counter states that this process writes */
     struct sha256_stream *written; /* the hash of the file of counter states that is being written, or NULL */
 };

@@ -69,8 +69,8 @@ static enum status unpack_files(struct unpacker *u, const char *folder, struct s
     return ST_OK;
 }
 
-/* Copies a nameless file of counter states into `folder`. The leader keeps the copy open, since NFS would otherwise
- * take it from the other workers when it is unlinked. */
+/* Copies a file of counter states that has no name into `folder`, so that the other workers can open it. The leader
+ * keeps the copy open. Otherwise NFS would remove it when it is unlinked, although the other workers still use it. */
 static enum status give_name(struct state_file *f, const char *folder, struct error *err)
 {
     struct atomic_file copy;
@@ -352,8 +352,8 @@ static void name_in_cache(const struct carried *c, const char *digest, char out[
     cache_path(c->data->cache, (struct source_hash){hash_bytes(digest, strlen(digest), 0), h}, STATE_FILE_SUFFIX, out);
 }
 
-/* Packs the warnings that name no file. Cached segments store the warnings that name one, and update its path if it
- * moves. */
+/* Packs only the warnings that name no file. The others are stored with the cached rows, where their paths are
+ * updated if the file moves. */
 static void pack_warnings(const struct read_warnings *all, struct buffer *out)
 {
     struct read_warnings kept = {0};

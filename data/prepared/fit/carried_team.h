@@ -18,9 +18,10 @@ enum status carried_share(struct carried *c, const struct settings *s, const str
  * those states already. spec->which is borrowed. */
 enum status carried_expect(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            struct error *err) MUST_USE;
-/* Sets c->after, the counters' states after the training files. They come from the counting that carried_expect()
- * prepared for, or else from data.cache, or else from reading the files once more. `digest` names the training data
- * in the cache. From then on counters use these states in place of the training files. */
+/* Sets c->after, the counters' states after the training files. They are taken from the computation of those files'
+ * counters, if that has happened since carried_expect(). Otherwise they come from data.cache, or from reading the
+ * files once more. `digest` names the training data in the cache. From then on, counters continue from these states
+ * instead of reading the training files. */
 enum status carried_finish(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            const char *digest, struct error *err) MUST_USE;
 

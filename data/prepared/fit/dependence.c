@@ -34,9 +34,10 @@ static bool is_same(const uint64_t *ids, size_t a, size_t b)
     return ids[a] && ids[a] == ids[b];
 }
 
-/* Finds a row's partner, an earlier row that is equal in p->ids and differs in p->others, or SET_NONE. In a log that
- * is sorted by the id, neighbours are also near in time, which would look like an effect of the id. So the partner
- * comes from an earlier run of rows with this id, or else is the first row of the row's own run. */
+/* Finds a row's partner: an earlier row with the same id in p->ids and another one in p->others, such as the same
+ * item and another user. It is SET_NONE if there is none. In a log that is sorted by the id, neighbouring rows are
+ * also near in time, which would look like an effect of the id. So the partner comes from an earlier stretch of rows
+ * with this id, or else is the first row of the row's own stretch. */
 static uint32_t find_partner(const struct pairing *p, uint32_t row)
 {
     uint32_t partner = p->earlier[row];

@@ -44,8 +44,9 @@ struct dependence dependence_measure(struct row_pairs pairs, const struct sample
 /* Whether the id decides the column: rows with the same id differ in it at most `share` times as often as rows with
  * different ids, and the sample is large enough to say so. */
 bool dependence_decides(const struct dependence *d, double share);
-/* Whether a column is no property of the item, so that no value of it could be stored with an item. A price that
- * changes now and then is such a property, even in a log that is not in the order of time. */
+/* Whether a column is not a property of the item, as the user's age or the hour are not, so that no value of it
+ * could be stored with an item. A price that changes now and then still counts as the item's, even in a log that is
+ * not in the order of time. */
 bool dependence_is_foreign(const struct dependence *on_item, const struct dependence *on_user);
 /* Whether a column keeps its value for a user, so that it is known before the item is. */
 bool dependence_is_of_user(const struct dependence *on_user);

@@ -48,7 +48,8 @@ uint64_t magnitudes_from(const struct magnitudes *m, float limit)
     return isfinite(limit) ? count_above(m, ilogbf(limit)) : 0;
 }
 
-/* The lowest bin that has at most one in so many values above it, or a single one. */
+/* Returns the bin of magnitudes at which the bulk of the values ends: the lowest that has at most one in `one_in` of
+ * them above it, or a single one. */
 static int top_of_bulk(const struct magnitudes *m, uint64_t one_in)
 {
     const uint64_t n = count_all(m), most = n > one_in ? n / one_in : 1;

@@ -13,7 +13,7 @@
  * one with the fewest decimal digits, such as -1 or 9.99, so these two are counted exactly. */
 struct histogram_bin {
     float low, high, round;
-    uint32_t roundness; /* higher if `round` has fewer decimal digits; the lower value wins a tie */
+    uint32_t roundness; /* higher if `round`, the bin's roundest value, has fewer decimal digits */
     uint64_t count, n_low, n_round;
 };
 

@@ -23,10 +23,10 @@ struct lists_source {
 };
 struct lists_source lists_of_ckpt(struct ckpt *ckpt);
 
-/* Gives each join of `now` a copy of the statistics of lists that the model stores for the same join of `trained`,
- * which may be `now`. A join that training did not have, or whose files --set names, reads its files, with a
- * warning; so does one of a model without such arrays, silently. The joins also get the rule for `replace` of the
- * release that trained the model. */
+/* Makes the joins in `now` use the statistics of lists that a model has stored, instead of reading their files.
+ * `trained` are the model's settings, and may be `now`. A join that training did not have, or whose files --set
+ * names, reads its files, with a warning. If the model stores no statistics, all do so silently. The joins also get
+ * the rule for `replace` of the release that trained the model. */
 enum status lists_attach(const struct settings *trained, struct lists_source from, struct settings *now,
                          struct error *err) MUST_USE;
 

@@ -91,8 +91,9 @@ static bool has_all(struct column_choice *c, struct text names)
     return has;
 }
 
-/* Whether the last training file lacks one of these columns. A column that is no longer logged disappears there
- * first. Faults of the files are reported when their rows are read. */
+/* Whether the last training file lacks one of these columns. Only that file is checked, because a column that is no
+ * longer logged is missing there first. A file that cannot be read gives false, and is reported when its rows are
+ * read. */
 static bool lacks_in_last_file(const struct data_cfg *data, struct text names)
 {
     char pattern[2 * PATH_MAX];

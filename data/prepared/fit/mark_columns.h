@@ -1,5 +1,5 @@
-/* The columns by which a hot start tells a repeated row from a new one. A snapshot of a counter marks
- * each of its latest events with a fingerprint of them (data/counters/snapshots.h). */
+/* Chooses the columns by which a hot start's counters tell a repeated row from a new one. A counter stores its
+ * latest events together with a fingerprint of these columns in their rows (data/counters/snapshots.h). */
 #ifndef MTPS_DATA_PREPARED_FIT_MARK_COLUMNS_H
 #define MTPS_DATA_PREPARED_FIT_MARK_COLUMNS_H
 

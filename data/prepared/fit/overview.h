@@ -7,7 +7,8 @@
 #include "data/prepared/read/times.h"
 #include "data/prepared/rows/filter.h"
 
-/* A task's labels as the rows have them: without weights, limits or funnels. */
+/* The count and sum of a task's labels as they are in the rows: unweighted, with outliers, and before a funnel
+ * multiplies them. */
 struct overview_labels {
     uint64_t n;
     struct exact_sum sum;

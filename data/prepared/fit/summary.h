@@ -18,11 +18,11 @@
 #define NO_STAGE SIZE_MAX
 
 struct summary_request {
-    const struct fit *fit; /* the statistics so far, which the transforms before `stage` need */
+    const struct fit *fit; /* the statistics fitted so far, for applying the transforms before `stage` */
     bool is_first;         /* this is the first reading of the rows; later ones only add what is requested below */
-    bool labels;           /* whether labels are counted, without those that `fit` finds extreme */
+    bool labels;           /* whether to sum the labels, except the outliers by the limits in `fit` */
     float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
-    size_t *stage;         /* [n_dense] the transform whose input is summed, or NO_STAGE */
+    size_t *stage;         /* [n_dense] which of each column's transforms is being fitted, or NO_STAGE */
     struct level_request {
         struct hash_range range;
         bool done;
@@ -37,8 +37,8 @@ struct number_summary {
     struct exact_sum sum, squares; /* sums of the values as they enter the transform that is being fitted */
 };
 
-/* Sums over the labels of the rows whose row_weight is above 0. A row is weighted only to undo the sampling of
- * negatives, except in `weighted`, which also has its row_weight. */
+/* Sums of a task's labels that ignore its row_weight, over the rows where that is above 0. A row is weighted only to
+ * undo the sampling of negatives. `weighted` is the exception: it includes the row_weight too. */
 struct plain_labels {
     struct exact_sum rows, sum, squares, weighted;
 };
@@ -48,10 +48,10 @@ struct label_summary {
     struct exact_sum squares;        /* the weighted sum of squared targets */
     struct exact_sum weight_squares; /* only of a regression task with weighted rows */
     double low, high;                /* the labels' range; INFINITY and -INFINITY without a label */
-    struct plain_labels plain;       /* sums without row_weight, only of a task that has one */
+    struct plain_labels plain;       /* the same sums without row_weight; only for a task that has one */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
-    struct magnitudes labels, weights; /* empty where no value can be extreme */
+    struct magnitudes labels, weights; /* their magnitudes, to find outliers; empty if there can be none */
 };
 
 struct summary {
@@ -63,7 +63,7 @@ struct summary {
     struct label_summary *labels;   /* [n_tasks] */
     uint64_t *items;                /* [M] the number of items in all rows' lists */
     float *row_labels;              /* [2 * n_tasks] scratch for the labels and the weights of a row */
-    struct overview *overview;      /* owned; later rounds leave it empty */
+    struct overview *overview;      /* owned; filled only in the first reading of the rows */
     struct row_expr time;           /* reads the rows' times; open only in the first round over the rows */
     struct arena arena;
 };

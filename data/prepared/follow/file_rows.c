@@ -210,9 +210,9 @@ static enum status end_range(struct file_rows *r, struct slot *s, struct error *
 
 /* ---- giving rows ---- */
 
-/* Makes the next parsed page in `s` the current one; a range ends with a parse report without a page. Rows before
- * r->skip_to are dropped, since the caller has got them already. If the page begins with such rows, its counts are
- * not added to `report` again. */
+/* Makes the next parsed page in the buffer `s` the current one, and adds its parse counts to `report`. A range's
+ * last entry has counts but no page. Rows before r->skip_to are dropped, since the caller has got them already. A
+ * page that begins with such rows has been counted before, and is not counted again. */
 static enum status begin_page(struct file_rows *r, struct slot *s, struct parse_report *report, struct error *err)
 {
     struct text bytes = unpack_text(&s->unread), counts = unpack_text(&s->unread);

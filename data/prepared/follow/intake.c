@@ -49,7 +49,7 @@ struct intake {
      * feature's column at all. */
     size_t n_unfit, n_foreign;
     struct error why_unfit;
-    bool past_postponing; /* the file that postponed the new configuration has been reached */
+    bool past_postponing; /* reading has reached the file whose missing columns postponed the new configuration */
 
     pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
@@ -135,9 +135,9 @@ static enum status skip_file(struct intake *in, const char *path, enum status st
     return hand_over(in, INTAKE_SKIP, record, err);
 }
 
-/* Hands over the queued journal records of renamed files, unless the pass being made has rows. Such a record says
- * that the file's rows were read. A stop discards the unfinished pass, which may have those rows, so the record must
- * not reach the journal before it. */
+/* Sends the queued records of renamed files to the journal, but only while the pass being made is empty. Such a
+ * record says that the file's rows have been read, and the unfinished pass may hold them. If the job stopped and
+ * discarded that pass, they would be lost. */
 static enum status hand_over_renames(struct intake *in, struct error *err)
 {
     if (pass_maker_open_pass(in->maker).accepted) return ST_OK;
@@ -173,8 +173,9 @@ static void forget_renames(struct intake *in, uint64_t id)
 
 /* ---- a change of the configuration ---- */
 
-/* Whether a new configuration must wait because this file, the first that it would read, lacks its columns. Each
- * file postpones it only once, in case the old configuration cannot read the file either. */
+/* Whether a new configuration must wait because this file, the first that it would read, lacks its columns. The job
+ * then goes back to the old configuration for the file. Each file has that effect only once, so that one which
+ * neither configuration can read does not make the job switch for ever. */
 static bool postpones_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;

@@ -25,8 +25,9 @@ struct postponed_change {
     uint64_t rollback; /* the journal's number of the last rollback for which the change was postponed, or 0 */
 };
 
-/* A callback for each new file of the log, until one has defined the log's columns. If the file would change the
- * settings, it stays unread, and intake_next() gives INTAKE_END. */
+/* A callback that is asked about each new file, until the first file has been parsed and has fixed the log's
+ * columns. If it says that the file would change the settings, the file stays unread, and intake_next() gives
+ * INTAKE_END. */
 struct first_file_check {
     bool (*changes_settings)(void *arg, const char *path); /* or NULL */
     void *arg;

@@ -36,9 +36,9 @@ const struct file_entry *known_files_first_beside(const struct known_files *k, c
 enum status known_files_match(const struct known_files *k, struct log_file *f, struct log_file *out,
                               struct error *err) MUST_USE;
 
-/* Finds the file read before whose text `f` begins with, as known_files_match() does, and hashes f. *is_copy says
- * that f has no other text than *known. With `in_any_order`, f is also a copy of a file that was read to its end and
- * has the same lines. */
+/* Hashes the file `f`, and sets *known to the file read before whose text it begins with, as known_files_match()
+ * does. *is_copy says that f has nothing beyond that text. With `in_any_order`, f also counts as a copy of a file
+ * that was read to its end and has the same lines in another order. */
 enum status known_files_recognise(const struct known_files *k, bool in_any_order, struct log_file *f,
                                   struct log_file *known, bool *is_copy, struct error *err) MUST_USE;
 

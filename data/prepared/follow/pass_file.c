@@ -197,8 +197,8 @@ void pass_file_use_spares(struct dataset *pass, struct store_spares *spares)
     pass->spares = spares;
 }
 
-/* Computes the guard's statistics from the pass's prepared rows, for a file that has none stored. These rows no
- * longer have their times. */
+/* Computes a pass's row count and sampled fingerprints, by which the guard finds repeated rows, for a pass file that
+ * does not store them. The prepared rows no longer have their times, so the fingerprints lack those. */
 static enum status take_census(const struct dataset *pass, struct buffer *out, struct error *err)
 {
     struct census_taker taker;

@@ -26,7 +26,7 @@ struct pass_contents {
      * those of all parsed rows, and are replaced. */
     struct parse_report *report;
     bool is_read_soon;    /* false: the file need not stay in the page cache */
-    struct text left_out; /* the unselected rows, as slice_pack() appends them */
+    struct text left_out; /* the rows that are not trained on, packed by slice_pack(), for the seen items */
 };
 /* Adds a page of rows to the in-memory segment of a pass. `expected` estimates the segment's final size in bytes. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page, size_t expected,

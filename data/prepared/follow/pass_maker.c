@@ -330,10 +330,11 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
                                 struct error *err)
 {
     struct page_slice s;
-    /* A row's number follows from its file's hash and its position there, so a replay gives it the same one. */
+    /* Random choices, such as the sampling of negatives, depend on a row's number. That is derived from the file's
+     * hash and the row's position in it, so that a replay makes the same choices. */
     uint64_t first_row = m->hash + file_rows_position(m->rows).row - rows->end;
     TRY(filter_page(&m->filter, rows->page, first_row, &s, err));
-    /* The filter has seen the whole page, of which only some rows belong to this pass. */
+    /* The filter has selected from the whole page, so the rows that do not belong to this pass are cut off. */
     for (; s.n && s.rows[0] < rows->first; s.n--) s.rows++, s.offsets++;
     while (s.n && s.rows[s.n - 1] >= rows->end) s.n--;
     uint32_t kept[PAGE_ROWS];

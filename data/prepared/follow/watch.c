@@ -155,8 +155,8 @@ static enum status note_listed(void *watch, const struct listed_file *f, struct 
     e->listed.path = path;
     e->scan = w->scan;
     w->has_done_files |= f->done.exists;
-    /* A file that has been read is looked at again only on a sign of change, or in a thorough
-     * scan, so that a large folder costs little. */
+    /* The size and times of a file that has been read are fetched again only if there is a sign of change, or in an
+     * occasional thorough scan. That keeps scanning a large folder cheap. */
     bool is_unfinished = is_new || e->pending || e->failed;
     if (is_unfinished || f->change || w->thorough) refresh(w, e);
     e->renamed |= f->change == CHANGE_RENAMED;
@@ -274,8 +274,9 @@ static double complete_at(const struct log_watch *w, const struct entry *e)
     return at;
 }
 
-/* Whether the n files of a delivery still wait for a done file. Some writers never leave one, so `auto` takes an
- * abandoned folder without it. A job that is about to stop cannot wait to see whether the file is late. */
+/* Whether the n files of a delivery still wait for a done file. Some writers never leave one, so with
+ * `follow.complete: auto`, a folder that has long been unchanged is read without it. A late done file gets a notice.
+ * A job that stops when idle gives that at once, since it cannot wait to see. */
 static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t n)
 {
     double age = INFINITY;
@@ -362,9 +363,9 @@ static double pause_after_scan(const struct log_watch *w, double cost)
     return fmax(IDLE_PER_SCAN * explained, IDLE_PER_PROMPTED_SCAN * cost);
 }
 
-/* Lists the folder's files into w->entries, and schedules the next scans. The pauses follow a scan's wall time,
- * since on a network most of it is waiting. The shorter of two scans counts, so that one hiccup does not cause a
- * long pause. */
+/* Lists the folder's files into w->entries, and schedules the next scans. The pause is proportional to a scan's wall
+ * time, not its processor time, since on a network most of it is waiting. The shorter of the last two scans counts,
+ * so that one hiccup does not cause a long pause. */
 static enum status list_files(struct log_watch *w, struct error *err)
 {
     const struct listing l = {.followed = true,

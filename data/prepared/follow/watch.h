@@ -27,8 +27,8 @@ struct arrival {
     /* The file that has arrived. Its path is NULL if no file is ready, and valid until the next watch_next().
      * file.next is the row at which reading continues. */
     struct log_file file;
-    /* All of the file was read before, as under another name. The caller must still record `file`, as it does after
-     * reading one. */
+    /* Whether the file has no new rows, because all were read before, usually under another name. The caller must
+     * still record `file` in the journal, as it does after reading one. */
     bool is_renamed;
     const char *copy_of; /* for a duplicate, the path of the original if that still exists; else NULL */
     /* Whether the file could be examined. Unless this is ST_OK, only its path, size and time are known. The caller

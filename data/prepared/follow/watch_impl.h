@@ -18,7 +18,7 @@ struct entry {
     bool renamed;                  /* the file was seen to arrive by a rename */
     bool failed, warned;           /* reading has failed, and was warned of, since the file last changed */
     bool ever_failed, retries;
-    bool is_ranked;        /* `continues`, `time` and `bulk` are set since the file last changed */
+    bool is_ranked;        /* the sort keys below are up to date with the file's contents */
     bool continues;        /* the file's first rows have been read before */
     double time;           /* of the file's first rows; NaN: unknown */
     struct time_span bulk; /* the time span of the file's rows without late ones; NaN until bulk_of() has read them */
@@ -39,7 +39,7 @@ struct log_watch {
     _Atomic bool interrupted;
     struct known_files known;
     struct log_file given;   /* the file that watch_next() has returned last */
-    struct text_set resumed; /* the paths of watch_resume(), until they are queued */
+    struct text_set resumed; /* files of an interrupted delivery (watch_resume()), until they are queued */
     struct text_set planned; /* files of an interrupted delivery (watch_resume()) to read from row 0 */
     struct text_set paths;
     struct entry *entries; /* [paths.n] only a scan moves the entries in memory */

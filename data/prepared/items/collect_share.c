@@ -122,7 +122,8 @@ struct item_slice {
     struct catalogue *to;
     size_t part;         /* says if `to` is the main catalogue or one of unlearnt rows (enum share_part) */
     const double *times; /* [PAGE_ROWS] each row's own time, or NaN */
-    /* These arrays are indexed by the dictionary code of an item's id in the page. */
+    /* Whether each item of the page has been looked up in the catalogue yet. This and the next arrays are indexed by
+     * the dictionary code of the item's id in the page. */
     bool is_met[MOST_CODES];
     uint32_t places[MOST_CODES];      /* each item's index in the catalogue; SET_NONE: the id is no item */
     uint32_t latest_rows[MOST_CODES]; /* the row whose column values the item gets; or SET_NONE */
@@ -232,7 +233,8 @@ static double item_time(const struct share_maker *m, double time)
     return isnan(time) ? -(double)INFINITY : time;
 }
 
-/* Returns which catalogue a row goes into, as an enum share_part. SHARE_HISTORIES stands for none. */
+/* Returns which catalogue a row goes into: the main one, or one of those for rows that are not trained on (enum
+ * share_part). SHARE_HISTORIES means none. */
 static size_t part_of(const struct share_maker *m, enum row_role role, double time)
 {
     if (role == ROW_SEEN_ONLY) return SHARE_HISTORIES;

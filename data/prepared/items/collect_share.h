@@ -7,8 +7,9 @@
 #include "data/prepared/rows/filter.h"
 #include "data/prepared/rows/kept_counter.h"
 
-/* The partial results from a stretch of consecutive rows, each as packed bytes. The first are the catalogues of
- * unlearnt rows, by enum rest_kind. A catalogue that nobody collects is empty. */
+/* The parts of what is collected from a stretch of consecutive rows, each packed as bytes: the catalogues of the
+ * rows that are not trained on (by enum rest_kind), the main catalogue, and the histories. A catalogue that is not
+ * wanted is empty. */
 enum share_part { SHARE_CATALOGUE = N_RESTS, SHARE_HISTORIES, SHARE_PARTS };
 
 /* What the run does with a row. */
@@ -19,7 +20,7 @@ enum row_role {
     ROW_LEFT_OUT,      /* neither training, validation nor testing selects the row */
     ROW_UNUSED,        /* training does not select the row, but data.eval may */
     ROW_OF_EVAL_FILES, /* in the files of data.eval, but not selected */
-    ROW_SEEN_ONLY      /* a followed job's pass has left the row out */
+    ROW_SEEN_ONLY      /* a followed job's pass does not train on the row; its item only counts as seen */
 };
 
 /* Builds a partial catalogue and partial histories from a *share*, a stretch of consecutive rows. One thread uses

@@ -11,7 +11,7 @@
 /* Counts the positive rows that the catalogue of a hot start has from the earlier run already. Set the first four
  * members, and zero the rest. */
 struct earlier_rows {
-    struct catalogue *catalogue; /* the earlier run's; borrowed, like `seen` */
+    struct catalogue *catalogue; /* the earlier run's catalogue; borrowed, like `seen` */
     /* The earlier run's seen items, or NULL. This and the next two members tell whether a row without a time is a
      * repeat. With seen items, it is one if the earlier run has learnt a row of the same user and item. */
     const struct counter_histories *seen;
@@ -19,7 +19,7 @@ struct earlier_rows {
     bool repeats_all; /* if nothing better is known, a row without a time counts as a repeat */
     struct repeated_rows {
         uint64_t in[N_RESTS + 1]; /* the repeated rows in each catalogue, by positive_row.part */
-    } * repeated;                 /* for each item of `catalogue`, among the rows of this worker */
+    } * repeated;                 /* for each item of `catalogue`: how many of this worker's rows repeat earlier ones */
 };
 /* Gets `e` ready for counting. Close it also after a failure. */
 enum status earlier_rows_open(struct earlier_rows *e, struct error *err) MUST_USE;
@@ -30,7 +30,7 @@ struct positive_row {
     uint64_t number;  /* the row's number in its data set */
     double time;      /* the row's time, or NaN */
     uint64_t user;    /* the key of the row's user in the seen items; read only if e->seen is set */
-    size_t part;      /* N_RESTS if the row is learnt; else its catalogue of unlearnt rows (enum rest_kind) */
+    size_t part;      /* the row's catalogue: N_RESTS for the main one, else an enum rest_kind */
 };
 void earlier_rows_note(struct earlier_rows *e, const struct positive_row *row);
 

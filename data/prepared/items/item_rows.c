@@ -196,8 +196,8 @@ static void weigh_items(struct item_rows *r, const struct catalogue *c)
 
 enum { DRAWN_TOGETHER = 64 };
 
-/* Finds the items at m cumulative weights. The bisections take turns, so that their cache misses
- * overlap. */
+/* Turns m random positions in the items' cumulative weights into the drawn items, by binary search. The m searches
+ * advance together, so that their cache misses overlap. */
 static void find_weights(const struct item_rows *r, size_t m, const double *weights, uint32_t *items)
 {
     memset(items, 0, m * sizeof *items);

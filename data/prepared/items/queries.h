@@ -26,7 +26,7 @@ struct queries_spec {
     const struct item_rows *items;
     const struct histories *histories;
     const bool *user_side; /* [n_features] */
-    /* The users are divided by their hash into n_parts, and only one part is read. */
+    /* Only the users in part number `part` of n_parts get queries. Users are assigned to the parts by their hash. */
     uint64_t part, n_parts;
     const struct row_choice *choice; /* NULL: all rows are measured */
 };
@@ -37,7 +37,7 @@ struct query {
     size_t first, n_known;   /* the positive items that the catalogue has: a range of queries.places, ascending */
     size_t listed, n_listed; /* where queries.listed has the items of the row's retrieve.seen list */
     uint64_t group;          /* the query's group in the counter of retrieve.seen */
-    double moment;           /* the query's time, which tells what its user has seen by then (histories.h) */
+    double moment;           /* the query's time; only items seen before it are left out (histories.h) */
     uint64_t row;            /* the number of the query's first row */
 };
 

@@ -19,7 +19,7 @@ struct sighting {
 struct seen_places {
     const struct counter_histories *histories;
     uint32_t *by_code;        /* the catalogue index of each id of the histories, or SET_NONE */
-    struct sighting *earlier; /* [n_earlier] sorted by group and time */
+    struct sighting *earlier; /* [n_earlier] the evaluated rows' items, sorted by user (or group) and time */
     size_t n_earlier, max_earlier;
     struct key_set evaluated; /* the pairs of a group and an item's catalogue index that evaluated rows have */
 };

@@ -22,9 +22,10 @@ enum { CENSUS_HASHES = 1 << 14 }; /* about so many rows of a large pass are samp
 
 struct census {
     uint64_t rows;
-    uint64_t checksum; /* of the features and labels of all rows */
+    uint64_t checksum; /* a checksum of the features and labels of all rows */
     float rate;        /* the share of the rows whose fingerprints are sampled (fingerprint_is_sampled()) */
-    /* The fingerprints of the sampled rows, by enum identity. BY_MAIN_IDS has none if it would equal BY_FEATURES. */
+    /* The fingerprints of the sampled rows, for each of the two ways of identifying a row (enum identity).
+     * BY_MAIN_IDS has none if it would cover the same columns as BY_FEATURES. */
     const uint64_t *hashes[N_IDENTITIES];
     size_t n[N_IDENTITIES];
 };

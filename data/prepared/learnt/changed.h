@@ -11,7 +11,7 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
 /* What has become of the training files of the run that wrote a checkpoint. */
 struct own_files {
     size_t n, n_lost; /* the run's files, and those that are gone or rewritten; n is 0 if none is listed */
-    bool is_list_cut; /* the checkpoint lists only some files, and n is 0 too */
+    bool is_list_cut; /* the checkpoint's list of files is incomplete, so none is compared, and n is 0 */
     /* Patterns for the files that are unchanged, or have only grown. */
     struct list_cfg intact;
     /* Patterns for all files of the source but the unchanged ones. */

@@ -24,8 +24,8 @@ static void take(struct alignment *a, size_t i, struct group *g)
     g->slot = slot_at(a, i);
 }
 
-/* Matches one of today's chunks of rows with a recorded chunk that begins at the same hash. Returns that one's
- * index, or a->n_slots. */
+/* Finds a learnt chunk of rows that begins at the same hash as today's chunk `g` and is not matched yet, and matches
+ * the two. Returns its index, or a->n_slots if there is none. */
 static size_t find_slot(struct alignment *a, struct group *g)
 {
     if (key_set_find(&a->anchors, hash_mix((uint64_t)g->first)) == SET_NONE) return a->n_slots;

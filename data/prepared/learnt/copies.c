@@ -15,8 +15,8 @@ static const double LEAST_SHARE = 0.02, TIMES_CHANCE = 3;
 static const double LEAST_IF_PARTIAL = 0.002, LEAST_IF_AMBIGUOUS = 0.9;
 enum { LEAST_MATCHES = 8 };
 
-/* The stretch of a file that has learnt rows. A row's *position* is its time if the fingerprints have that, and
- * otherwise its number. */
+/* The part of a file in which sampled rows were found to be learnt. It is measured in the rows' times if the
+ * fingerprints cover those, and otherwise in row numbers. */
 struct copied_stretch {
     double first, last; /* the times, or row numbers, of the first and last sampled row that is learnt */
     uint64_t n_learnt;

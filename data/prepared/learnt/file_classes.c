@@ -35,7 +35,8 @@ static void add_matches(struct file_index *x, uint64_t key, uint64_t stamp)
     }
 }
 
-/* Looks a file up in the stored list by its name and its hash. A file that nothing has touched is not read. */
+/* Looks a file up in the stored list by its name and by the hash of its contents. If its size and stamp show that it
+ * has not been written to, the stored hash is used, and the file is not read. */
 static enum status find_by_name(struct file_index *x, const char *path, uint64_t bytes, uint64_t stamp,
                                 struct error *err)
 {

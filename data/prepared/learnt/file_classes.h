@@ -26,8 +26,8 @@ struct file_match {
 struct file_index {
     const struct learnt_file *entries;
     size_t n;
-    /* NULL, or [n] hashes of the paths. A list with these has no hashes of the files' first bytes, so it cannot tell
-     * that a file has grown. */
+    /* NULL, or [n] hashes of the listed files' paths, by which files are then looked up. Such a list has no hashes
+     * of the files' first bytes, so it cannot tell that a file has merely grown. */
     const uint64_t *names;
 
     struct file_match *matches; /* [n_matches] the listed files that the file looked up last relates to */
@@ -36,8 +36,8 @@ struct file_index {
     struct key_set keys;
     uint32_t *first, *next;
 };
-/* Finds all files in the stored list that the file at `path` equals, extends or resembles, and sets x->matches. The
- * arena gets the index, apart from `keys`, which the caller closes. */
+/* Finds all files in the stored list that the file at `path` equals, has grown from or resembles, and sets
+ * x->matches. The index is built on first use, in the arena; only x->keys must be closed by the caller. */
 enum status file_index_find(struct file_index *x, const char *path, const struct source_guard *state,
                             struct arena *arena, struct error *err) MUST_USE;
 

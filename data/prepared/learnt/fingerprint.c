@@ -18,7 +18,7 @@ struct fingerprinter {
     size_t features[FINGERPRINT_FEATURES], task;
     size_t n_features; /* 0 if the data lacks a feature that the fingerprints cover */
     struct row_expr time;
-    struct cursor *behind; /* reads the rows before a page, which the fingerprints of its first rows cover */
+    struct cursor *behind; /* reads the rows before a page, since its first fingerprints cover those too */
     uint64_t context[FINGERPRINT_CONTEXT]; /* the hashes of the last rows, as a ring */
     uint64_t n_rolled, next_row, sum, oldest_factor;
     uint64_t of_page[PAGE_ROWS];
@@ -79,7 +79,8 @@ enum status fingerprint_choose(const struct dataset *d, struct fingerprint_kind 
                                      .is_short = time.expr != NULL};
     if (st == ST_OK) st = cursor_seek(c, 0, err);
     for (size_t i = 0; st == ST_OK && i < 2; i++) out->features[i] = most_varied(&c->page, out->features[0]);
-    /* The two features are sorted, so that several runs get the same fingerprints and can merge their samples. */
+    /* The two features are put into a fixed order, so that runs which choose the same two get the same fingerprints,
+     * and can merge their samples. */
     if (out->features[0] < out->features[1])
         memcpy(out->features, (uint64_t[]){out->features[1], out->features[0]}, 2 * sizeof *out->features);
     row_expr_close(&time);

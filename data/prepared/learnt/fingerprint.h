@@ -6,18 +6,18 @@
 
 #include "data/prepared/read/cursor.h"
 
-/* The most features in a row's fingerprint, and the number of preceding rows that it covers if there is no time. A
- * list of items that is shown twice must not look like repeated rows, so that number is above the length of usual
- * lists. */
+/* The most features in a row's fingerprint, and the number of preceding rows that it also covers if there is no
+ * time. That number is above the length of a usual list of shown items. Otherwise a list that is shown twice would
+ * look like a second delivery of the same rows. */
 enum { FINGERPRINT_FEATURES = 16, FINGERPRINT_CONTEXT = 128 };
 enum fingerprint_way { FINGERPRINT_ALONE, FINGERPRINT_TIMED, FINGERPRINT_IN_CONTEXT };
 
-/* What a fingerprint covers. Features and the label are named by hashes of what they read, so other configurations
- * find them too. 0: there is none. */
+/* Says which features and which label a fingerprint covers. Each is named by a hash of the columns or expression
+ * that it reads, so that another configuration can find it under another name. 0 stands for none. */
 struct fingerprint_kind {
     uint64_t features[FINGERPRINT_FEATURES], label;
     uint32_t way;
-    uint32_t is_short; /* fingerprint_shorten() is applied */
+    uint32_t is_short; /* the fingerprints keep only 30 bits (fingerprint_shorten()) */
 };
 /* Chooses what the fingerprints of a finished log cover: the two features that vary most in the first rows, the
  * first label, and the time if the rows have one. */
@@ -44,7 +44,7 @@ uint64_t fingerprint_feature_name(const struct schema *s, size_t feature);
 /* Add the rows' features, or a task's label, to hashes[s->n], which begin as 0. */
 void fingerprint_add_features(const struct page_slice *s, const size_t *features, size_t n, uint64_t *hashes);
 void fingerprint_add_label(const struct page_slice *s, size_t task, uint64_t *hashes);
-/* Returns the fingerprint of a row with this hash and time. The time may be NaN. */
+/* Combines the hash of a row's features with its time, which may be NaN, into its fingerprint. */
 uint64_t fingerprint_finish(uint64_t hash, double time);
 
 /* ---- the rows of a data set ---- */

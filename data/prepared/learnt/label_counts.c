@@ -39,8 +39,9 @@ static uint64_t day_of_time(double time)
     return hash_bytes(&day, sizeof day, 0);
 }
 
-/* Returns a hash of the range of row numbers that has this row. The ranges must stay the same while the log grows,
- * so each doubling of the row number has four. */
+/* Returns a hash that names the range of row numbers with this row, which stands for its day in a log without times.
+ * The ranges are fixed, so that they stay the same while the log grows: there are four between any power of two and
+ * the next. */
 static uint64_t range_of_row(uint64_t row)
 {
     uint64_t shift = 0;
@@ -84,7 +85,7 @@ static void append_task(const struct learnt_slots *p, const struct settings *s, 
     if (count.rows) pack(out, &count, sizeof count);
 }
 
-/* Sorts the counts, and keeps the largest numbers of each task and day. */
+/* Sorts the counts by task and day, and merges the entries of each pair into one, with the largest of their numbers. */
 static void merge(struct buffer *counts)
 {
     if (counts->failed || !counts->n) return;

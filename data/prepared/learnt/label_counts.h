@@ -16,9 +16,9 @@ struct label_count {
 };
 _Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");
 
-/* Raises each task's daily counts of labels to those in the record of learnt rows, which has the tasks of `s`. With
- * `with_expired`, labels that earlier runs have learnt and today's rows lack count too, as far as the record knows
- * of them. */
+/* Updates each task's daily counts of labels from the record of learnt rows, which must have the tasks of `s`. A
+ * count only ever rises. With `with_expired`, labels that earlier runs have learnt count even if today's rows lack
+ * them, as far as the record knows of them. */
 void label_counts_raise(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
                         bool with_expired);
 

@@ -45,8 +45,8 @@ static bool differ_beyond_chance(struct labels part, struct labels other)
     return fmin(part.n, other.n) * share_divergence(share_of(part), share_of(other)) >= LEAST_EVIDENCE;
 }
 
-/* Counts the labels of task k - 1 in the training rows of `g` that remain if the rows of the kind `skipped`
- * (tally.h) are left out. */
+/* Counts the labels of task k - 1, and the positive ones, that would be trained on in the time span or file `g`, if
+ * its rows with the TALLY_ flag `skipped` (tally.h) were left out. */
 static struct labels labels_left(const struct row_selection *j, const struct group *g, uint8_t skipped, size_t k)
 {
     if (skipped == TALLY_OFFERED) return (struct labels){0};

@@ -22,7 +22,7 @@ struct matching {
     struct buffer *spans;
     uint64_t best_rank; /* the highest priority among the learnt files that match the current file */
     bool is_uncertain, is_strict;
-    bool *is_whole; /* by file: a training has had just that file */
+    bool *is_whole; /* for each file: an earlier training has read the whole of this very file */
 };
 
 static enum status compare_sides(struct matching *m, struct error *err)

@@ -27,12 +27,12 @@ enum status learnt_match(const struct learnt *l, const struct dataset *d, bool i
 enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, struct buffer *out,
                                struct error *err) MUST_USE;
 
-/* Gives each learnt file the validation rows that it had before. data.valid.fraction splits rows by their numbers,
- * which move when an earlier file comes, goes or grows. Collective, and only the leader needs `l`. The data set is
- * one of data.train, and has no open scan. */
+/* Makes each learnt file hold out the same validation rows as before. data.valid.fraction chooses them by their row
+ * numbers, which would shift when a preceding file is added, deleted or grows. Collective, and only the leader needs
+ * `l`. The data set must be one of data.train, and have no open scan. */
 enum status learnt_keep_split(const struct learnt *l, struct dataset *d, struct error *err) MUST_USE;
-/* Collective. Makes the training data select its validation rows too, and the rows that were left out as learnt
- * already. */
+/* Collective. Makes the training data also select the rows that it has left out so far: its validation rows, and
+ * those that were skipped as already learnt. */
 enum status learnt_drop_split(struct dataset *train, struct error *err) MUST_USE;
 
 #endif

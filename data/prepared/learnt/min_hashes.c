@@ -60,7 +60,7 @@ static void add_packed(struct min_hashes *m, struct unpacker *u)
 struct hashing {
     const size_t *features;
     size_t n_features;
-    enum { ALL_ROWS, POSITIVE_ROWS, LABELLED_ROWS } rows; /* with ALL_ROWS, the label is not hashed */
+    enum { ALL_ROWS, POSITIVE_ROWS, LABELLED_ROWS } rows; /* the rows to sketch; ALL_ROWS ignores labels */
     const struct min_hashes *among; /* if set, only rows whose features occur in this sketch count */
     struct min_hashes *out;
 };
@@ -145,7 +145,8 @@ enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *
 
 /* ---- estimates ---- */
 
-/* The hash up to which the sketch has all hashes of its rows. */
+/* Returns the hash up to which the sketch is complete. It keeps only the smallest hashes, so it says nothing about
+ * larger ones. */
 static uint64_t limit_of(const struct min_hashes *m)
 {
     return m->n == MIN_HASHES ? m->v[MIN_HASHES - 1].hash : UINT64_C(1) << HASH_BITS;

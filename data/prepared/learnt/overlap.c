@@ -17,7 +17,7 @@
 
 /* A word of a bitmap: which of 64 consecutive rows are learnt, within one file. */
 struct marks {
-    uint64_t word, learnt, own; /* `own` are those that the model's own run has learnt */
+    uint64_t word, learnt, own; /* the word's index; all learnt rows; those of the model's own run */
     uint64_t doubtful;
     uint32_t file, has_new_label;
 };
@@ -35,7 +35,7 @@ struct search {
     struct learnt *splits; /* a copy of the record of learnt rows, without files; has the row filters */
     const struct learnt_span *spans;
     size_t n_spans;
-    bool *applies;        /* for each training's filters: they are needed, and fit these files */
+    bool *applies;        /* for each earlier training's row filters: they are needed, and work on these files */
     const char **columns; /* the raw columns that earlier trainings' filters read, and the data set lacks */
     size_t n_columns, max_columns;
     struct learnt_copies copies[LEARNT_MOST_SAMPLES];
@@ -50,7 +50,8 @@ struct marker {
     struct range rows;
     size_t next_span;
     struct filter **filters; /* each earlier training's row filter; NULL until it is needed */
-    /* Computes the rows' fingerprints, for each sample of learnt rows that the data set repeats. */
+    /* One fingerprinter for each sample of learnt rows that has matches in the data set, since each sample may cover
+     * other features. */
     struct fingerprinter *fingerprinters[LEARNT_MOST_SAMPLES];
     struct cursor *cursor;
     struct buffer marks;

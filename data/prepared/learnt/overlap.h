@@ -11,7 +11,7 @@ enum { OVERLAP_LEAST_ROWS = 100 };
 struct learnt_overlap {
     uint64_t rows;     /* the number of rows that the data set had selected */
     uint64_t learnt;   /* selected rows that the model has learnt */
-    uint64_t doubtful; /* further rows that lie among mostly learnt ones */
+    uint64_t doubtful; /* other rows that are probably learnt, since most rows near them are */
     bool is_left_out;  /* the data set no longer selects the learnt rows */
     bool is_uncertain; /* the model may have learnt other rows too */
 };
@@ -23,8 +23,9 @@ struct learnt_overlap {
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* Lists the learnt rows that overlap_find() finds, and leaves none out. *bits (mem_free) gets a bit for each parsed
- * row, which is set if the row is learnt or was left out before. It is NULL if there is no such row. */
+/* Gives the learnt rows, as overlap_find() finds them, without changing what the data set selects. *bits (mem_free)
+ * gets a bit for each parsed row, which is set if the row is learnt or was left out before. It is NULL if there is
+ * no such row. */
 enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **bits, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 

@@ -23,7 +23,7 @@ enum { LEAST_MATCHES = 20 }; /* a repeated share below LEAST_SHARE is reported o
 
 struct own_row {
     uint32_t copies;
-    struct row_origin known; /* the most densely sampled earlier pass that has this row, or zeros */
+    struct row_origin known; /* an earlier pass with this row, the one with the highest sampling rate; or zeros */
 };
 
 void pass_search_close(struct pass_search *p)

@@ -35,8 +35,9 @@ struct pass_search {
 };
 void pass_search_close(struct pass_search *p);
 
-/* Prepares the record of learnt rows for a followed job, as the other functions need. A job keeps its samples of
- * fingerprints if its configuration changes, although some may then match no row. */
+/* Prepares the record of learnt rows for a followed job. Call it before the other functions here. If the job's
+ * configuration changes, it keeps its samples of fingerprints, although those of changed features can no longer
+ * match any row. */
 enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind kinds[N_IDENTITIES],
                                 struct error *err) MUST_USE;
 /* Estimates which share of a pass's rows has been learnt before, and sets p->overlap. `c` has the sampled

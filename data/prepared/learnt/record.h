@@ -33,8 +33,8 @@ struct source_guard;
 double learnt_last_time(const struct named_array *state, size_t n);
 
 /* The most files, samples of fingerprints and checksums of passes that the record of learnt rows keeps; the oldest
- * are forgotten. A run that follows no log also lists all of its own files, and has room for those that its source
- * still has. */
+ * are forgotten. A run that follows no log may exceed the limit of files: it lists all of its own, and keeps as many
+ * more as its source still has. */
 enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 1 << 14 };
 /* The end_row of a file that data.one_pass has read, which does not count its rows. */
 #define LEARNT_UNCOUNTED UINT64_MAX
@@ -67,13 +67,13 @@ struct learnt_file {
      * here. */
     uint64_t number;
     uint32_t split;
-    uint32_t is_whole; /* the file had no rows outside first_row to end_row */
+    uint32_t is_whole; /* first_row to end_row are all the rows that the file had */
 };
 
 /* What a hot start does with the rows of earlier runs. A resume must do the same. */
 struct learnt_plan {
     uint64_t skips;      /* set if each task skips the rows that it has learnt in earlier runs */
-    uint64_t new_tasks;  /* a learnt_task_bit() for each task that the checkpoint lacks */
+    uint64_t new_tasks;  /* a learnt_task_bit() for each task that the hot start adds */
     uint64_t continues;  /* set if the model is unchanged, and just goes on with new rows */
     uint64_t is_idle;    /* there are no new rows, and no step is taken */
     uint64_t is_unsplit; /* no training rows go to validation */
@@ -104,7 +104,8 @@ struct learnt {
     bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
-    /* The samples of learnt rows. Earlier runs have one for each kind of fingerprint. The run's own come last. */
+    /* The samples of the learnt rows' fingerprints. First come those of earlier runs, merged into one for each kind
+     * of fingerprint, and then this run's own. */
     struct learnt_sample samples[LEARNT_MOST_SAMPLES];
     size_t n_samples, n_earlier_samples;
     /* The checksums of the rows (slots.h) that earlier runs have learnt, and of those that are learnt once this run
@@ -112,14 +113,14 @@ struct learnt {
     struct learnt_slots before, after;
     uint64_t frozen_tasks;      /* the tasks that are frozen at the run's first step */
     struct buffer label_counts; /* the counts of labels in earlier runs (label_counts.h) */
-    /* A sketch of the positive rows that a run without times has last trained on. It recognises a log that is sorted
-     * anew. */
+    /* For a log without times: a sketch (min_hashes.h) of the positive rows of the last training. It recognises the
+     * same log even if its rows come in another order. */
     struct min_hashes positives;
     /* Two sets of tasks, as bits. The first have no recorded checksums of their learnt rows, which must be computed
      * again from the previous run's files. The second were frozen in that run. This member and all below are not
      * stored in checkpoints. */
     uint64_t tasks_of_files, frozen_in_files;
-    bool was_cut_short; /* the run that this one starts from stopped before it had finished an epoch */
+    bool was_cut_short; /* the earlier run took steps, but stopped before the end of an epoch */
     /* For a hot start that changes the model but still skips the rows that it has learnt: the kind of that change. */
     enum model_change change;
     struct twin_files twins; /* training files that seem to be duplicates, from learnt_add_files() */
@@ -142,8 +143,9 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *er
  * is marked incomplete. */
 enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array, struct error *err) MUST_USE;
 
-/* Fills an empty record of learnt rows with only the files of the run that wrote the checkpoint. A file that is too
- * large to be hashed whole then matches only if nothing has touched it since. */
+/* Fills an empty record of learnt rows with only the files of the run that wrote the checkpoint. A large file is
+ * known only by samples of its bytes, so it then matches only if its stamp shows that it has not been written to
+ * since. */
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err) MUST_USE;
 
 void learnt_pack_periods(const struct learnt *l, struct buffer *out);
@@ -157,7 +159,8 @@ void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_perio
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
 bool learnt_times(const struct learnt *l, double out[2]);
-/* Returns a view of the record of learnt rows with only those of earlier runs. It is empty for NULL. */
+/* Returns a view of the record that has only what earlier runs have learnt, and not this one. It is empty if `l` is
+ * NULL. */
 struct learnt learnt_earlier(const struct learnt *l);
 
 /* Whether some of the run's own files may not be listed. Some records, such as a followed job's, list
@@ -176,7 +179,7 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train, stru
 /* Adds a sample of the training rows' fingerprints to the record of learnt rows. Collective, and only the leader
  * needs `l`. */
 enum status learnt_add_sample(struct learnt *l, const struct dataset *train, struct error *err) MUST_USE;
-/* Adds the files of a pass of a followed log. */
+/* Adds the files that a followed job's pass has read to the list of learnt files. */
 enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct file_entries files,
                             struct error *err) MUST_USE;
 
@@ -195,7 +198,7 @@ bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_spl
 /* Where a file's rows are in a data set. */
 struct file_place {
     uint64_t number;       /* the number of the file's first row */
-    uint64_t split_number; /* the number by which data.valid.fraction knows the file's first row */
+    uint64_t split_number; /* the first row's number for choosing validation rows (data.valid.fraction) */
     uint64_t n_rows;       /* the file's rows, or LEARNT_UNCOUNTED */
 };
 /* Gives, for each file of the data set's source, where its rows lie in the data set (mem_free). */

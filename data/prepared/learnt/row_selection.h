@@ -7,17 +7,18 @@
 
 enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
 
-/* Today's rows of one *slot*: a short time span, a file without times, or a chunk of such a file (slots.h). */
+/* Today's rows of one unit that is skipped or learnt as a whole: a short time span, a file without times, or a chunk
+ * of such a file (a *slot* of slots.h). */
 struct group {
     size_t place;
-    double first, last; /* the rows' first and last time; a chunk has the hash at which it begins */
+    double first, last; /* the rows' first and last time; for a chunk, the hash that marks its start */
     /* The checksums and counts (enum slot_list) of each subset of the rows in enum row_set: those that pass `where`,
      * the training rows, those in learnt files, and the union of the last two. */
     uint64_t *sums[N_SETS], n_rows[N_SETS];
     uint64_t n_offered;             /* the rows that pass `where`, including the negative ones that training drops */
     const struct learnt_slot *slot; /* what earlier runs have learnt of this time span, file or chunk; or NULL */
     double period;                  /* the learnt period that these rows belong to, or NaN */
-    struct group *file;             /* for a chunk of a file: the rows of that whole file */
+    struct group *file;             /* only for a chunk: the group of the whole file that it belongs to */
     bool is_fresh;                  /* the rows are new, and not late additions to a day or file that was learnt */
     bool is_spared;                 /* these rows differ from the learnt ones in too few to be learnt again */
     bool is_remnant;          /* most negative rows are gone since learning, so the rest would be a biased sample */
@@ -38,7 +39,7 @@ struct row_selection {
     size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;
     size_t n_chunks;
-    bool *is_replaced; /* for each recorded file: one of today's files takes its place */
+    bool *is_replaced; /* for each learnt file: one of today's files has its rows, and replaces its entry */
     struct learnt_verdict *out;
     struct arena arena;
 };
@@ -68,8 +69,9 @@ static inline bool selection_is_shortened(const struct group *g)
 /* ---- what the sums prove (verdict.c) ---- */
 
 bool selection_offers_the_same(const struct row_selection *j, const struct group *g);
-/* Returns the TALLY_ flag of those rows of `g` that the recorded checksum k proves to be learnt, or 0. Index 0 is
- * for the rows, and 1 + t for the labels of task t. */
+/* Tells which rows of the time span or file `g` are learnt, according to the recorded checksum k: TALLY_OFFERED for
+ * all, TALLY_LISTED for only those in learnt files, or 0 if it does not match. Index 0 is for the rows, and 1 + t
+ * for the labels of task t. */
 uint8_t selection_proven_by(const struct row_selection *j, const struct group *g, size_t k);
 
 /* ---- late_rows.c ---- */

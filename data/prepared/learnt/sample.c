@@ -184,8 +184,8 @@ static enum status exchange(struct sampling *s, const struct team *team, struct 
     return st == ST_PEER ? st : team_agree(team, st, err);
 }
 
-/* Makes the sample from the sampled rows, and estimates `chance`: a new row looks like a learnt one about as often
- * as a learnt row looks like another. */
+/* Makes the sample from the collected fingerprints. It also estimates how often a new row will match a learnt one by
+ * chance: about as often as the learnt rows match each other. */
 static enum status sum_up(const struct sampling *s, struct learnt_sample *out, struct error *err)
 {
     struct counter_timeline timeline = {0};

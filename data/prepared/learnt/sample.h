@@ -13,8 +13,8 @@ struct learnt_sample {
         float rate;            /* the lowest rate at which any rows are sampled */
         uint32_t is_partial;   /* the sample was drawn from only some of the learnt rows, as with data.one_pass */
         double first, last;    /* the earliest and the latest time of all rows, or NaN */
-        double usual_last;     /* the last time, without a few rows that lie far ahead */
-        double chance;         /* the share of the rows that look like another one */
+        double usual_last;     /* the latest time, ignoring a few outliers that lie far ahead */
+        double chance;         /* the share of the rows whose fingerprint another row has too, by chance */
         double rows_of_passes; /* the rows that a followed job has learnt, counting duplicates in a pass once */
     } head;
     uint64_t *v; /* [n] row fingerprints; distinct, unless `origins` gives each its pass */

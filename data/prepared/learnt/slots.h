@@ -46,7 +46,7 @@ struct learnt_slot {
     /* For a time span: the first and last time of its rows. For a whole file without times, they are 0. For a chunk
      * of such a file, `first` is the hash that marks its beginning, or 0 at the start of the file. */
     double first, last;
-    double period;   /* names the period of these rows: its first time or, without times, a serial number */
+    double period;   /* equal for slots that are learnt again together: their first time, or a serial number */
     double fraction; /* the share of these rows that data.valid.fraction has held out */
     uint64_t n_offered;
     /* First come the checksums of the rows that were learnt. The checksums and counts (enum slot_list) of all rows

@@ -11,8 +11,8 @@ struct search {
     const struct learnt_slots *record;
     size_t width;
     bool replaces;
-    /* Today's checksums and counts (enum slot_list) of the current time span or file: of the rows that pass `where`,
-     * and of those that the list of learnt files has. */
+    /* Today's checksums and counts (enum slot_list) of the time span or file that is being examined. `offered`
+     * covers the rows that pass `where`, and `listed` those that lie in learnt files. */
     uint64_t *offered, *listed;
     uint64_t n_listed_rows;
     /* The checksums of the files without times: those that were learnt, and today's. */
@@ -21,8 +21,8 @@ struct search {
     uint64_t n_stale_rows;
 };
 
-/* Adds up today's checksums and counts of the time span or file that has entry i of s->tally, and returns the index
- * of the next one's first entry. */
+/* Adds up today's checksums and counts of one time span or file, into s->offered and s->listed. Its entries in
+ * s->tally begin at index i. Returns the index after its last. */
 static size_t sum_place(struct search *s, size_t i)
 {
     const size_t length = SLOT_LISTS * s->width;
@@ -78,9 +78,9 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     }
 }
 
-/* Finds a recorded file with stale checksums that agrees with the current file in its number of rows, and in the
- * label counts of the most tasks; or NULL. Files mostly keep their order, so the search begins after its last
- * result. */
+/* Finds the learnt file that the current one is, although their checksums differ since a feature has changed; or
+ * NULL. It must have as many rows, and of those the one wins that has equal label counts for the most tasks. Files
+ * mostly keep their order, so the search begins after the last result. */
 static struct learnt_slot *find_slot_of_file(struct search *s)
 {
     const size_t n = slots_count(s->record, &s->record->files), first = s->next_file;

@@ -8,8 +8,8 @@
 
 #include "data/prepared/learnt/tally.h"
 
-/* Replaces the recorded checksums of learnt rows that a changed feature has made stale by today's, from `t`. If a
- * task's numbers of labels have changed, it keeps its stale checksum, so its labels count as changed. */
+/* After a feature has changed, replaces the recorded checksums of learnt rows, which can no longer match, by today's
+ * from `t`. A task whose numbers of labels have changed keeps its old checksum, so that its labels count as changed. */
 enum status stale_sums_replace(const struct tally *t, struct learnt_slots *record, struct error *err) MUST_USE;
 /* Counts the rows of learnt files whose recorded checksums are stale because a feature has changed, as when the run
  * that changed it lacked those files. */

@@ -579,8 +579,8 @@ static int compare_entries(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
-/* Lists the first row of each chunk of the files without times, in t->chunks. A chunk goes on in the next segment of
- * its file. */
+/* Lists the first row of each chunk of the files without times, in t->chunks. A chunk begins with a file or at a
+ * marking hash, but not where the file's next cached segment begins. */
 static void list_chunks(struct tally *t)
 {
     for (size_t i = 0; t->chunk_level && i < tally_count(t); i++) {

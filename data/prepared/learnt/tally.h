@@ -12,7 +12,7 @@
 #include "data/prepared/dataset.h"
 #include "data/prepared/learnt/slots.h"
 
-/* The kind of a row, as flags. */
+/* Flags that say to which subsets of the data a row belongs. Checksums are added up separately for each combination. */
 enum {
     TALLY_OFFERED = 1,  /* `where` selects the row */
     TALLY_SELECTED = 2, /* `where` selects the row, and it is no validation row */
@@ -32,13 +32,13 @@ struct tally_entry {
 /* The checksums and counts of today's training data, by time span or file, for comparing it with the learnt rows.
  * The caller sets the first members, which are borrowed, and zeroes the others. */
 struct tally {
-    const struct learnt_slots *record; /* what the model has learnt, with the data set's tasks */
+    const struct learnt_slots *record; /* the checksums of the learnt rows, arranged for the data set's tasks */
     const uint64_t *listed;            /* NULL, or a bit for each parsed row: learnt, by the list of learnt files */
     /* NULL, or a flag for each file, for recovering the checksums of an earlier run: set if that run has read the
      * whole file with today's filters. In the other files, the filters are not applied, and the rows in `listed`
      * count as its training rows. */
     const bool *whole_files;
-    uint64_t ignored_tasks; /* a learnt_task_bit() for each task that counts as unlabelled */
+    uint64_t ignored_tasks; /* a learnt_task_bit() for each task whose labels are left out of the checksums */
     /* Two sets of tasks, as bits, for learnt_verdict_make(): those that are frozen at the run's first step, and
      * those that stay frozen for its whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
@@ -56,14 +56,15 @@ struct tally {
 };
 void tally_release(struct tally *t);
 
-/* Chooses the features that identify a row, unless the record of learnt rows has some already. Later runs keep them,
- * because the choice depends on the columns of the first file, which may be deleted or stay unread. */
+/* Chooses the features that the rows' checksums cover, unless the record of learnt rows names some already. Later
+ * runs must not choose again: the choice depends on the columns of the first file, and another file may be first by
+ * then. */
 void tally_choose_features(const struct schema *s, struct learnt_slots *record);
 /* Whether the checksums of the learnt rows cover a feature that the schema does not have. */
 bool tally_lacks_feature(const struct schema *s, const struct learnt_slots *record);
 
-/* Returns the level at which files without times are cut into chunks, which have 2^level rows on average, or 0 if
- * they are not cut. */
+/* Returns the log2 of the mean number of rows in the chunks into which files without times are cut (slots.h), or 0
+ * if they are not cut. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record);
 
 /* Collective. Reads all rows, and adds up their checksums and counts in `t`. The data set leaves out no learnt rows

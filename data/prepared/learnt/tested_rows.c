@@ -65,8 +65,8 @@ static struct dataset *fraction_of(struct training_sets sets)
     return sets.valid && sets.valid->spec.source == &data->train && !data->valid.where.text ? sets.valid : NULL;
 }
 
-/* Collective. Leaves the marked rows out of training, and out of validation rows that are a fraction of the training
- * files. */
+/* Collective. Leaves the test rows in `marks` out of the training data. If the validation rows are a random fraction
+ * of the training files, it leaves them out of those too. */
 static enum status leave_out(struct training_sets sets, const struct buffer *marks, struct error *err)
 {
     if (!marks->n && !marks->failed) return ST_OK;

@@ -119,7 +119,8 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
 
-/* Returns number i of the checksums and counts (enum slot_list), over the training rows of `g` that are not skipped. */
+/* Returns element i of the checksums and counts (enum slot_list) of a time span or file, over only the training rows
+ * that are not skipped. */
 static uint64_t unskipped(const struct group *g, size_t i)
 {
     if (g->skipped == TALLY_LISTED) return g->sums[LISTED_OR_TRAINING][i] - g->sums[LISTED][i];

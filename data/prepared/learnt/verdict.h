@@ -1,7 +1,7 @@
 /* Compares the checksums of today's rows (tally.h) with those of the learnt rows, and decides which
- * rows a hot start may skip. It needs no communication, and gives the same result at
- * every worker. The invariants go on from those of cli/retrain/from_scratch.h, and tests/unit/prepared/test_row_verdict.c has
- * stories for each:
+ * rows a hot start may skip. It needs no communication, and gives the same result at every worker.
+ * The invariants below continue the list in cli/retrain/from_scratch.h, and
+ * tests/unit/prepared/test_row_verdict.c tests each:
  *
  *  10. A task skips the rows that it has learnt with their present labels, in any file and, with times, in any order.
  *      That also holds after a feature is removed or renamed (stale_sums.h).
@@ -20,8 +20,8 @@
 
 struct learnt_verdict {
     uint8_t *skipped; /* for each time span, file and chunk: the kinds of rows to skip (tally_skip()) */
-    /* The record of learnt rows as it will be once the rows that are not skipped are learnt. It is made only if all
-     * tasks were compared. */
+    /* The checksums of the learnt rows as they will be after this run, for the next one. They are filled in only if
+     * the labels of all tasks were compared. */
     struct learnt_slots after;
     uint64_t n_rows;      /* training rows */
     uint64_t n_skipped;   /* training rows that are skipped */

@@ -55,8 +55,8 @@ static enum status set_up(struct counting *c, struct error *err)
     return parsers_open(&in->layout, d->spec.source, &d->limit, &d->counted, err);
 }
 
-/* Computes the counters over all ranges. A file in which a quoted cell crosses the end of a range is counted again
- * as one range. */
+/* Computes the counters from all ranges of the files. If a file turns out to be split inside a quoted cell, it is
+ * made a single range, and the counting is repeated. */
 static enum status count(struct counting *c, struct error *err)
 {
     struct inputs *in = &c->d->inputs;

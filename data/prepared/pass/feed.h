@@ -17,8 +17,8 @@ struct pass_part {
     struct buffer records; /* with feed.store, the addresses of the transformed rows, in place of `slices` */
 };
 
-/* Appends some rows of a page to `out`, with a copy of that page. With a writer, which must be empty, at most half
- * of a page's rows get a smaller page of their own instead. */
+/* Appends some rows of a page to `out`, together with a copy of the whole page. If `writer` is given and the rows
+ * are at most half of the page, they are copied to a smaller page instead. The writer must be empty. */
 void slice_pack(const struct page_slice *s, struct page_writer *writer, struct buffer *out);
 /* Reads what slice_pack() has appended. *out gets the rows without their page, and that page's bytes are returned. */
 struct text slice_unpack(struct unpacker *u, struct page_slice *out);
@@ -36,8 +36,8 @@ struct feed {
     /* Reads this worker's parts of the next pass. It runs on a thread of its own, and may
      * return early once `cancelled` is set. */
     enum status (*read)(struct feed *f, struct error *err);
-    /* Collective. Describes the pass, after every worker has read its rows. out->parts are valid until the next
-     * read(). */
+    /* Collective. Fills in the description of the pass, such as its numbers of rows and steps, after every worker
+     * has read its part. out->parts are valid until the next read(). */
     enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
     void (*close)(struct feed *f);
     _Atomic bool cancelled;

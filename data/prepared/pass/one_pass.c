@@ -71,9 +71,9 @@ static const struct step_shape *shape_of_next(const struct one_pass *f)
     return step_shapes_at(&f->spec.shapes, f->next.first_step);
 }
 
-/* Whether passes must be sized to whole batches. With many lanes, the shuffle windows are shortened, and a pass has
- * only a few batches. If it ended just after one, its last step would be nearly empty, and the run would take many
- * more steps than its schedule expects. */
+/* Whether each pass should end with a full batch. That matters with many lanes, where the shuffle windows are
+ * shortened, so that a pass has only a few batches. If it had a few rows more, they would take a nearly empty step,
+ * and the run would take many more steps than its schedule expects. */
 static bool ends_with_batch(const struct one_pass *f)
 {
     return shape_of_next(f)->window_rows < f->spec.d->spec.schema->settings->data.shuffle_window;
@@ -113,8 +113,9 @@ static bool add_share(struct one_pass *f, struct share s)
     return true;
 }
 
-/* Chooses the ranges of the next pass: the unfinished ones, and then new ones. Without shuffling, a large range is
- * the last of its pass. */
+/* Chooses the ranges of files that the next pass reads: first those that the last pass left unfinished, and then new
+ * ones. A range is *large* if it has too many rows to be read whole. Without shuffling, the pass ends with the first
+ * such range. */
 static enum status plan_pass(struct one_pass *f, struct error *err)
 {
     size_t lanes = shape_of_next(f)->lanes, n_large = f->n_shares;

@@ -41,11 +41,11 @@ struct sample_job {
     struct parsers *parsers;
     uint64_t quota;                /* the selected rows that the sample wants from each range of a file */
     bool exhaustive;               /* nothing was found so far, so ranges are read to their end */
-    size_t ranges[N_STRETCHES], n; /* this worker's ranges in this round */
+    size_t ranges[N_STRETCHES], n; /* the n ranges of files that this worker samples in this round */
     struct buffer results[N_STRETCHES];
     struct sampled_segment *segments; /* of all workers and rounds */
     size_t n_segments, max_segments;
-    uint64_t rows; /* in all of `segments` */
+    uint64_t rows; /* the sampled rows in all of `segments` */
 };
 
 /* The state of parsing the first rows of one range into a sampled segment. */
@@ -121,9 +121,9 @@ static enum status sample_range(void *arg, UNUSED size_t thread, size_t i, struc
     return st;
 }
 
-/* Chooses this worker's ranges for a round of sampling, which takes one from each stretch of the source. It goes
- * backwards in each stretch, so that the first round sees the newest rows. Returns whether any worker has a range in
- * this round. */
+/* Chooses this worker's ranges of files for a round of sampling. The source is divided into N_STRETCHES stretches,
+ * and each round takes one range from each, going backwards, so that the first round includes the newest rows.
+ * Returns whether any worker has a range in this round. */
 static bool choose_ranges(struct sample_job *j, size_t round)
 {
     const struct inputs *in = &j->d->inputs;

@@ -37,12 +37,12 @@ const struct batch *batch_buffer_batch(const struct batch_buffer *b);
 /* The items that negatives are drawn from (data/prepared/items/item_rows.h). */
 struct pool_source {
     const struct store *store; /* a row of features for each item of the catalogue */
-    const bool *features;      /* [n_features] whether `store` has values of the feature */
+    const bool *features;      /* [n_features] whether the items' rows in `store` have this feature */
     size_t id;                 /* the id feature that names an item */
-    struct key_set keys;       /* the items' keys in feature `id` */
+    struct key_set keys;       /* the embedding keys of the items' ids */
     uint32_t *places;          /* the catalogue index of each key's item */
-    float *log_q, *trend; /* by catalogue index: log(expected draws per step), and the trend of struct batch_pool */
-    float *log_count;     /* by catalogue index; NULL without retrieve.popularity */
+    float *log_q, *trend;      /* for each item: log(expected draws per step), and its trend in popularity */
+    float *log_count;          /* by catalogue index; NULL without retrieve.popularity */
 };
 
 /* The catalogue index of the item with this key, or SET_NONE. */
@@ -57,7 +57,8 @@ struct batch_rows {
     const uint32_t *order; /* [n] rows of the store; n is at most max_rows */
     size_t n;
     uint64_t step;
-    /* Features that take their values from the rows donor[n] instead of the batch's own. */
+    /* The id features whose values are swapped: row i of the batch takes them from the stored row donor[i], instead
+     * of from its own. */
     const size_t *exchanged;
     size_t n_exchanged;
     const uint32_t *donor;

@@ -156,8 +156,8 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
     }
     const uint64_t from = row;
     uint64_t n_walked = 0;
-    /* A block of rows may consist of hundreds of small files, so the search for a row continues from the loaded page
-     * if it can. */
+    /* If the last walk began at the same row and has not passed the wanted one, this continues from the loaded page.
+     * Starting over could be slow, since a block of rows may consist of hundreds of small files. */
     if (c->walked_from == from && c->first_row > from && c->n_walked <= skip) {
         row = c->first_row;
         n_walked = c->n_walked;
@@ -188,7 +188,7 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
 /* The state of passing on only some of a block's rows to a take_slice function. */
 struct sieve {
     const uint32_t *next, *end;
-    uint64_t index; /* of the next row that comes, among the block's selected rows */
+    uint64_t index; /* the index of the next incoming row among the block's selected rows */
     take_slice *take;
     void *arg;
 };

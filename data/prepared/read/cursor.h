@@ -16,8 +16,9 @@ struct cursor {
     uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, in the data set */
     struct filter filter;
     struct page_slice selected; /* the page's selected rows; its page is NULL until the filter has run */
-    /* The row at which the last cursor_walk() began, and how many selected rows lie between that row and the loaded
-     * page. walked_from is UINT64_MAX if the cursor has left that page since. */
+    /* Lets a walk continue from the loaded page, instead of counting rows from the start of a block again. The last
+     * cursor_walk() began at the row walked_from, and n_walked selected rows lie between that and the loaded page.
+     * walked_from is UINT64_MAX if the cursor has left that page since. */
     uint64_t walked_from, n_walked;
 };
 

@@ -13,9 +13,9 @@ enum {
 };
 _Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a rank begins with the bucket");
 
-/* Returns where a key first occurs in the sequence, from its *rank*, the word by which it is sorted. A rank has the
- * key's bucket on top, then the first bits in which the keys differ, and that position in the lower half. Ranks
- * order keys unless their upper halves are equal. */
+/* Returns the position at which a key first occurs, from its *rank*, the 64-bit word by which it is sorted. From the
+ * top, a rank has the key's bucket, the first bits in which the keys differ, and in its lower half that position.
+ * Two ranks are in the order of their keys, unless their upper halves are equal. */
 static uint32_t cell_of(uint64_t rank)
 {
     return (uint32_t)rank;
@@ -189,8 +189,8 @@ VECTOR_CLONES static void rank_keys(const uint32_t *restrict firsts, size_t n, u
     }
 }
 
-/* Sorts the n distinct keys into sorted[], as the words of rank_keys(). The counting sort has a bin for each key, so
- * few hashes share one, and the insertion sort has hardly anything left to move. */
+/* Sorts the n distinct keys into d->sorted, as the words of rank_keys(). A counting sort with as many bins as keys
+ * comes first. Hashed keys rarely share a bin, so hardly anything is left to sort after it. */
 static void sort_firsts(struct distinct *d, size_t n)
 {
     const unsigned bits = bits_for(n), shift = 64 - bits;

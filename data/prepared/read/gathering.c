@@ -14,8 +14,8 @@ enum { AHEAD = 24, LINE_WORDS = 16 };
 /* Fetching a stored row costs more than copying a key, so each visit copies this many neighbouring keys. */
 enum { STRIP_KEYS = 8 };
 
-/* The distance in keys between the columns of gathering.strip. They have a gap of one cache line, so that they fall
- * into different cache sets. */
+/* Returns the stride, in keys, between the features in gathering.strip. It is one cache line more than the number of
+ * rows, so that the features fall into different cache sets. */
 static size_t column_keys(size_t n_rows)
 {
     return n_rows + LINE_WORDS / KEY_WORDS;

@@ -9,7 +9,7 @@
 struct gathering {
     const struct batch_rows *rows;
     const struct record *record;
-    const uint32_t **own, **donors; /* [rows->n] the batch's rows, and those that supply its exchanged features */
+    const uint32_t **own, **donors; /* [rows->n] the batch's stored rows, and those from which swapped features come */
     size_t capacity;
     /* `strip` caches the keys of a few neighbouring id features for all rows of the batch, one feature after
      * another, so that each stored row is fetched once for all of them. `strip_words` are the words of a stored row

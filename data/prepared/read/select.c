@@ -7,12 +7,12 @@
 #include "data/prepared/read/survey.h"
 #include "data/raw/value_warnings.h"
 
-/* The state of counting the selected rows of each block. A segment's result has a bit for each row, since where its
- * blocks begin depends on the files before it. A bitmap of the positive rows follows for each counted task. Only the
- * counts of the bits are kept in memory. */
+/* The state of counting the selected rows of each block of rows. The cached result for a segment is a bitmap of its
+ * selected rows, followed by one of the positive rows for each counted task. It cannot hold counts, because where
+ * blocks begin depends on the files before the segment. Only the counts are kept in memory. */
 struct selection {
     struct dataset *d;
-    uint64_t *bits, first_row; /* of the segment that one thread computes */
+    uint64_t *bits, first_row; /* the bitmaps and the first row of the segment that this thread works on */
     size_t n_words;            /* words in each of the segment's bitmaps */
     char warning[FILTER_WARNING];
 };

@@ -1,5 +1,6 @@
-/* A word covers 32 rows. Its upper half says which of them are known, and its lower half which are
- * selected. One atomic operation sets both, so pages that share a word need no lock. */
+/* Stores the filter's results in a bitmap with two bits for each row. A word covers 32 rows: its upper half says
+ * which of them have been evaluated, and its lower half which are selected. One atomic operation sets both, so pages
+ * that share a word need no lock. */
 #include "data/prepared/read/selected_rows.h"
 
 #include <stdatomic.h>
@@ -31,7 +32,7 @@ static bool covers(const struct selected_rows *s, const struct filter *f, uint64
            s->drops_negatives == (f->negatives != NULL) && !filter_selects_all(f);
 }
 
-/* The bits of the rows [first, end) in the word that begins at the row `at`. */
+/* Returns a mask of the rows [first, end) within the word whose first row is `at`. */
 static uint64_t bits_in_word(uint64_t at, uint64_t first, uint64_t end)
 {
     const uint64_t low = first > at ? first - at : 0;
@@ -39,7 +40,8 @@ static uint64_t bits_in_word(uint64_t at, uint64_t first, uint64_t end)
     return (UINT64_C(1) << high) - (UINT64_C(1) << low);
 }
 
-/* Lists the selected rows of [first, end), counted from `first`, unless some are unknown. */
+/* Lists the selected rows among [first, end), counted from `first`. Returns false if the filter's result is not yet
+ * known for all of them. */
 static bool recall(const struct selected_rows *s, uint64_t first, uint64_t end, uint32_t *rows, size_t *n)
 {
     uint32_t *next = rows;

@@ -1,8 +1,8 @@
-/* Remembers which rows a data set's filter selects. Training reads a page in every sweep of every
- * epoch, and the filter costs several times as much as the reading.
+/* Remembers which rows a data set's filter selects. Training reads each page of rows several times in an epoch
+ * (stream/mixing.h), and evaluating the filter costs several times as much as the reading.
  *
- * It takes at most 8 MiB, and so covers only the first rows of a large data set. Such a data set has
- * one sweep (stream/mixing.h). Any number of threads may use it at once. */
+ * It takes at most 8 MiB, and so covers only the first rows of a large data set. That loses little, since such a
+ * data set is read only once in an epoch. Any number of threads may use it at once. */
 #ifndef MTPS_DATA_PREPARED_READ_SELECTED_ROWS_H
 #define MTPS_DATA_PREPARED_READ_SELECTED_ROWS_H
 

@@ -47,7 +47,7 @@ struct store_writer {
     uint32_t *words;     /* the values of one-hot and dense columns, as a stored row has them */
     uint32_t *by_column; /* a vector feature's transformed numbers, before they are transposed into `words` */
     size_t max_keys, max_words, max_by_column;
-    struct cached *cache; /* [1 << CACHE_BITS] recent results, for pages that list no distinct values */
+    struct cached *cache; /* [1 << CACHE_BITS] recently transformed numbers, for pages without dictionaries */
 };
 
 /* ---- records ---- */
@@ -99,8 +99,8 @@ enum status record_open(const struct schema *s, const struct fit *fit, float neg
     TRY(arena_status(&r->arena, "rows in memory", err));
     TRY(find_histories(r, err));
     TRY(place_ids(r, err));
-    /* Each offset is the end of the values before it. Absent values have no words, so a stored row has a kind of
-     * values if the next offset is larger than that kind's own. */
+    /* Each kind of value begins where the one before it ends. A kind that the rows lack takes no words, so a kind is
+     * present exactly if the next offset is larger than its own. */
     r->dense = r->levels + s->n_one_hot;
     r->labels = r->dense + s->n_dense;
     r->weights = r->labels + n_tasks;
@@ -292,8 +292,8 @@ static bool reserve_fields(struct store_writer *w, const struct page *p)
         w->cache = mem_zeroed((size_t)1 << CACHE_BITS, sizeof *w->cache);
         if (!w->cache) return false;
     }
-    /* Each field has at least one of the words before r->row, so there are no more
-     * fields. */
+    /* A field is a column to be copied. Each fills at least one of the words before r->row, so that bounds their
+     * number. */
     return ARRAY_RESERVE(w->fields, w->max_fields, r->row) && ARRAY_RESERVE(w->keys, w->max_keys, n_keys) &&
            ARRAY_RESERVE(w->words, w->max_words, n_words);
 }
@@ -304,8 +304,9 @@ static void add_field(struct store_writer *w, const struct column *c, size_t at,
     w->fields[w->n_fields++] = (struct field){*c, at, words};
 }
 
-/* Lists a column of keys for copying to word `at` of the stored rows, or widens the last listed column by it. In a
- * page_writer, the keys of a row lie side by side, and often in the order in which they are stored. */
+/* Adds a column of keys to the list of those to copy, for word `at` of the stored rows. If it directly follows the
+ * last listed column both in the page and in the stored row, that one is widened instead. That is common for rows
+ * that are still in a page_writer. */
 static void add_key_field(struct store_writer *w, const struct column *c, size_t at)
 {
     if (w->n_fields > 0) {
@@ -321,7 +322,8 @@ static void add_key_field(struct store_writer *w, const struct column *c, size_t
 
 typedef uint32_t number_function(const struct record *r, size_t index, float x);
 
-/* The bucket of feature f. A missing number has one of its own, after the others. */
+/* Returns the bucket of the number x in the bucketized feature f. A missing number has a bucket of its own, after
+ * the others. */
 static uint32_t bucket_of(const struct record *r, size_t f, float x)
 {
     size_t n = r->schema->features[f].cfg->bucketize;
@@ -359,7 +361,8 @@ ALWAYS_INLINE void map_numbers(const struct store_writer *w, const struct page *
     }
 }
 
-/* Lists a column for copying to the stored rows, with its own dictionary codes but with `values` as the dictionary. */
+/* Adds a column to the list of those to copy, with its values replaced: each row keeps its dictionary code, but the
+ * code selects from `values`, the transformed ones. */
 static void add_mapped_field(struct store_writer *w, const struct column *c, const void *values, size_t at,
                              size_t words)
 {
@@ -392,7 +395,8 @@ static void list_key_fields(struct store_writer *w, const struct page *p)
     if (r->group < r->row) add_key_field(w, &p->columns[p->layout->group], r->group);
 }
 
-/* Gives the distinct vectors of the dense columns from k on, one after another. */
+/* Transforms the distinct vectors of a feature, whose `width` dense columns begin at k, and writes them to `vectors`
+ * one after another. */
 static void transform_vectors(const struct store_writer *w, const struct column *columns, size_t k, size_t width,
                               uint32_t *vectors)
 {

@@ -81,7 +81,8 @@ struct store_writer *store_writer_at(struct store *s, size_t thread, size_t firs
 enum status store_add(void *writer, const struct page_slice *rows, struct error *err) MUST_USE;
 
 /* Transforms and stores rows whose indexes in the store are not known yet, and gives their addresses in
- * records[rows->n]. It follows store_begin() with an estimate of their number, and precedes store_resize(). */
+ * records[rows->n]. Call store_begin() with an estimate of the number of rows before, and store_resize() with the
+ * true number afterwards. */
 enum status store_make_records(struct store_writer *w, const struct page_slice *rows, uint32_t **records,
                                struct error *err) MUST_USE;
 /* Sets the true number of rows after store_make_records(). The caller then fills s->rows with the addresses. */

@@ -33,7 +33,7 @@ struct catalogue {
     struct latest_rows latest;
     struct key_set erased;
     struct catalogue *unlisted;       /* removed items, with ids as the only column, the oldest first; or NULL */
-    struct catalogue *rests[N_RESTS]; /* catalogues of the unlearnt rows; both are set, or both are NULL */
+    struct catalogue *rests[N_RESTS]; /* catalogues of the rows that are not trained on; both set, or both NULL */
     double eval_time;                 /* the time of data.eval's first row; INFINITY without data.eval */
 };
 
@@ -255,7 +255,7 @@ struct merging {
     struct catalogue *to;
     const struct catalogue *from;
     struct catalogue_merging how;
-    catalogue_leaves *leaves; /* the items that are ignored, or NULL */
+    catalogue_leaves *leaves; /* NULL, or a callback that picks the items of `from` to ignore */
     void *arg;
     size_t *columns;  /* [to->n_columns] each one's column in `from`, or SIZE_MAX */
     uint32_t *places; /* [size of from] each item's index in `to`, or SET_NONE */

@@ -129,13 +129,13 @@ typedef bool catalogue_user_leaves(void *arg, uint64_t user);
 enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves, void *arg,
                                    struct error *err) MUST_USE;
 
-/* Removes the items that a side table no longer lists, but remembers the counts and latest rows of the last
- * CATALOGUE_UNLISTED of them, since an item may only be sold out for a while. catalogue_merge() passes these on, and
- * catalogue_remove() applies to them too. */
+/* Removes the items that a side table no longer lists. An item may only be sold out for a while, so the counts and
+ * latest rows of the last CATALOGUE_UNLISTED removed items are remembered. catalogue_merge() copies that memory too,
+ * and catalogue_remove() also removes items from it. */
 enum { CATALOGUE_UNLISTED = 1 << 18 };
 enum status catalogue_unlist(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
-/* Gives the counts and latest rows that catalogue_unlist() has remembered back to the items that the catalogue has
- * again. With `all`, it first adds the other unlisted items. */
+/* Restores the counts and latest rows of the items that catalogue_unlist() has removed and that are back in the
+ * catalogue. With `all`, it first adds the other removed items again. */
 enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) MUST_USE;
 
 /* ---- as bytes ---- */

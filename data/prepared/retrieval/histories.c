@@ -1,5 +1,5 @@
-/* Most histories are short, so a repeated id is found by going through them. Only long lists of seen
- * items have an index. */
+/* Builds, merges and packs the groups' histories. Most are short, so a linear search finds whether one has an id
+ * already. Only long lists of seen items have a hash index. */
 #include "data/prepared/retrieval/histories.h"
 
 #include <assert.h>

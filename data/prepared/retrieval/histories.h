@@ -55,7 +55,7 @@ struct counter_histories {
     uint64_t *id_steps; /* [ids.n] the training step of each id's last row, as in group_history.step */
     struct key_set groups;
     struct group_history *v; /* [groups.n] */
-    uint64_t *parts;         /* [groups.n, cfg->of.n] the parts of the groups' keys (counters/key.h) */
+    uint64_t *parts;         /* [groups.n, cfg->of.n] the hashes of each group's `of` values (counters/key.h) */
     size_t max_keys, max_id_steps, max_groups, max_parts;
     /* An index of the long lists of seen items: each pair of a group and an id's code, and the id's position in the
      * group's list. */
@@ -91,7 +91,8 @@ static inline bool histories_has_seen(const struct group_history *g, size_t j, d
 {
     return !g->moments || g->moments[j] < moment || g->moments[j] >= MOMENT_LEFT_OUT;
 }
-/* For the seen items: whether a row of this group and id has been learnt. */
+/* Whether the model has learnt a row of this user (or other group) and item. `c` must be the histories of the seen
+ * items. */
 bool histories_have_learnt(const struct counter_histories *c, uint64_t group, struct text id);
 /* Appends the counter state that a bundle has for the i-th group (data/counters/arithmetic/state.h), or nothing if
  * it is empty. It has the items seen before `moment`, a time or a MOMENT_ constant; INFINITY gives all. */
@@ -103,8 +104,8 @@ void histories_state(const struct counter_histories *c, size_t i, double moment,
  * row is one of data.eval. */
 enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row, double moment,
                                bool is_tested, struct error *err) MUST_USE;
-/* Stops treating the earlier run's validation and test rows as held out, since to a hot start they are rows like any
- * other. */
+/* For a hot start: forgets which seen items came from the earlier run's validation and test rows, since the new run
+ * splits its rows anew. Those without a time get MOMENT_UNUSED, like the items of any row that was not learnt. */
 void histories_end_holding(struct histories *h);
 
 /* Removes the groups and the ids for which a function is true. Either may be NULL. */
@@ -143,8 +144,9 @@ bool histories_are_released(struct text bytes);
 /* A value for the `turn` of histories_merge() that restores stored histories: each group keeps the serial number and
  * the training step of its last change, as they were packed. */
 #define HISTORIES_OWN_TURNS UINT64_MAX
-/* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
- * changed are ignored. ST_DATA if the bytes are damaged. */
+/* Merges packed histories, which come from later rows, into `h`. The bytes must be aligned to 8. The changed groups
+ * get the serial number `turn`. Histories of a counter whose definition has changed are ignored. ST_DATA if the
+ * bytes are damaged. */
 enum status histories_merge(struct histories *h, struct text bytes, uint64_t turn, struct error *err) MUST_USE;
 
 #endif

@@ -39,12 +39,15 @@ void latest_rows_sort(struct latest_rows *l);
 
 /* Whether there are rows of this item and time. */
 bool latest_rows_have(const struct latest_rows *l, double time, uint32_t place);
-/* Whether `l` still has all positive rows of this time, because only older ones were dropped. */
+/* Whether the list reaches back to this time, so that it has all positive rows of it. It drops its oldest rows when
+ * it is full. */
 bool latest_rows_reach(const struct latest_rows *l, double time);
 
-/* Adds the latest positive rows from another reading of the log. A row that both have counts once. */
+/* Merges another list of latest positive rows into `l`. The two may come from the same log, so a row that both have
+ * counts once. */
 enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *other, struct error *err) MUST_USE;
-/* Lowers the time of all later entries to this one. -INFINITY removes all. */
+/* Moves all entries that are later than `time` back to it, to undo wrong times in the future. With -INFINITY, it
+ * removes all entries. */
 void latest_rows_limit_time(struct latest_rows *l, double time);
 /* Subtracts entry.rows from the rows that `l` has of that item and time, at most down to 0. The entry in `l` stays. */
 void latest_rows_subtract(struct latest_rows *l, struct latest_entry entry);

@@ -31,7 +31,8 @@ struct latest_users {
     size_t n_sorted; /* so many first entries are distinct, and the newest first */
 };
 
-/* Add, sort, unite and limit entries as the functions of latest_rows.h do, but keep the rows without a time. */
+/* Add an entry, sort the entries, merge two lists, and cap their times. They work as the functions of latest_rows.h
+ * do, but also keep rows that have no time. */
 enum status latest_users_add(struct latest_users *l, struct user_entry entry, struct error *err) MUST_USE;
 void latest_users_sort(struct latest_users *l);
 enum status latest_users_unite(struct latest_users *l, const struct latest_users *other, struct error *err) MUST_USE;

@@ -46,9 +46,9 @@ struct fading {
     double *weights; /* [n_items] */
     double half_life;
     size_t n_left;        /* so many of the newest entries of `rows` have not been weighed yet */
-    double n_taken;       /* rows that have been weighed */
-    double unit;          /* the weight of the row that was weighed last */
-    double sum, squares;  /* of the weights */
+    double n_taken;       /* the rows that have been added to the weights */
+    double unit;          /* the weight of the newest row so far; each later row gets a larger one */
+    double sum, squares;  /* the sum of the items' weights, and of their squares */
     double growth_of_one; /* the factor by which `unit` grows for each row: 2^(1 / half_life) */
 };
 
@@ -71,7 +71,8 @@ static double rows_before(const struct latest_rows *l, size_t end)
     return rows;
 }
 
-/* The first entry after the newest so many rows. The entries of one time stay together. */
+/* Returns the index of the first entry that is older than the newest n_rows rows. Entries of one time are never
+ * separated. */
 static size_t entry_after(const struct latest_rows *l, double n_rows)
 {
     size_t i = 0;
@@ -253,7 +254,8 @@ static double all_rows(const struct popularity *p)
     return rows;
 }
 
-/* The smoothed ratio of an item's recent weight to the expected one. `total` is all_rows(). */
+/* Returns the smoothed ratio of an item's recent weight to the weight that its all-time share of the rows would
+ * give. `total` is all_rows(). */
 static double ratio_of(const struct popularity *p, size_t item, double total, double smoothing)
 {
     double expected = p->counts[item] * (p->fading.sum / total);

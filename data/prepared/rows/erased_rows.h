@@ -1,7 +1,8 @@
-/* Tells the *old* rows of erased ids, which must not bring them back, from the rows that came later.
+/* Tells which rows of an id that `mtps forget` has erased are *old*, from before the erasure. Those must be skipped,
+ * or they would bring the id back. Later rows are learnt as usual.
  *
- * A row with a time is old up to the id's `until`. Without a time, all of an id's rows are old until a run has
- * *listed* those that it has; afterwards only rows that look like a listed one are. */
+ * A row with a time is old if that is at most the erasure's `until`. In a log without times, all of an id's rows are
+ * old until a run has *listed* the ones that exist. From then on, only rows that look like a listed one are. */
 #ifndef MTPS_DATA_PREPARED_ROWS_ERASED_ROWS_H
 #define MTPS_DATA_PREPARED_ROWS_ERASED_ROWS_H
 
@@ -19,11 +20,11 @@ enum erased_row {
  * NaN. */
 enum erased_row erased_row_find(const struct erased_ids *e, const struct page *p, size_t row, double time);
 
-/* Returns a number that names the columns by which the old rows of erased ids are recognised in a log without times.
- * A list of such rows that was made by other columns is void. */
+/* Returns a number that identifies the columns by which the old rows of erased ids are recognised in a log without
+ * times. A list of such rows is valid only for the number with which it was made. */
 uint64_t erased_rows_kind(const struct schema *s);
-/* Lists a row without a time as one that predates the erasure of its ids. Appends an entry of erased_ids.rows for
- * each erased id of the row whose old rows are not listed yet. */
+/* Records a row without a time as one from before the erasure of its ids. For each erased id in the row whose old
+ * rows have not been listed yet, it appends an entry for erased_ids.rows. */
 void erased_row_list(const struct erased_ids *e, const struct page *p, size_t row, struct buffer *entries);
 
 #endif

@@ -6,8 +6,8 @@
 #include "data/counters/arithmetic/reader.h"
 #include "data/prepared/rows/page.h"
 
-/* What a prepared row stores, as a list of two keys, in place of a history without times, which is looked up later.
- * A row without a group has an empty list. */
+/* What a prepared row stores in place of a history without times: two keys, by which the history is looked up when a
+ * batch is built. They are stored as the feature's list, which is empty for a row without a group. */
 struct list_reference {
     uint64_t group; /* the key of the row's group */
     uint64_t own;   /* hash_id() of the id that the row itself adds to the history, or 0 */
@@ -21,7 +21,7 @@ struct kept_counter {
     struct counter_reader *reader;
     struct counter_reading *reading;
     size_t n;
-    size_t *kept; /* [n] the kept column for each that the counter reads, or SIZE_MAX */
+    size_t *kept; /* [n] each input's index among the raw columns that rows keep, or SIZE_MAX */
     struct raw_field *fields;
     struct text *texts;
     struct arena arena;

@@ -18,8 +18,8 @@
 
 /* A raw column whose text is stored, because a filter or the output needs it. */
 struct kept_column {
-    /* Marks a second entry for the column, which follows the first. It has the original texts of the cells whose
-     * decimal sign or date order was translated (raw_written()). The other rows have no value in it. */
+    /* Set in an extra entry, right after the column's own, for the texts as the file spells them. It has a value
+     * only in the rows whose decimal sign or date order was translated (raw_written()). */
     bool as_written;
     const char *name;
     bool as_number; /* a filter reads the column as a number, so other texts make a row bad */
@@ -47,10 +47,10 @@ struct keep_request {
     size_t n_shown;     /* the first n_shown columns also keep the file's own spelling of numbers and dates */
 };
 
-/* Reads the source's header, and packs the list of the raw columns whose texts its prepared rows keep. These cover
- * the filters of all sources with the same files, which can so share their segments. They also cover what a
- * retrieval task and histories read, and with data.group the inputs of the named scores. ST_USAGE when a requested
- * column is not in the data. */
+/* Chooses the raw columns whose texts a source's prepared rows keep, and packs their list. It reads the source's
+ * header. The list has the columns of the filters of all sources with the same files, so that those sources can
+ * share their cached rows. It also has what a retrieval task and histories read, and with data.group the inputs of
+ * the named scores. ST_USAGE when a requested column is not in the data. */
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source, const struct keep_request *keep,
                                struct buffer *out, struct error *err) MUST_USE;
 /* Whether two sources name the same files, so that the rows of each can be selected by both. */

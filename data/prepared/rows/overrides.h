@@ -9,7 +9,8 @@
 /* With data.one_pass, the bits of a row's number above these are the index of the file's range that has it. */
 enum { ROW_BITS_IN_RANGE = 40 };
 
-/* Rows that are trained on, but whose labels some tasks have learnt already. */
+/* Hides the labels of some tasks in some rows. Those tasks have learnt the rows already, while others still train on
+ * them. */
 struct label_mask {
     uint64_t tasks, *rows; /* a bit for each task, and for each parsed row */
 };
@@ -21,7 +22,7 @@ struct row_overrides {
      * (data.valid.fraction). */
     struct split_start {
         uint64_t row, number;
-    } * starts; /* [n_starts] sorted by row */
+    } * starts; /* [n_starts] renumberings for the validation split, sorted by row */
     size_t n_starts;
     /* The time spans whose rows are left out with data.one_pass. Its rows are not parsed in advance, so it cannot
      * use the bitmap `excluded`. Rows without a time are left out through `ranges`. */
@@ -31,7 +32,7 @@ struct row_overrides {
     size_t n_times;
     bool *ranges;    /* for each range of the files: its rows without a time are excluded; NULL: none are */
     bool is_unsplit; /* no row goes to validation */
-    uint64_t hash;   /* of the members above */
+    uint64_t hash;   /* a hash of the members above */
     /* NULL, or a bit for each parsed row that is a test row too, and so is never selected (learnt/tested_rows.h). */
     uint64_t *tested, tested_hash;
     /* NULL, or the erased ids, whose rows from before the erasure are never selected (erased_rows.h). They are

@@ -23,7 +23,8 @@ void page_vectors_pack(const struct page_vectors *v, struct buffer *out);
 size_t page_vectors_view(struct page *p, size_t column, size_t n_distinct, struct unpacker *u);
 /* The bytes of the page that a vector's `width` columns take. */
 struct text page_vectors_bytes(const struct column *columns, size_t width);
-/* How many of n columns belong to the same vector as the first, which counts too: they share its dictionary codes. */
+/* Returns the width of the vector that begins at columns[0]: how many of the n columns share that one's dictionary
+ * codes, itself included. */
 size_t page_vectors_width(const struct column *columns, size_t n);
 
 /* Sets to[j, i] = from[i, j], for values of 4 bytes in from[rows, cols]. */

@@ -200,8 +200,8 @@ enum status parsers_open_followed(const struct layout *l, const struct source_cf
     all->source = source;
     all->side_bad.max = limit->max;
     all->side_bad.max_is_share = limit->max_is_share;
-    /* A single range can exceed a limit that is a count of bad rows. A limit that is a share applies only to all
-     * rows together. */
+    /* A parser may give up early only if data.bad_rows is a count, which one range of a file can exceed by itself. A
+     * share can be checked only on all rows together. */
     bool is_share = limit->max_is_share && limit->max > 0;
     all->most_bad = is_share ? (double)INFINITY : limit->max;
     pthread_mutex_init(&all->lock, NULL);

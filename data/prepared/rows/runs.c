@@ -1,5 +1,5 @@
-/* A run of features that are parsed together grows as long as the next feature is of its kind, and is stored right
- * after it. */
+/* Divides the features into *runs*, which are parsed together. A run grows as long as the next feature is of the
+ * same kind, and its value is stored right after the previous one. */
 #include "data/prepared/rows/runs.h"
 
 static struct run run_from(const struct schema *s, size_t feature)

@@ -19,7 +19,7 @@ struct run {
 struct runs {
     struct run *v; /* the stretches of consecutive features, which cover all features in order */
     size_t n;
-    size_t *other_columns; /* the columns that are read outside of RUN_KEYS and RUN_NUMBERS */
+    size_t *other_columns; /* the columns that RUN_OTHER features, tasks or the caller read */
     size_t n_other_columns;
 };
 

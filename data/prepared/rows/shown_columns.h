@@ -9,7 +9,7 @@ enum { SHOWN_MOST_ITEMS = 64 };
 
 struct shown_item {
     const char *column;
-    size_t feature; /* the feature that has the column's keys; SIZE_MAX: the text must be kept */
+    size_t feature; /* a feature that hashes the column; SIZE_MAX: rows must keep its text */
 };
 
 /* The time of a log of impressions, and the columns that may name its item. The texts are borrowed from the schema. */

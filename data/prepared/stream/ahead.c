@@ -21,7 +21,7 @@ struct ahead {
     /* [n_threads + 1] Divides a batch's parts (builder.h) into n_threads shares of equal cost. Entry i is the first
      * part of share i. */
     size_t *first_part;
-    struct batch_buffer **buffers; /* [n_ring, n_lanes] by step */
+    struct batch_buffer **buffers; /* [n_ring, n_lanes] a ring of steps, with a batch for each lane */
     size_t n_ring;
     uint64_t seed;
     const struct item_rows *items; /* or NULL */
@@ -107,7 +107,8 @@ static struct batch_buffer *buffer_of(const struct ahead *a, uint64_t step, size
     return a->buffers[step % a->n_ring * a->n_lanes + lane];
 }
 
-/* Builds one thread's equal share of the batches. Positions count in units of 1 / n_threads of a batch. */
+/* Builds one thread's equal share of the batches. The batches are laid end to end, each n_threads units long, so the
+ * share is n_batches units, and may begin or end inside a batch. */
 static void build_stretch(void *arg, size_t thread)
 {
     struct ahead *a = arg;

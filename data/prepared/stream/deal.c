@@ -18,7 +18,7 @@
 struct dealt_slice {
     uint64_t position;
     struct unpacker packed;
-    size_t first, n; /* the slice's rows in the store */
+    size_t first, n; /* the index in the store of the first of these rows, and their number */
 };
 
 struct dealer {
@@ -31,7 +31,7 @@ struct dealer {
     struct buffer received;
     struct buffer *held; /* [max_held] the buffers with the rows that this worker read of the last pass */
     size_t max_held;
-    struct dealt_slice *slices; /* this worker's slices, which point into `received` or `held` */
+    struct dealt_slice *slices; /* this worker's groups of rows, which point into `received` or `held` */
     size_t n_slices, max_slices;
     size_t n_threads;
     struct page *pages;  /* [n_threads] */
@@ -110,7 +110,7 @@ static size_t lane_at(const struct dealer *d, uint64_t n_rows, uint64_t position
         *end = (position / d->lane_rows + 1) * d->lane_rows;
         return position / d->lane_rows % n_lanes;
     }
-    /* This inverts partition_part(). */
+    /* Finds the lane whose equal part of the pass, as partition_part() cuts it, has this position. */
     size_t lane = (size_t)((((__uint128_t)position + 1) * n_lanes - 1) / n_rows);
     assert(lane < n_lanes);
     *end = partition_part(n_rows, lane, n_lanes).end;
@@ -259,7 +259,7 @@ static enum status store_slice(void *arg, size_t thread, size_t i, struct error 
     return store_add(store_writer_at(d->store, thread, d->slices[i].first), &s, err);
 }
 
-/* The store gets the rows in the order of the pass. */
+/* The rows arrive from several workers, and are sorted so that the store has them in the order of the pass. */
 enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err)
 {
     struct store *store = hand->store;
@@ -311,8 +311,9 @@ static enum status order_lane(const struct dealer *d, const struct pass *pass, s
     return shuffle_order(&rows, &r, order, err);
 }
 
-/* Lists all rows of a pass in the order in which the batch settings of its first step would have learnt them: step
- * after step, and in each step lane after lane. hand->order serves as scratch. */
+/* Lists all rows of a pass in their original order of training, for a pass during which the batch settings have
+ * changed. That is the order under the settings of its first step: step after step, and in each step lane after
+ * lane. hand->order serves as scratch. */
 static enum status list_as_begun(const struct dealer *d, const struct pass *pass, struct hand *hand, uint32_t *out,
                                  struct error *err)
 {

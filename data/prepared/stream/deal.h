@@ -1,10 +1,11 @@
 /* Sends the rows of a pass from the workers that have read them to those that train on them.
  *
- * In a shuffled pass each lane has an equal, contiguous part of the rows. Otherwise a batch is
- * the next rows of the pass, and the lanes are its parts from left to right.
+ * In a shuffled pass each lane has an equal, contiguous part of the rows. Otherwise a batch is the next rows of the
+ * pass, and the lanes are its parts from left to right.
  *
- * A pass that began with other lanes or another batch size keeps its order, and its rest is *recut* into
- * the new batches. That order may depend on the groups of all its rows, so every worker gets all of them. */
+ * After a resume with other lanes or another batch size, the current pass keeps its order, and its remaining rows
+ * are *recut* into the new batches. That order may depend on the data.group of all its rows, so every worker gets
+ * all rows of such a pass. */
 #ifndef MTPS_DATA_PREPARED_STREAM_DEAL_H
 #define MTPS_DATA_PREPARED_STREAM_DEAL_H
 

@@ -1,6 +1,7 @@
-/* Each *piece*, a block of rows or a part of one, gets a time between 0 and 1, and the pieces are sorted by it. The
- * parts of a block are equally far apart. The blocks with equally many parts form a group, and share that distance
- * in proportion to their rows. So every group gives rows at a constant rate. */
+/* Orders the blocks of rows for an epoch. Each *piece*, a block or a part of one, gets a position ("time") between 0
+ * and 1, and the pieces are sorted by it. The k parts of a block lie 1/k apart. All blocks with k parts divide each
+ * such interval among themselves, in proportion to their rows. So the blocks of each k supply rows at a constant
+ * rate throughout the epoch. */
 #include "data/prepared/stream/mixing.h"
 
 #include <math.h>
@@ -16,7 +17,7 @@ enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
     uint64_t kind; /* a bit for each task whose rarer class is far more frequent here than in the log */
-    uint64_t turn; /* the block's rank among the blocks with equally many parts */
+    uint64_t turn; /* the block's sort key among the blocks with equally many parts */
     uint32_t block;
     uint16_t log2_parts;
 };
@@ -160,8 +161,8 @@ static uint64_t turn_of(uint64_t i, uint64_t salt)
     return turn;
 }
 
-/* Writes the parts of n blocks that have equally many parts, each with the time by which it is sorted into the
- * epoch, and returns the end of what it wrote. */
+/* Gives a position in the epoch to each part of n blocks, which all have the same number of parts. Writes these
+ * pieces to `out`, and returns their end. */
 static struct timed_piece *time_group(const struct dataset *d, struct mixed_block *group, size_t n, const struct rng *r,
                                       struct timed_piece *out)
 {

@@ -1,4 +1,4 @@
-/* Orders the pieces of an epoch so that each window of them is a fair sample of the whole log,
+/* Orders the blocks of an epoch so that each shuffle window is a fair sample of the whole log,
  * however the log is sorted. Whole blocks in random order are not: a window has only 16 of them.
  *
  * - The blocks of a window lie evenly all over the log, as in stratified sampling.

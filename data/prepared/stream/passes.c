@@ -28,7 +28,8 @@ struct passes {
     struct pass next;
     struct hand hands[2]; /* this worker's rows of the current pass, and of the next */
     bool rows_stay;       /* a single worker sends no rows, so one background stage reads and stores a pass */
-    /* The latest passes, of which the current one is the last. Checkpoints may still name the earlier ones. */
+    /* The latest passes, of which the current one is the last. The earlier ones are kept because a checkpoint may
+     * still be written for one of their steps. */
     struct pass *recent;
     size_t n_recent, max_recent;
     double wait_s;
@@ -44,8 +45,8 @@ static void *run_stage(void *arg)
     return NULL;
 }
 
-/* Starts the reading or storing of a pass on a thread of its own. If there is none to be had, the work is done at
- * once. */
+/* Starts the reading or storing of a pass on a thread of its own. If no thread can be started, the caller's does the
+ * work at once. */
 static void start_stage(struct stage *s)
 {
     if (background_start(&s->thread, "passes", "a thread", run_stage, s, NULL) != ST_OK) run_stage(s);

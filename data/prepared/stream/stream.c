@@ -14,7 +14,7 @@ struct stream {
     struct record record;
     struct windows *windows; /* either this or `passes` gives the rows */
     struct passes *passes;
-    uint64_t first_step; /* the step from which `spec` and the members below count steps */
+    uint64_t first_step; /* the run's step that counts as step 0 in `spec` and in the members below */
     uint64_t step;
     struct ahead *ahead;
 };
@@ -97,8 +97,8 @@ enum status stream_next(struct stream *s, size_t lane, const struct batch **out,
 {
     assert(lane >= s->spec.lane_first && lane < s->spec.lane_end);
     if (!ahead_has(s->ahead, s->step)) {
-        /* Later steps are built with this one as far as their rows are in memory and the run
- * lasts. This step is built in any case. */
+        /* The batches of later steps are built together with this one, up to `end`: as long as their rows are in
+         * memory, and not beyond the run's last step. This step is built in any case. */
         uint64_t end = s->windows ? windows_end(s->windows, s->step) : passes_end(s->passes);
         if (end > s->spec.end_step) end = s->spec.end_step;
         if (end <= s->step) end = s->step + 1;

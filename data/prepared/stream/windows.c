@@ -22,10 +22,10 @@ enum { ROWS_PER_THREAD = 1 << 15 };
 struct window {
     struct windows *owner;
     struct epoch_part part;
-    uint64_t number; /* of the window, since the epoch began or the batch settings last changed */
+    uint64_t number; /* the window's number, since the epoch began or the batch settings last changed */
     uint64_t first_step, end_step;
     struct range *positions; /* [n_lanes] each lane's positions in the epoch's order of rows */
-    size_t *first;           /* [n_lanes + 1] each lane's first row, in the store and in the order */
+    size_t *first;           /* [n_lanes + 1] the index at which each lane's rows begin in this window */
     struct store *store;     /* NULL if the whole data set is in memory (windows.all) */
     uint32_t *order;
 };
@@ -40,7 +40,7 @@ struct windows {
     struct loader *loader;
     struct mixer mixer;
     struct block_order order;
-    uint64_t order_step; /* the step from which `order` holds: the epoch's first, or a change of batch settings */
+    uint64_t order_step; /* the step at which `order` begins: the epoch's first, or the first with new batch settings */
     struct store *all;   /* every selected row in file order, or NULL */
     uint32_t *indexes;   /* the indexes of a window's rows in `all` */
     struct background reader;
@@ -149,9 +149,9 @@ static enum status remove_shuffled(struct windows *s, struct range window, const
     return st == ST_OK ? store_begin(scratch, 0, err) : st;
 }
 
-/* Removes from the epoch's order the rows that were learnt in `p`, a stretch of steps with earlier batch settings.
- * This goes from the end of the order to its beginning, so that the positions that are still to be removed do not
- * move. */
+/* After the batch settings have changed within an epoch, removes from the epoch's order the rows that were trained
+ * on in `p`, the steps with the earlier settings. It works from the end of the order to its beginning, so that the
+ * positions that are still to be removed do not move. */
 static enum status remove_part(struct windows *s, const struct epoch_part *p, struct error *err)
 {
     const uint64_t number = window_number(p, p->end_step);

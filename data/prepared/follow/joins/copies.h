@@ -1,8 +1,8 @@
-/* Private copies of side tables and of files of events, in RUN_DIR/joins/HASH. A job reads only
- * these, so it does not matter what happens to the originals afterwards.
+/* Private copies of side tables and of event files, in RUN_DIR/joins/HASH. A followed job reads only these, so it
+ * does not matter what happens to the originals afterwards.
  *
- * Each file of a side table has a folder of its own, which all versions with that file share. A stored
- * job may have all files of a version in one. */
+ * Each file of a side table has a folder of its own, which all versions with that file share. A job that an earlier
+ * build began may have all files of a version in one folder. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_COPIES_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_COPIES_H
 
@@ -13,7 +13,7 @@
 struct copy {
     const char *hash;        /* of the files' names and contents; NULL: there is no copy */
     struct text_list files;  /* the original files that are copied */
-    struct file_copies each; /* each file's own copy; if empty, `hash` names one folder with all files */
+    struct file_copies each; /* a separate copy of each file; if empty, all lie in the folder `hash` */
     const char *lender;      /* another directory that may hold the copied files instead, or NULL */
 };
 #define COPY_OF_EVENTS(b) ((struct copy){.hash = (b)->hash, .files = (b)->files})

@@ -19,7 +19,7 @@ struct delivery {
     struct time_span bulk; /* the rows' time span without outliers and late rows */
     double most_until;     /* the end of `span`, or somewhat later if many rows lie just beyond it */
     struct time_stretches stretches;
-    uint64_t n_far; /* rows whose times are taken to be wrong */
+    uint64_t n_far; /* rows whose times are so far from the others that they count as wrong */
     struct arena arena;
 };
 void delivery_close(struct delivery *d);

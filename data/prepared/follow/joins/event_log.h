@@ -50,9 +50,9 @@ struct event_request {
     double began;               /* the earliest known time of the training log, or NaN */
     bool gives_up;              /* skip unreadable files; their rows get no labels */
 };
-/* Chooses the event files that the requested rows need, and gives the result, in the arena, as a change to the
- * ledger of joined files (ledger.h). After ST_NOINPUT, ST_IO or ST_CANTCREATE nothing is lost, and it may be called
- * again. */
+/* Chooses and loads the event files that the rows in `request` need. The result, in the arena, is a change for the
+ * ledger, the list of joined files in use (ledger.h). After ST_NOINPUT, ST_IO or ST_CANTCREATE nothing is lost, and
+ * it may be called again. */
 enum status event_log_plan(struct event_log *l, const struct event_request *request, struct arena *arena,
                            struct events_change *out, struct error *err) MUST_USE;
 

@@ -41,8 +41,8 @@ struct event_log {
     struct arena arena;
 };
 
-/* Returns this event log's used files and periods from the ledger (ledger.h); they are empty before the first
- * delivery. */
+/* Returns what the ledger (ledger.h) records of this event log: the files that rows have used, and the time span of
+ * the last delivery. It is empty before the first delivery. */
 struct ledger_log event_log_state(const struct event_log *l);
 /* Returns file i of the event log: first those in `read`, which rows have needed, and then those in l->pending; NULL
  * after the last. */

@@ -205,7 +205,8 @@ static void count_batch(struct event_log *l, struct pending_file *p)
     l->tally.read += p->batch.n > before ? p->batch.n - before : 0;
 }
 
-/* Removes the event files that take_files() has marked from l->pending, and returns them for the ledger (ledger.h). */
+/* Removes the event files that take_files() has chosen from the list of waiting ones, and returns them for entering
+ * in the ledger (ledger.h). */
 static struct event_batches hand_over_taken(struct event_log *l, struct arena *arena)
 {
     struct event_batches taken = {arena_take(arena, l->n_pending + 1, sizeof *taken.v), 0};

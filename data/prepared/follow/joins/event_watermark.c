@@ -119,9 +119,9 @@ static double usual_distance(const struct event_log *l)
     return n > 0 ? seconds / n : (double)INFINITY;
 }
 
-/* Returns where the first unusually long silence between event files begins within a period, or infinity. The broken
- * file's events may lie there. A silence before a file that was written long after the broken one has another cause,
- * and does not count. */
+/* Finds the first unusually long silence between the event files within `period`, where the unreadable file's events
+ * may belong. Returns its start, or infinity. A silence before a file that was written long after the unreadable one
+ * has another cause, and does not count. */
 static double first_hole(const struct event_log *l, const struct file_entry *broken, struct time_span period)
 {
     const struct event_batches read = event_log_state(l).batches;

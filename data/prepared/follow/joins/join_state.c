@@ -31,7 +31,7 @@ struct join_state {
     /* The pass whose rows join_state_count() has yet to add to the counters, or 0. `changes` has those rows. */
     uint64_t uncounted;
     struct buffer changes;
-    struct data_cfg data[2]; /* for join_state_tables(), without events and with them */
+    struct data_cfg data[2]; /* the settings that join_state_tables() returns, without and with events */
     struct arena arenas[2];
     _Atomic uint64_t covered, learnt;
     _Atomic uint64_t *refusals; /* [n_joins] */

@@ -1,9 +1,9 @@
-/* The state of joins as of the last pass that was judged: the ledger of side tables and events
- * (ledger.h), the counts of data.counters, and the clock of the log. Checkpoints store it.
+/* What a followed job joins its rows with, as of the last pass that the guard has judged: the list of side tables
+ * and event files in use (ledger.h), the counts of data.counters, and the log's current time. Checkpoints store it.
  *
- * The leader's main thread owns it. The joiner (joiner.h), which runs a pass ahead on another
- * thread, reads it and leaves a *pass note* in RUN_DIR/passes for each pass: the rows to count, and
- * their time. A job that resumes applies the notes, and needs no raw file. */
+ * The leader's main thread owns it. The joiner (joiner.h), which prepares the next pass on another thread, reads it.
+ * For each pass, the joiner writes a *note* file in RUN_DIR/passes, with the rows to add to the counters and their
+ * time. A job that resumes applies the notes, and needs no raw file. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_JOIN_STATE_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_JOIN_STATE_H
 
@@ -18,7 +18,8 @@
 #define JOIN_COUNTS_ARRAY "counter_groups"
 struct stored_joins {
     struct text state, counts;
-    /* What becomes of each counter's saved counts; NULL if the configuration is the one that saved them. */
+    /* For each counter, whether its saved counts are continued under a changed configuration. It is NULL if the
+     * configuration is the one that saved them. */
     const struct counter_fate *fates;
 };
 /* Returns the stored joins of a checkpoint whose state has been read. They are empty unless a followed job has saved
@@ -72,14 +73,14 @@ enum status join_state_tables(struct join_state *s, bool events, const struct da
 
 /* ---- for the joiner ---- */
 
-/* Returns where a join keeps a hash of the side table's files whose refusal was last reported (`reported` in
- * side_watch.h). Any thread may use it. */
+/* Returns a variable, shared by all watches of a side table, that keeps them from reporting the same refusal twice.
+ * It has a hash of the files that were last refused (`reported` in side_watch.h). Any thread may use it. */
 _Atomic uint64_t *join_state_refusal(const struct join_state *s, size_t join);
 /* Returns the ledger of the side tables and event files in use, for the main thread. The joiner (joiner.h) copies it
  * before its own thread starts. */
 const struct ledger *join_state_ledger(const struct join_state *s);
 uint64_t join_state_covered(const struct join_state *s);
-/* The newest pass that is trained on. */
+/* Returns the number of the newest pass that the guard has let through to training. */
 uint64_t join_state_learnt(const struct join_state *s);
 
 /* Waits until the guard has judged the pass, and locks the state for the caller until join_state_release(). Returns
@@ -99,7 +100,7 @@ const struct log_clock *join_state_clock(const struct join_state *s);
 
 struct pass_note {
     double time;         /* the time of the pass's rows; NaN if it is not known */
-    uint64_t lineage;    /* a hash of the counts from which the pass's rows got their counter values */
+    uint64_t lineage;    /* a hash of the counters' state from which the pass's rows got their values */
     struct text changes; /* the pass's changes to the counters */
 };
 /* Whether each pass of this configuration needs a note, the file with its time and its changes to the counters. */

@@ -1,11 +1,12 @@
-/* Keeps side tables, events and counters ready for the rows of a followed log.
+/* The *joiner* keeps side tables, events and counters ready for the rows of a followed log.
  *
- * They change only when a delivery begins. The joiner then takes up side tables that have
- * changed, scans the delivery's times and counters, and waits until the event logs have passed
- * its rows. Each decision becomes a change in the record of the pass (ledger.h). A pass that is
- * made again follows its record, and decides only about joins that the record does not have.
+ * They change only when a delivery begins. The joiner then switches to new versions of side tables, scans the
+ * delivery's times and counter inputs, and waits until the event logs have all events for its rows. Each decision is
+ * stored in the pass's journal record (ledger.h). A pass that is made again repeats the recorded decisions, and
+ * decides anew only about joins that were added since.
  *
- * The thread that makes passes uses it. A NULL joiner is not needed, and does nothing. */
+ * The thread that makes passes uses it. Its functions do nothing for a NULL joiner, which stands for a job that
+ * needs none. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_JOINER_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_JOINER_H
 
@@ -49,8 +50,9 @@ bool joiner_is_misconfigured(const struct joiner *j);
 enum status joiner_columns(struct joiner *j, const struct source_cfg *source, struct raw_columns *out,
                            struct error *err) MUST_USE;
 
-/* An earlier process may have begun to wait for the events of this file. If the file has grown since, this shortens
- * *f to what it was then, and returns true. Otherwise a job from cron would always find newer rows to wait for. */
+/* If an earlier process began to wait for the events of this file, and the file has grown since, this shortens *f to
+ * its size at that time and returns true. Otherwise a job that cron starts again and again would always find newer
+ * rows, and never finish waiting. */
 bool joiner_shorten(const struct joiner *j, struct log_file *f);
 /* Whether an earlier process began to wait for the events of this file, with the contents that `f` describes. */
 bool joiner_has_waited_for(const struct joiner *j, const struct log_file *f);
@@ -62,7 +64,8 @@ bool joiner_is_old(struct joiner *j, const char *path);
  * being made, which has `entries` files so far. The layout must be the same in all calls. */
 enum status joiner_prepare(struct joiner *j, const struct layout *layout, const struct log_file *f, size_t entries,
                            struct error *err) MUST_USE;
-/* Returns what the current file's rows are joined with. Readers must be opened again when *version changes. */
+/* Returns the side tables, events and counters with which the current file's rows are to be parsed. Parsers must be
+ * opened again when *version changes. */
 const struct raw_followed *joiner_followed(const struct joiner *j, uint64_t *version);
 /* Says that rows of the file of joiner_prepare() have been added to the pass being made. */
 void joiner_added(struct joiner *j);
@@ -74,9 +77,9 @@ enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *
  * failure to write. With `record` NULL the pass is the one of joiner_replay(). */
 enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *record, struct error *err) MUST_USE;
 
-/* Begins to replay a pass from its journal record. The pass ends with joiner_finish() if its rows are parsed again,
- * and otherwise with joiner_skip(). That needs *has_note: the file with the pass's changes to the counters is
- * usable. */
+/* Begins to replay a pass from its journal record. The caller ends it with joiner_finish() if it parses the rows
+ * again, and with joiner_skip() if it reuses the prepared ones. The latter is allowed only if *has_note is set,
+ * which means that the file with the pass's changes to the counters is usable. */
 enum status joiner_replay(struct joiner *j, const struct pass_record *record, bool *has_note,
                           struct error *err) MUST_USE;
 enum status joiner_skip(struct joiner *j, struct error *err) MUST_USE;

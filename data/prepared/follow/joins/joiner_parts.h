@@ -5,8 +5,9 @@
  *   joiner_deliveries.c   beginning, loading and ending deliveries
  *   joiner_passes.c       ending passes, and replaying recorded ones
  *
- * The joiner has a ledger of its own, which is one pass ahead of the state's. Tables in memory
- * follow the ledger only when rows are parsed, so recorded passes that are kept cost nothing. */
+ * The joiner has its own copy of the ledger (ledger.h), which is one pass ahead of the one in
+ * join_state.h. Side tables and events are loaded only when rows are parsed, so replaying a pass whose
+ * prepared rows still exist costs nothing. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_JOINER_PARTS_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_JOINER_PARTS_H
 
@@ -37,7 +38,8 @@ struct joiner {
     struct events **tables;
     struct arena arena;
 
-    /* The members of this group are what rows are joined with. */
+    /* The members from here to the next blank line hold the side tables, events and counters that rows are parsed
+     * with. */
     const struct schema *schema;
     bool misconfigured;
     struct raw_followed followed;
@@ -51,8 +53,8 @@ struct joiner {
     bool counts_late_events;
     struct row_scan *scan, *late_scan;
 
-    /* The members of this group describe the current delivery, if `is_loaded` says that its events and counter
-     * values are in memory. */
+    /* Whether the current delivery's events and counter values are in memory. The members from here to the next
+     * blank line describe that delivery. */
     bool is_loaded, said_no_time;
     /* Whether the current delivery is replayed from passes that were recorded without joins. The journal then does
      * not mark its end, so it ends with the first pass whose record does not say that more rows follow (`more`). */
@@ -69,7 +71,7 @@ struct joiner {
     size_t entries;
     struct join_changes changes;
     size_t max_changes;
-    struct arena pass_arena, finished_arena; /* memory for `changes`, of this pass and of the last */
+    struct arena pass_arena, finished_arena; /* memory for the changes of joined files, in this pass and in the last */
     struct buffer counted;
     struct time_list firsts, lasts; /* the first and last time of each delivery in the pass */
     struct time_span bulk;          /* the time span of the pass's deliveries without late rows, if `firsts` has any */
@@ -106,8 +108,8 @@ void joiner_outdate_sides(struct joiner *j, const struct side_change *change);
 /* Closes the readers of the rows' times and counter inputs. They are opened again when they are needed, with the
  * side tables of that time. */
 void joiner_close_scans(struct joiner *j);
-/* Adds what the delivery's rows contribute to the counters to the changes that the pass being made will store
- * (join_state.h). Files that gave no rows to a pass are left out. */
+/* Adds the delivery's rows to the counters' changes that the pass being made will store in its note file
+ * (join_state.h). Files that gave no rows to any pass are left out. */
 enum status joiner_note_delivery(struct joiner *j, struct error *err) MUST_USE;
 
 #endif

@@ -95,8 +95,8 @@ enum status joiner_skip(struct joiner *j, struct error *err)
     return close_pass(j, j->record->number, err);
 }
 
-/* Applies the changes of joined files from the journal's passes before this one that have not been replayed, such as
- * those that a rollback dropped. */
+/* Brings the side tables and event files up to the start of `pass`. It applies the recorded changes of the earlier
+ * passes that are not replayed, such as those that a rollback has dropped. */
 static enum status catch_up(struct joiner *j, uint64_t pass, struct error *err)
 {
     for (; j->next_record < j->spec.n_records; j->next_record++) {

@@ -253,8 +253,9 @@ static uint64_t unused_events(const struct event_batch *b)
     return b->n > b->used ? b->n - b->used : 0;
 }
 
-/* Adds an event file to the list. One that has grown, or is read again, replaces its earlier entry. If the file is
- * not loaded into memory, its events expire at once. The caller has made room for one more. */
+/* Adds an event file to the list, in which the caller has made room. A file that has grown, or is read again,
+ * replaces its earlier entry. If the file is not loaded into memory, no row can use its events, so the unused ones
+ * are added to *expired. */
 static void add_batch(struct ledger *l, struct event_batches *all, struct event_batch b, uint64_t *expired)
 {
     size_t i = 0;

@@ -16,7 +16,8 @@
 struct ledger_log {
     double from, until;        /* the time span of the events that the last delivery needed */
     struct time_spans unknown; /* the times at which the last delivery's rows get no label */
-    /* All files that have been read. Those with a hash are *held*: their events are in memory. */
+    /* All event files that rows have used. Those with a hash are *held*: they have a copy in the run directory, and
+     * their events are in memory. */
     struct event_batches batches;
 };
 
@@ -60,8 +61,9 @@ const struct ledger_log *ledger_events(const struct ledger *l, const struct join
 /* Returns the files of the delivery that has begun and not ended, if any. They are valid until the ledger changes. */
 struct delivery_files ledger_delivery(const struct ledger *l);
 
-/* Makes a configuration whose side tables are the run directory's copies of the versions that this pass had, where
- * these exist. With `events`, its event logs are likewise the copied files whose events are in memory. */
+/* Makes a copy of the data settings in which each side table points to the run directory's copy of the version that
+ * this pass used, if that exists. With `events`, each event log points to the copies of the files whose events are
+ * in memory. */
 enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass, bool events,
                         struct arena *arena, struct data_cfg *out, struct error *err) MUST_USE;
 

@@ -196,9 +196,9 @@ static bool has_row(const struct delivery_file *file, uint64_t row)
     return row >= file->from && (!file->end || row < file->end);
 }
 
-/* Appends a counter's input records from one range of a file, as far as their rows belong to the delivery. `first`
- * is the number of the range's first row. The records lose their row numbers, which depend on how the file was
- * divided. */
+/* Appends to `to` the counter inputs that were scanned from one range of a file, but only those of the delivery's
+ * own rows. `first` is the number of the range's first row. Each record's row number is cleared, because it depends
+ * on how the file was divided into ranges. */
 static void append_set(struct buffer *set, const struct delivery_file *file, uint64_t first, struct buffer *to)
 {
     for (size_t at = 0; at < set->n;) {

@@ -59,8 +59,8 @@ static enum status list_own_files(const struct side_trial *spec, struct copy cop
     return has_memory ? arena_status(arena, "side table", err) : mem_error(err, "side table", n);
 }
 
-/* Compares the vectors of a side table's new files with those of the files that it has lost, `left`. Lost files that
- * no longer fit the configuration have nothing to compare. */
+/* Reads the vectors of a side table's new files, and returns ST_DATA if too many differ from those of the same keys
+ * in `left`, the files that they replace. Replaced files that no longer fit the configuration are not compared. */
 static enum status compare(struct vector_source source, const struct join_cfg *left, bool is_whole,
                            struct comparison *c, struct error *err)
 {

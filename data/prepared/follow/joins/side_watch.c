@@ -286,9 +286,9 @@ static void report_left_out(struct side_watch *w, struct file_copy file, const s
                join_of(w)->source.files.v[0], why->text, *why->hint ? "; " : "", why->hint);
 }
 
-/* Checks the vectors of each new file of a side table. One bad file must not hold up later ones, so it is left out
- * of the new version `made`, unless keys of the old version would be lost with it. It is read again whenever the
- * table changes. */
+/* Checks the vectors of each new file of a side table. A bad file is left out of the new version `made`, so that it
+ * does not hold up later ones, and is tried again whenever the table changes. If leaving it out would lose keys of
+ * the old version, the whole version is refused. */
 static enum status check_uploads(struct side_watch *w, const struct schema *schema, const struct side_version *held,
                                  bool only_adds, struct side_version *made, struct error *err)
 {
@@ -528,8 +528,8 @@ void side_watch_prepare(struct side_watch *w, const struct schema *schema, const
         side_trial_forget(&w->known);
 }
 
-/* Hashes the names, sizes and times of a side table's files together with their done files, since a done file
- * changes the verdict on the same contents. */
+/* Hashes all that decides whether a side table's files are accepted: their names, sizes and times, and whether they
+ * have done files. Files that were refused may pass once a done file vouches for them. */
 static uint64_t verdict_state(const struct side_files *f)
 {
     return hash_pair(f->state, 2 * f->marked_done + f->folder_done);

@@ -12,8 +12,8 @@ struct side_watch {
     const struct settings *settings;
     size_t join;
     const char *folder; /* where the side table's files are copied to (copies.h) */
-    /* A hash of the names, sizes and times of the side table's files when their refusal was last reported. All
-     * watches of one table share it. */
+    /* Keeps a refusal of the side table from being reported twice. It has a hash of the names, sizes and times of
+     * the files at the last report. All watches of one table share it. */
     _Atomic uint64_t *reported;
     /* Only for a watch that copies into a folder of its own: a version of the side table whose copied files a new
      * version may reuse instead of copying them again. They may lie in the run directory. NULL stands for the
@@ -22,7 +22,7 @@ struct side_watch {
     uint64_t seen;     /* files with this hash of names, sizes and times count as unchanged too */
     uint64_t n_copies; /* how often the watch has begun to copy the side table */
     uint64_t refused;  /* a hash of the files' names, sizes and times when they were last refused */
-    bool retries;      /* the refusal was for a failed read or write, which may pass */
+    bool retries;      /* the table was refused for an I/O error, so it is tried again */
     bool unsettled;    /* the files were still being written at the last check */
     bool is_idle;      /* no rows wait for the check of the side table */
     /* A hash of the files' names, sizes and times when the watch last waited for them to be complete. */

@@ -25,8 +25,9 @@ void waiting_close(struct waiting *w);
  * a `flag` column, which needs no file. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log, const char **path, struct error *err) MUST_USE;
 
-/* Waits for the events of the delivery, and gives them as in event_log_plan(). `rows` describes the delivery, except
- * for its time. With `is_recorded`, the delivery is replayed from the journal, and takes the events that are there. */
+/* Waits until the event log has the events for the delivery, and then chooses and loads their files with
+ * event_log_plan(). `rows` describes the delivery for the journal; its time is filled in here. With `is_recorded`,
+ * the delivery is replayed from the journal, and takes the events that are there without waiting for more. */
 enum status waiting_for_events(struct waiting *w, struct event_log *log, struct wait_record rows, bool is_recorded,
                                struct arena *arena, struct events_change *out, struct error *err) MUST_USE;
 
