@@ -19,13 +19,14 @@ enum status raw_range_list_add(struct raw_range_list *list, const struct raw_ran
 struct raw_kind_spec {
     const struct raw_wanted *want; /* the columns to read, without partition columns */
     const struct raw_form *form;
-    const char *const *files; /* [n_files] of the source */
+    const char *const *files; /* [n_files] the paths of the source's files */
     size_t n_files;
     struct bad_rows *bad;
     /* Whether the reader is given ranges of files. If not, it takes the whole files in their order, and finish() is
      * never called. */
     bool by_range;
-    /* With by_range: the reader of the same format from which this one was made for another thread. */
+    /* If the new reader takes file ranges (by_range): the existing reader of the same format that it is cloned from,
+     * for another thread. */
     void *origin;
 };
 
@@ -52,7 +53,7 @@ struct raw_kind {
     /* Gives the line and column, from 1, of a wanted column's value in the current row.
      * The column is 0 if it is unknown. */
     void (*locate)(const void *self, size_t i, uint64_t *line, uint64_t *column);
-    /* Implements raw_reader_peek(), which guesses a later row's text; may be NULL. */
+    /* Guesses the text of wanted column i in a later row, for prefetching (raw_reader_peek()). It may be NULL. */
     struct text (*peek)(void *self, size_t i);
     double (*done)(const void *self);
     enum status (*finish)(void *self, struct raw_range_end *out, struct error *err);

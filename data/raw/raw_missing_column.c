@@ -154,7 +154,8 @@ static void find_cause(const struct source_cfg *source, struct file_start *h, ch
                  other, other);
     else if (titles > source->skip_lines)
         snprintf(out, size, "the file's first line looks like a title: set skip_lines: %zu next to `files`", titles);
-    /* The files may come from the command line, which has no `files`, so the message also names --set. */
+    /* If the advice says to put a setting beside `files`, also name --set. The files may come from the command line,
+     * and there is then no `files` in a configuration. */
     size_t n = strlen(out);
     if (source->key && raw_text_ends_with(out, "`files`"))
         snprintf(out + n, size - n, ", or with --set %s.KEY=VALUE", source->key);
@@ -214,8 +215,8 @@ static enum status describe(const struct raw_form *form, const char *path, size_
     return st;
 }
 
-/* Describes the columns of exploded rows (`items`). They are not those of the file, whose first lines say nothing
- * about them. */
+/* Describes, for an error message, the columns of rows that were exploded from a list (`items`). They differ from
+ * the file's columns, so its first lines are not examined for a cause. */
 static void describe_items(const struct items_cfg *items, const char *path, struct raw_columns *c)
 {
     char subject[sizeof c->found / 2];

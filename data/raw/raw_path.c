@@ -76,7 +76,7 @@ struct raw_path_columns {
     size_t *index;      /* [n] each column's index in the parser; SIZE_MAX: its value is in the path */
     const char **names; /* [n] the columns that the parser reads */
     const struct list_cfg **missing;
-    char **values; /* [n] bytes of the path's values */
+    char **values; /* [n] buffers for the values taken from the current file's path */
     struct text *texts;
     struct raw_field *fields;
 };

@@ -32,8 +32,8 @@ enum status raw_ranges_list(const struct source_cfg *source, uint64_t range_byte
                             struct error *err) MUST_USE;
 void raw_ranges_close(struct raw_ranges *r);
 
-/* Tells the accounting of processor time (common/base/cpu_account.h) that the current piece of work is this range,
- * which is at most 128 MiB in a larger file. */
+/* Tells the accounting of processor time (common/base/cpu_account.h) that the current piece of work is one file
+ * range, and so does not grow with the data: a larger file is split into ranges of at most 128 MiB. */
 void raw_range_bound_piece(const struct raw_range *range);
 
 /* Prefetches the first `bytes` of a range of an object. For a local file it does nothing. */
@@ -57,8 +57,8 @@ struct raw_range_end {
 /* Ends a range after raw_next() has given its last row. ST_NOINPUT if the file has changed
  * since the range was taken. */
 enum status raw_range_finish(struct raw *r, struct raw_range_end *out, struct error *err) MUST_USE;
-/* Gives the hash of raw_range_finish() without parsing. The two differ only for a range in which a stray quote made
- * the parser look beyond its end, since only raw_range_finish() covers those bytes. */
+/* Hashes a range's bytes without parsing them. The result equals the hash from raw_range_finish(), unless a stray
+ * quote makes the parser read beyond the range's end. Only raw_range_finish() hashes those further bytes. */
 enum status raw_range_hash(const struct source_cfg *source, const char *path, const struct raw_range *range,
                            struct source_hash *out, struct error *err) MUST_USE;
 /* Whether the range's rows depend on more than its file, as with data.command. Then the
@@ -72,7 +72,7 @@ bool raw_range_is_converted(const struct source_cfg *source);
 struct raw_assignment {
     const struct team *team;
     const struct raw_ranges *all;
-    const size_t *own; /* [n_own] indices into all->v */
+    const size_t *own; /* [n_own] this process's ranges, as indices into all->v */
     size_t n_own;
     /* Is told of bytes and rows that have been read, or NULL. Its failure ends the counting. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
@@ -80,17 +80,17 @@ struct raw_assignment {
     size_t threads; /* threads of this process; 0: all cores that it may use */
 };
 
-/* Like raw_open(), but leaves the counters to raw_count(). absent[n], which may be NULL, says
- * which columns the source may lack, and afterwards which it does lack. Their values are
- * missing. */
+/* Opens a reader like raw_open(), but does not compute the counters; raw_count() does that later. absent[n] may be
+ * NULL. On entry it marks the columns that the source may lack, and on return those that it does lack, whose values
+ * are then missing. */
 enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source, const char *const *columns,
                                const struct list_cfg *const *missing, bool *absent, size_t n, struct bad_rows *bad,
                                struct raw **out, struct error *err) MUST_USE;
 /* Whether a column that was asked for is a counter. */
 bool raw_has_counters(const struct raw *r);
-/* Computes the counters of this process's ranges, for readers that are shared afterwards. r must have counters.
- * Collective; cut[n_files] tells all processes which files were split inside a quoted cell (raw_range_end). If any
- * was, the counters of all files are wrong. */
+/* Computes the counters for this process's file ranges, so that the readers made later by raw_share() can give them.
+ * r must have counters. Collective. cut[n_files] tells all processes which files have a range boundary inside a
+ * quoted cell (raw_range_end). If any has, the counters of all files are wrong. */
 enum status raw_count(struct raw *r, const struct source_cfg *source, const struct raw_assignment *assignment,
                       bool *cut, struct error *err) MUST_USE;
 

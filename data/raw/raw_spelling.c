@@ -14,8 +14,8 @@
 #include "data/raw/format/raw_text_rows.h"
 
 enum {
-    LEAST_ROWS = 256,  /* rows examined without data.decimal or data.dates, so no odd value decides */
-    MOST_ROWS = 20000, /* the most rows examined, unless a file from the command line has proved nothing by then */
+    LEAST_ROWS = 256,  /* rows examined if data.decimal or data.dates is unset, so that one odd value cannot decide */
+    MOST_ROWS = 20000, /* the most rows examined; a file from the command line is read on until it gives proof */
     KNOWN_PROBES = 16
 };
 
@@ -27,11 +27,12 @@ enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
 struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
-    bool has_fraction_as_id, has_whole_as_id; /* such as 4,5 and 4,0 */
+    bool has_fraction_as_id, has_whole_as_id; /* an id has a comma: with a fraction as in 4,5, or whole as in 4,0 */
     bool has_grouped_id, has_dotted_code;     /* such as 4.804, and 1.10 */
     bool has_semicolons;                      /* semicolons separate the file's cells */
-    /* For columns with ambiguous numbers such as 2.375: whether one also has a number that proves the decimal sign,
-     * and whether one has no such proof but whole numbers such as 7, as a column with thousands does. */
+    /* Evidence from the columns that have an ambiguous number such as 2.375. The first flag: such a column also has
+     * a number that proves the decimal sign. The second: such a column has no proof, but has small whole numbers
+     * such as 7, which suggests that 2.375 means 2375. */
     bool has_proof_beside_open, has_thousands;
 };
 
@@ -41,17 +42,17 @@ struct raw_spelling {
     const struct values_cfg *configured;
     struct values_cfg of_file;
     enum stage first_stage[N_ASPECTS], stage[N_ASPECTS];
-    bool has_dotted_codes;  /* the file has ids such as 1.10, so its id 1.100 is a code too, and no thousand */
+    bool has_dotted_codes;  /* the file has ids such as 1.10, so its id 1.100 is a code and not 1100 */
     void *rows;             /* the format's reader (raw_kind.h) of the file */
     size_t *times, n_times; /* the columns of times */
-    /* A translated row; each is [want->n]. */
-    const struct raw_field *written; /* as it was read; NULL if the row is not translated */
+    /* The current row before and after its numbers and dates are translated. Each array is [want->n]. */
+    const struct raw_field *written; /* the fields as they were read; NULL if the row is not translated */
     struct raw_field *fields;
     struct text *texts;
     struct buffer *rooms;
     struct arena arena;
-    /* The translator from which this one was made for another thread. It keeps what was last detected of a file, for
-     * all its ranges. */
+    /* The first translator, from which those of other threads were made. Its `lock` and `known` cache the evidence
+     * of recent files, so that a file is examined once for all its ranges. */
     struct raw_spelling *origin;
     pthread_mutex_t lock;
     struct known_probe {
@@ -81,15 +82,15 @@ static bool has_ids(const struct column_kind *kind)
     return kind->id && !kind->is_cut && !(kind->list && kind->list->weight_split);
 }
 
-/* The id of a text in a file with decimal commas. buf has VALUES_ID bytes. */
+/* Returns the normalized id of a text from a file with decimal commas: 4,0 gives 4. buf has VALUES_ID bytes. */
 static struct text comma_id(struct text t, char *buf)
 {
     static const struct values_cfg commas = {.reading = READ_NORMALIZED, .decimal = DECIMAL_COMMA};
     return cell_has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
 }
 
-/* Whether the id 4.804 in a file with decimal commas is read as 4804. It is not for a model that was trained on such
- * files, which has learnt it as it is written. */
+/* Whether the point in an id such as 4.804, in a file with decimal commas, is dropped as a thousands separator. It
+ * is kept if the model may have been trained on such files, and so has learnt the id as it is written. */
 static bool ungroups_ids(const struct values_cfg *configured)
 {
     return configured->decimal != DECIMAL_COMMA && !configured->matches_spelling;
@@ -124,7 +125,8 @@ static bool lacks_signs(const struct raw_row *row)
     return row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',');
 }
 
-/* Whether the row may have a value that this aspect could change. */
+/* Whether the row may have a value whose reading depends on the file's decimal sign, or on its order of day and
+ * month, as `aspect` selects. */
 static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const struct raw_row *row)
 {
     if (aspect == DATES) {
@@ -132,7 +134,7 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
             if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
         return false;
     }
-    if (is_usual(s->want->source)) return true; /* its probe costs less than looking at every row */
+    if (is_usual(s->want->source)) return true; /* examining the file's start costs less than testing every row */
     if (lacks_signs(row)) return false;
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
@@ -177,8 +179,9 @@ static bool needs_sign(const struct evidence *e)
     return e->forms[FORM_POINT_OPEN] || e->forms[FORM_COMMA_OPEN] || e->has_fraction_as_id || e->has_whole_as_id;
 }
 
-/* Returns the decimal sign that the file proves, or DECIMAL_OPEN. Ids such as 4,5 may be lists, but not if all end
- * as 4,0 does. */
+/* Returns the decimal sign that the file's values prove, or DECIMAL_OPEN. An id such as 4,5 proves no comma, since
+ * it may be a list. But in a file with semicolons, ids do prove it if all with a comma are whole numbers such as
+ * 4,0. */
 static enum decimal_sign proven_sign(const struct evidence *e)
 {
     if (e->forms[FORM_POINT]) return e->forms[FORM_COMMA] ? DECIMAL_OPEN : DECIMAL_POINT;
@@ -220,7 +223,8 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
     for (uint64_t n = 0; st == ST_OK && n < rows_to_probe(spec->want->source, aspect, out); n++) {
         st = kind->next(rows, &row, err);
         if (st != ST_OK || !row.fields) break;
-        /* Without data.decimal, whole numbers are evidence only between semicolons. */
+        /* Without data.decimal, skip a row that has neither a point nor a comma. Its whole numbers hint at the
+         * decimal sign only in a file whose cells are separated by semicolons. */
         const bool skips = aspect == DECIMALS && is_usual(spec->want->source) && lacks_signs(&row) &&
                            !is_separated_by(spec->form, rows, ";");
         if (!skips) add_evidence(spec->want, aspect, &row, forms, out);
@@ -261,8 +265,9 @@ static enum status want_all(const struct raw_names *all, enum aspect aspect, str
     return ST_OK;
 }
 
-/* Examines a file's decimal sign or order of dates with a separate reader. Counters and features read different
- * columns of a file, and must come to the same result. */
+/* Examines a file's decimal sign or order of dates with a separate reader. In a delimited file it looks at all
+ * columns, not only the wanted ones, because counters and features read different columns and must come to the same
+ * result. */
 static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, const char *path, struct evidence *out,
                          struct error *err)
 {
@@ -336,7 +341,8 @@ bool raw_spelling_has_other_sign(const struct source_cfg *source)
 
 /* ---- the spelling of a file ---- */
 
-/* Whether data.decimal may not describe this file, because nobody has set it for files of its kind. */
+/* Whether this file may well have another decimal sign than data.decimal, because that setting was detected from
+ * other files or made for them. */
 static bool may_differ(const struct raw_spelling *s)
 {
     const struct source_cfg *source = s->want->source;
@@ -346,8 +352,9 @@ static bool may_differ(const struct raw_spelling *s)
     return cfg && open_keys_is_found(cfg, "data.decimal") && !is_separated_by(s->spec->form, s->rows, ";");
 }
 
-/* Whether commas separate the cells of this file, and that suggests another decimal sign than the training files
- * had. Their configuration does not show a delimiter that was detected. */
+/* Whether the file probably has another decimal sign than the training files, because commas separate its cells. If
+ * data.train.delimiter is a comma too, further evidence is needed. That setting may only be the default, while
+ * another delimiter was detected in training. */
 static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e)
 {
     if (!may_differ(s) || !is_separated_by(s->spec->form, s->rows, ",")) return false;
@@ -363,8 +370,9 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     const bool *forms = e->forms, has_no_proof = proven == DECIMAL_OPEN && !forms[FORM_POINT];
     *sign = key;
     if (key == DECIMAL_OPEN) {
-        /* A model with `matches_spelling` has learnt every file as it is written, unless that has a number such as
-         * 1,234. */
+        /* Adopt the sign that the file proves. A model that matches values by their spelling (`matches_spelling`)
+         * was trained without this translation, so for it that happens only if the file has an ambiguous number such
+         * as 1,234. */
         if (forms[FORM_COMMA_OPEN] || (proven == DECIMAL_COMMA && !s->configured->matches_spelling)) *sign = proven;
         const bool is_new = !named->given || named->doubts_decimal;
         return has_no_proof && e->has_semicolons && e->has_thousands && is_new
@@ -374,7 +382,8 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     const bool has_comma = key == DECIMAL_COMMA;
     if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s))
         return "the file's delimiter suggests another sign than that of the training files";
-    /* Files with points between thousands often have decimal points in another column, such as a latitude. */
+    /* A decimal point in one column does not prove that 2.375 in another has one too. Files with points between
+     * thousands often have decimal points in some column, such as a latitude. */
     if (has_comma && proven == DECIMAL_POINT && forms[FORM_POINT_OPEN] && !looks_foreign(s, e) &&
         (e->has_thousands || !e->has_proof_beside_open)) {
         const bool is_clear = e->has_thousands ? !e->has_proof_beside_open : !named->given && !may_differ(s);
@@ -396,7 +405,8 @@ static enum status refuse(const struct raw_spelling *s, const char *path, const 
 static enum status settle(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row, struct error *err)
 {
     struct evidence e = {0};
-    /* Where commas separate the cells, a decimal comma is too rare to examine every training file for it. */
+    /* Do not examine a comma-separated training file if data.decimal is unset. A decimal comma is too rare in such
+     * files to be worth the time. */
     if (aspect == DATES || !is_usual(s->want->source) || !is_separated_by(s->spec->form, s->rows, ","))
         TRY(find_evidence(s, aspect, row, &e, err));
     s->has_dotted_codes |= e.has_dotted_code;
@@ -410,8 +420,9 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
     return ST_OK;
 }
 
-/* Refuses a row of JSON Lines or Parquet with a string, such as "2.375", that data.decimal would read as thousands.
- * The file's typed numbers say nothing of its strings, so its other rows are not examined. */
+/* Refuses a row of JSON Lines or Parquet with a string, such as "2.375", that data.decimal would read as 2375.
+ * Unlike in CSV, the other rows are not searched for proof of the decimal sign, since typed numbers say nothing
+ * about how strings are spelt. */
 static enum status check_strings(const struct raw_spelling *s, const struct raw_row *row, struct error *err)
 {
     for (size_t i = 0; i < s->want->n; i++)
@@ -446,14 +457,16 @@ static enum status check_signs_agree(const struct raw_spelling *s, const struct 
 static struct text translate_part(const struct raw_spelling *s, const struct column_kind *kind, struct text t,
                                   char *buf)
 {
-    /* The elements of a vector have a decimal point unless data.decimal says comma. */
+    /* The spelling to translate into. For the elements of a list or vector, an unset data.decimal means a point. */
     struct values_cfg to = *s->configured;
     if (kind->list && to.decimal == DECIMAL_OPEN) to.decimal = DECIMAL_POINT;
-    /* A typed number that has become a text has the configured sign. */
+    /* In JSON Lines and Parquet, translate only texts that have the other decimal sign. A text with the configured
+     * one may come from a typed number, and is right already. */
     if (!is_table(s->spec->form) && !cell_has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
     const struct text number = column_kind_has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
-    /* A model with `matches_spelling` may have learnt ids such as 17,0 with their commas. */
+    /* A model that matches values by their spelling may have learnt ids such as 17,0 with their commas, so they stay
+     * unless a decimal sign is set. */
     const bool keeps_ids =
         to.matches_spelling && s->configured->decimal == DECIMAL_OPEN && s->want->source->named.decimal == DECIMAL_OPEN;
     if (!has_ids(kind) || s->of_file.decimal != DECIMAL_COMMA || keeps_ids) return t;

@@ -117,7 +117,8 @@ static inline struct text row_get_text(const char **at)
     return (struct text){*at - n, n};
 }
 
-/* Reads a field and gives its first value. False if it has none. */
+/* Reads the field that row_put_field() has stored at *at, moves *at past it, and gives its first value. False if it
+ * has none. */
 static inline bool row_get_first(const char **at, struct text *first)
 {
     const size_t n = row_get_size(at);

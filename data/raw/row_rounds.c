@@ -16,7 +16,7 @@ struct rounds {
     struct row_block ready[ROW_READERS]; /* [n_ready] the blocks that wait for the consumers */
     const struct row_rounds *plan;
     size_t n_ready;
-    size_t first, end; /* the pieces of the files that have a reader now: [first, end) */
+    size_t first, end; /* the file pieces [first, end) are being read now, each by one reader */
     uint64_t n_rows;
     _Atomic size_t next_task;
     atomic_bool lacks_memory;

@@ -17,21 +17,23 @@
 
 /* Limits on how much of the files a sample reads in all. The bytes are those on disk. */
 enum { MOST_PIECES = 128, MOST_BYTES = 16 << 20, MOST_SCANNED = 4000000 };
-/* If sampling finds too few rows, a second attempt reads so many times the pieces of files and bytes. */
+/* If sampling finds too few rows, a second attempt multiplies the limits on file pieces and bytes by this factor. */
 enum { MORE_EFFORT = 16 };
 enum { FEW_FILES = 32, LEAST_FIRST_ROWS = 1000 };
 enum { LEAST_RANGE = 64 << 10, LEAST_RANGES = 8, PIECES_AHEAD = 8 };
 enum { MOST_RUNS = 256, SHORTEST_RUN = 64 };
-/* Threads read all rows in slices, which are ranges that usually fit into one block. */
+/* When all rows are wanted, threads read the files in *slices*: byte ranges whose parsed rows usually fit into one
+ * block (row_block.h). */
 enum { SLICE_BYTES = ROW_BLOCK_BYTES / 2, LEAST_BYTES_FOR_THREADS = 256 << 10 };
 
 struct piece {
     struct raw_range range;
-    double share;   /* the share of the limits on rows and bytes that reading this piece of a file may use */
+    double share;   /* the fraction of the sample's limits on rows and bytes that this piece may use */
     uint64_t rows;  /* the piece's rows that were counted and pass data.train.where */
     uint64_t first; /* the number of the piece's first row that passes the filter, among those of all pieces */
-    /* For a piece that was widened to its whole file, after reading a part failed (read_rest_at_once): */
-    uint64_t known_rows; /* rows at the piece's start that have been visited */
+    /* The next two members apply after reading a part of a file has failed. Its piece is then widened to the whole
+     * file, and the file's later pieces are dropped (read_rest_at_once()). */
+    uint64_t known_rows; /* the file's first rows, which were visited already and are skipped */
     bool is_dropped;
 };
 
@@ -40,8 +42,8 @@ struct piece_reader {
     struct piece *piece;
     const struct raw_row *row;   /* the next row of the piece */
     bool is_begun, is_idle;      /* a reader is idle if the sample needs no row of its piece of a file */
-    uint64_t scanned, rows;      /* so far in the piece; `rows` pass the filter */
-    uint64_t taken, first_taken; /* positions in the sample: of the next row, and of this piece's first */
+    uint64_t scanned, rows;      /* the rows read of the file piece so far, and those that pass the filter */
+    uint64_t taken, first_taken; /* indices among the sampled rows: of the next one, and of this piece's first */
     enum status status;
     struct error error;
     struct bad_rows bad;
@@ -65,7 +67,7 @@ struct census {
 struct sampler {
     struct row_sample *s;
     struct arena arena;
-    const void *patterns; /* tells this source from others */
+    const void *patterns; /* the source's list of file patterns, whose address identifies it */
     const char **files;
     uint64_t *sizes; /* [n_files] */
     size_t n_files;
@@ -156,8 +158,8 @@ static enum status add_piece(struct sampler *x, struct raw_range range, double s
     return ST_OK;
 }
 
-/* Adds pieces to sample that are spread through one file. Each file has them at other offsets, or daily files would
- * all show the same hours. */
+/* Chooses ranges that are spread through one file, and adds them as pieces to sample. The offsets differ from file
+ * to file, because daily files would otherwise all be sampled at the same hours. */
 static enum status add_parts(struct sampler *x, const struct raw_range *whole, double share, struct error *err)
 {
     const double golden_ratio = 0.6180339887498949;
@@ -177,8 +179,8 @@ static enum status add_parts(struct sampler *x, const struct raw_range *whole, d
     return unless_skipped(x, st);
 }
 
-/* Adds all of a file to the sample, as small ranges for threads. One that cannot be split stays whole, so that its
- * fault is reported in its turn. */
+/* Adds a whole file to the sample, as small ranges that threads can share. If splitting fails, the file is added as
+ * one piece, so that the error is reported when its turn comes in reading. */
 static enum status add_slices(struct sampler *x, const struct raw_range *whole, struct error *err)
 {
     struct raw_range_list all = {0};
@@ -238,7 +240,8 @@ static enum status begin_piece(const struct sampler *x, struct piece_reader *r)
     r->bad.n_bad = r->bad.n_shown = 0;
     TRY(raw_take_range(r->raw, x->files[p->range.file], &p->range, &r->error));
     TRY(raw_next(r->raw, &r->row, &r->error));
-    /* A range may begin inside a quoted cell of several lines, whose rest is no bad row. */
+    /* Forget the bad rows before the first good one of a range in mid-file. The range may begin inside a quoted cell
+     * of several lines, whose rest only looks like bad rows. */
     if (p->range.begin && r->row && !is_slice(x, p)) r->bad.n_bad = r->bad.n_shown = 0;
     for (uint64_t i = 0; i < p->known_rows && r->row; i++) TRY(raw_next(r->raw, &r->row, &r->error));
     return ST_OK;
@@ -302,7 +305,8 @@ static void assign_to_count(void *sampler, size_t reader, size_t piece)
     struct piece_reader *r = &x->readers[reader];
     struct piece *p = &x->pieces[piece];
     assign(r, p, p->is_dropped);
-    /* Files are opened in their order, because a warning names the first that lacks a column. */
+    /* Open each file's first piece here, on the calling thread and in order. The warning about a missing column then
+     * always names the first file that lacks it. */
     if (!piece || p[-1].range.file != p->range.file) r->status = begin_piece(x, r);
 }
 
@@ -439,7 +443,8 @@ static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 static uint64_t taken_before(const struct sampler *x, const struct piece *p)
 {
     uint64_t low = 0, high = sample_size(x);
-    /* A single reader goes on from the rows visited so far, and so makes up for those of a piece that has failed. */
+    /* With a single reader, count the rows that were really visited. If an earlier piece has failed and given too
+     * few, this one then makes up for them. */
     if (x->n_readers == 1) return x->s->n_rows;
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;

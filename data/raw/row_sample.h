@@ -16,8 +16,9 @@
 
 enum { ROW_COUNTED_PIECES = 256 };
 
-/* The numbers of rows that a sample's first pass over the files has counted, if it met no bad row. A later sample of
- * the same files and size, with some of the same columns, can then skip that pass. A zeroed struct is empty. */
+/* The row counts that a sample's first pass has found in each sampled piece of the files, if it met no bad row. A
+ * later sample of the same files and size, with some of the same columns, can reuse them and skip that pass. A
+ * zeroed struct is empty. */
 struct row_counts {
     const void *files;
     uint64_t most_rows, rows[ROW_COUNTED_PIECES];
@@ -34,15 +35,17 @@ struct row_sample {
     /* Samples the first rows of up to 32 files, for patterns that show only in many consecutive rows. Each of
      * several files may give 1,000 rows, even beyond most_rows. */
     bool takes_first_rows;
-    /* Applies data.train.where. A row stays if the answer needs a counter or newest(). */
+    /* Whether to sample only rows that pass data.train.where. A row is kept if the condition needs a counter or
+     * newest() to decide it, since the sampler computes neither. */
     bool filters;
     /* Passes over a damaged file, for callers after which training will report it. */
     bool skips_bad_files;
-    /* Callbacks that process the rows on several threads (row_block.h). With a put(), they take the place of
-     * visit(), and get `arg` too. If threads read all rows, n_bad may count a row twice. */
+    /* Callbacks that process the rows on several threads (row_block.h). If their put() is set, they are called in
+     * place of visit(), with the same `arg`. When several threads read all rows, n_bad may count a bad row twice. */
     struct row_consumers consumers;
-    /* new_counts gets the numbers of rows that this sample counts, and `counts` has those of an earlier sample,
-     * which spare counting. Both may be NULL, and must be with takes_first_rows, filters or skips_bad_files. */
+    /* `new_counts` receives the row counts of this sample's first pass. `counts` has those of an earlier sample,
+     * with which that pass is skipped. Both may be NULL, and must be NULL with takes_first_rows, filters or
+     * skips_bad_files. */
     struct row_counts *new_counts;
     const struct row_counts *counts;
 

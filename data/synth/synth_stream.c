@@ -5,7 +5,7 @@
 #include "data/synth/synth_random.h"
 
 enum { CATEGORIES = 20, DEVICES = 4, OLD_ITEMS = 1000, DAY = 24, HOUR = 3600 };
-enum { OLDEST_HOURS = 10 * DAY };         /* the greatest age of an item that fades */
+enum { OLDEST_HOURS = 10 * DAY };         /* the greatest age at which a short-lived item is still shown */
 static const uint64_t START = 1767225600; /* 2026-01-01 00:00 UTC */
 static const double OLD_SHARE = 0.2, MEAN_AGE_HOURS = 16;
 static const double biases[SYNTH_STREAM_TASKS] = {-1.4, -3.3, -2};

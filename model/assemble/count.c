@@ -90,8 +90,8 @@ static enum status count_tensors(const struct graph *g, const struct model *mode
     return ST_OK;
 }
 
-/* Counts the dense parameters of a wide block, whose tensors belong to the inputs. The weights of its ids are rows
- * of tables. */
+/* Counts the dense parameters of a wide block: one weight for each column of its numeric and one-hot inputs. The
+ * weights of id features are rows of embedding tables, and do not count. */
 static size_t count_wide(const struct graph *g, const struct block *wide)
 {
     size_t n = 0;

@@ -19,9 +19,9 @@ enum status assemble_graph_spec(struct arena *a, const struct settings *s, const
 enum status assemble_graph(const struct settings *s, const struct schema *schema, struct graph **out,
                            struct error *err) MUST_USE;
 
-/* Every command calls this on a configuration that it has loaded from a user's file. It checks
- * the blocks as far as the file alone allows, warns about features that no block reads, and writes
- * the defaults of the blocks' options into the effective configuration. */
+/* Checks the model's blocks as far as that is possible without the data, warns about features that no block reads,
+ * and writes the defaults of the blocks' options into the effective configuration. Every command calls it on a
+ * configuration that it has loaded from a user's file. */
 enum status assemble_check(struct settings *s, struct error *err) MUST_USE;
 
 #endif

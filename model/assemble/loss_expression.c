@@ -84,9 +84,9 @@ static bool rounds(enum expr_op op)
     return op == OP_FLOOR || op == OP_CEIL || op == OP_ROUND || op == OP_MOD;
 }
 
-/* Refuses a loss without a usable derivative, by tracking which values on the expression's stack depend on the
- * logit. The first branch of an if() ends with a jump, and joins[i] says whether a branch that depends on the logit
- * jumps to instruction i. */
+/* Refuses a loss expression whose derivative by the logit is always 0. It walks through the instructions, and tracks
+ * which values on the stack depend on the logit. The two branches of an if() meet at the target of a jump, so
+ * joins[i] records that a branch which depends on the logit jumps to instruction i. */
 static enum status check_derivative(const struct translation *t, bool *joins)
 {
     bool moves[EXPR_STACK + 1] = {false};

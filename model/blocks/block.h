@@ -26,8 +26,8 @@ struct shape_field {
  * vectors, one for each item of a list feature. */
 struct shape {
     size_t width;
-    /* True while the width depends on numbers of one-hot levels that the data have yet to give. `width` is then a
-     * lower bound. It is never true in the graph of a built model. */
+    /* True while the width is not final, because it includes one-hot features whose numbers of levels are not known
+     * until the data is read. `width` is then a lower bound. It is never true in the graph of a built model. */
     bool is_open;
     const struct shape_field *fields;
     size_t n_fields;
@@ -40,14 +40,14 @@ struct shape {
 
 /* Inputs of a block, with patterns and repeated blocks expanded. */
 struct block_list {
-    struct list_cfg written; /* the names as written; first, because a row with INPUTS_AT() decodes into it */
+    struct list_cfg written; /* the names as configured; must be the first member, for INPUTS_AT() */
     const struct block *const *v;
     size_t n;
 };
 
 /* A width that is written as a number or as `like NAME`. */
 struct block_width {
-    const char *written; /* as written; first, for WIDTH_AT() to decode into; NULL: not given, and n is 0 */
+    const char *written; /* as configured, or NULL with n = 0; must be the first member, for WIDTH_AT() */
     size_t n;
     bool is_open;
     const struct block *like; /* the block named in `like NAME`, which is not an input; NULL for a number */
@@ -83,16 +83,16 @@ struct block {
 /* ---- kinds ---- */
 
 enum block_flags {
-    BLOCK_JOINS = 1,     /* the kind reads its inputs side by side, as block.in */
+    BLOCK_JOINS = 1,     /* the block concatenates its inputs; block.in is the resulting shape */
     BLOCK_SEQUENCES = 2, /* the kind's inputs may be sequences */
     /* The kind needs `for: tasks`, and one node computes the blocks of all tasks. */
     BLOCK_ALL_TASKS = 4,
     BLOCK_OUTPUT_ONLY = 8, /* only a task's output can read the block */
-    /* The block has no bias of its own. If it is a task's logit, the last bias of its first input starts at the
-     * task's base rate instead. */
+    /* The block has no bias of its own. So if it gives a task's logit, the bias that is initialised to the task's
+     * base rate is the last one of its first input. */
     BLOCK_PASSES_BASE = 16,
-    /* The block's inputs are features, and it reads a weight for each task instead of an id's embedding: from the
-     * table wide/NAME, or from the feature's own table. */
+    /* The next two flags mark linear blocks. Their inputs are features, and for an id they read one weight for each
+     * task instead of an embedding. WIDE reads those from the table wide/NAME, and OWN from the feature's own table. */
     BLOCK_WIDE_WEIGHTS = 32,
     BLOCK_OWN_WEIGHTS = 64,
     BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through such a block */

@@ -263,8 +263,8 @@ static enum status add_block(struct builder *b, struct entry *e, size_t task, si
     block->task = task;
     block->options = memcpy(options, repeats ? before->options : e->options, size);
     b->blocks[g->n_blocks++] = block;
-    /* Inputs and fields that are shared with the previous block count again, since every walk over the graph visits
-     * them again. */
+    /* Count the inputs and fields towards the size limit even if this copy of a block shares them with the previous
+     * one. They take no more memory, but every walk over the graph visits them again. */
     b->n_visits += before ? before->reads.n + before->in.n_fields : 0;
     if (b->n_visits > MOST_WIDTH)
         return config_fail(b->err, e->at, "block '%s': its copies have too many inputs in all", e->stem);

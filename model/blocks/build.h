@@ -7,11 +7,12 @@
 #include "common/config/presets/presets.h"
 #include "model/blocks/graph.h"
 
-/* The consecutive blocks that one entry of model.blocks makes for one task, or for all tasks to share. */
+/* A *run*: the consecutive blocks that one entry of model.blocks makes for one task, or for all tasks to share. An
+ * entry with `count: 4` has runs of four blocks. */
 struct block_run {
     size_t task;
-    size_t first, n; /* the run's range in builder.blocks */
-    size_t next;     /* the next run of the same name, or BLOCK_NONE */
+    size_t first, n; /* these blocks' range in builder.blocks */
+    size_t next;     /* the next block_run with the same name, or BLOCK_NONE */
 };
 
 struct builder {
@@ -19,7 +20,7 @@ struct builder {
     struct graph *graph;
     struct arena *scratch;
     struct definition definition;
-    struct block **blocks; /* graph.blocks, while they can be changed */
+    struct block **blocks; /* the array graph.blocks, writable while the graph is built */
     size_t *entry_end;     /* [definition.n_blocks] where the blocks of each entry of model.blocks end in `blocks` */
     struct block_run *runs;
     size_t n_runs, run_capacity;
@@ -27,7 +28,7 @@ struct builder {
     struct name_index names;    /* full name -> block */
     struct name_index features; /* name -> feature */
     size_t *by_name;            /* [n_features] features in order of name */
-    size_t *taken;              /* [n_features] the last list of inputs that included the feature */
+    size_t *taken;              /* [n_features] the last input list to name each feature, so patterns skip it */
     size_t n_lists, n_comparisons, n_visits;
     struct error *err;
 };
@@ -37,10 +38,11 @@ struct reader {
     const char *what; /* for messages: "block 'gate' (mlp)" */
     size_t task;
     const struct list_cfg *except; /* the names to leave out; may be NULL */
-    bool depends_on_task;          /* set if another task could get other inputs */
+    bool depends_on_task;          /* a result: the same names could mean other blocks for another task */
 };
 
-/* build.c: the features of a specification as the presets take them. */
+/* Describes the features in `spec` in the form that the presets of model.type need to write their blocks. Defined in
+ * build.c. */
 enum status graph_preset_features(struct arena *a, const struct graph_spec *spec, struct preset_features *out,
                                   struct error *err) MUST_USE;
 
@@ -50,7 +52,8 @@ void scope_close(struct builder *b);
 /* Makes the blocks from `first` on, which all come from one entry of model.blocks, available as inputs to later
  * entries. */
 enum status scope_publish(struct builder *b, size_t first) MUST_USE;
-/* Replaces list->written by the blocks that it names. */
+/* Resolves the input names and patterns in list->written, and fills the list with the blocks and features that they
+ * mean. */
 enum status scope_resolve(struct builder *b, struct reader *reader, struct block_list *list) MUST_USE;
 
 /* outputs.c: resolves the tasks' outputs, and drops the blocks that lead to none. */

@@ -103,7 +103,8 @@ struct plan_value plan_function(struct plan *p, enum column_function f, struct p
 
 struct product_spec {
     float scale;
-    /* Column k of the factor multiplies columns [starts[k], starts[k + 1]) of x. NULL: column k. */
+    /* Column k of the factor multiplies columns [starts[k], starts[k + 1]) of x. If `starts` is NULL, it multiplies
+     * only column k. */
     const size_t *starts;
 };
 
@@ -116,7 +117,7 @@ ALWAYS_INLINE void multiply_columns(size_t n, float scale, const float *restrict
         for (size_t j = 0; j < n; j++) to[j] = a[j] * b[j] * scale;
 }
 
-/* to = v * factor * scale, for one row. */
+/* Computes to = v * factor * s->scale for one row, or adds that product to `to` with `add`. */
 VECTOR_CLONES
 static void multiply_row(const struct product_spec *s, const float *v, const float *factor, size_t n_factors, bool add,
                          float *to)

@@ -32,8 +32,8 @@ const struct block *graph_owner(const struct graph *g, const char *tensor)
 
 void graph_mark_sources(const struct graph *g, bool *reached)
 {
-    /* A feature reads at most its attention target, which reads nothing, so their order does not
-     * matter. */
+    /* One backward pass is enough, since blocks come after their inputs. A list feature may come before its
+     * attention target, but that target reads nothing further. */
     for (size_t i = g->n_blocks; i-- > 0;) {
         const struct block_list *reads = &g->blocks[i]->reads;
         if (reached[i])

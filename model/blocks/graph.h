@@ -19,7 +19,7 @@ struct graph_feature {
     const char *target;     /* the target of pool: attention; else NULL */
     struct mlp_cfg network; /* the hidden layers of the list's attention */
     bool is_cross;
-    bool is_item_bias; /* a block reads the feature only by its name, never by a pattern */
+    bool is_item_bias; /* it is an item's retrieval bias, which patterns among a block's inputs skip */
     const char *table; /* an id's embedding table, for hints; may be NULL */
     struct origin at;  /* its place in the configuration; may be empty */
 };
@@ -27,7 +27,7 @@ struct graph_feature {
 /* The input of graph_build(). Everything is borrowed while the graph is built. */
 struct graph_spec {
     const struct model_cfg *model;
-    const struct task_cfg *tasks; /* name, tower, gate, own, output and retrieve are read */
+    const struct task_cfg *tasks; /* the tasks' settings; only name, tower, gate, own, output and retrieve are used */
     size_t n_tasks;
     const struct graph_feature *features; /* in config order, without those for training only */
     size_t n_features;
@@ -38,8 +38,8 @@ struct graph_spec {
 /* Flags for how the model reads a feature. An unread feature has none. */
 enum feature_use {
     USE_VALUE = 1,        /* a block reads the feature's embedding, levels or numbers */
-    USE_WIDE_WEIGHTS = 2, /* a block reads the feature's weights in the table wide/NAME (BLOCK_WIDE_WEIGHTS) */
-    USE_OWN_WEIGHTS = 4,  /* a block reads the feature's own table as weights; never with USE_VALUE for an id */
+    USE_WIDE_WEIGHTS = 2, /* a wide block reads the feature's linear weights, from the table wide/NAME */
+    USE_OWN_WEIGHTS = 4,  /* a linear block takes the feature's table as weights; excludes USE_VALUE for an id */
 };
 
 struct graph_task {
@@ -74,8 +74,8 @@ struct graph {
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */
     double funnel_constraint;
     bool *is_entry_used; /* for each entry of model.blocks, whether any of its blocks leads to an output */
-    /* For a warning: a block that computes something but leads to no output, from the last entry of model.blocks
-     * that has one; or NULL. */
+    /* A block that was dropped because no task's output depends on it, for a warning; NULL if there is none. Only
+     * blocks that compute something count, and it is taken from the last entry of model.blocks that has one. */
     const struct block *left_out;
     size_t n_links; /* the inputs and fields of all blocks, at most GRAPH_MOST_LINKS */
     struct arena *arena;
@@ -102,8 +102,9 @@ void graph_mark_sources(const struct graph *g, bool *reached);
 bool graph_is_conditional(const struct graph *g, size_t task);
 /* Sets is_term[g->n_blocks] for the blocks that reach an output through sums, products and activations alone. */
 void graph_mark_terms(const struct graph *g, bool *is_term);
-/* Whether blocks build the task's output in the label's unit: by adding a feature, bounding it with
- * an activation, or using another task's output. Such an output must not be rescaled. */
+/* Whether the user's blocks assume that the task's output is in the label's own unit, such as seconds. They do if
+ * they add a feature to it, bound it with an activation, or use another task's output. Such an output must not be
+ * rescaled. */
 bool graph_fixes_unit(const struct graph *g, size_t task);
 /* Whether every logit is the match of a user's and an item's vector, and nothing else. */
 bool graph_has_vectors(const struct graph *g);

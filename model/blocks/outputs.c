@@ -1,5 +1,5 @@
-/* The last step of graph_build(): the tasks' outputs, and what follows from them. Blocks that lead
- * to no output leave the graph, and the others learn how they and the features are read. */
+/* The last step of graph_build(). It finds the blocks that give each task's output, drops the blocks that lead to no
+ * output, and records how the remaining blocks and the features are read. */
 #include <stdio.h>
 #include <string.h>
 
@@ -162,7 +162,8 @@ enum status outputs_finish(struct builder *b)
     if (!is_used || !g->is_entry_used) return config_no_memory(b->err);
     for (size_t k = 0; k < g->n_outputs; k++) TRY(add_output(b, k, is_used));
     graph_mark_sources(g, is_used);
-    /* The entries of model.blocks are checked backwards, since an unused one also leaves its inputs unused. */
+    /* Check the entries of model.blocks from the last to the first. An unused block leaves its inputs unused too,
+     * and the error should name the cause, which is the later one. */
     for (size_t i = b->definition.n_blocks; i-- > 0;) TRY(check_used(b, i, is_used));
     drop_unused(b, is_used);
     for (size_t i = g->n_features; i < g->n_blocks; i++) note_reads(b, g->blocks[i]);

@@ -76,7 +76,8 @@ enum status retrieval_finish(struct builder *b)
     for (enum model_side side = 0; side < N_SIDES; side++)
         if (!ARENA_ARRAY(g->arena, g->side_reads[side], g->n_blocks)) return config_no_memory(b->err);
     if (has_task) return find_sides_of_tasks(b);
-    /* A match reads the user first. */
+    /* Each task's output is a block of kind match, whose input 0 is the user's vector and input 1 the item's. Mark
+     * all blocks that each is computed from. */
     for (enum model_side side = 0; side < N_SIDES; side++) {
         for (size_t k = 0; k < g->n_tasks; k++) g->side_reads[side][g->tasks[k].output.v[0]->of.v[side]->index] = true;
         graph_mark_sources(g, g->side_reads[side]);

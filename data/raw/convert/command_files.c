@@ -1,5 +1,6 @@
-/* Writes and checks the *notes* that list the files which a converter reads. A line has a hash of a file's inode,
- * size and times, a hash of its contents, how it was found, and its word in the command. */
+/* Writes and checks the *notes* that list the files which a converter (data.command) reads. A note has a line for
+ * each file, with a hash of its inode, size and times, a hash of its contents, whether it was found as a path or on
+ * the PATH, and the word of the command that names it. */
 #include "data/raw/convert/command_files.h"
 
 #include <ctype.h>
@@ -18,7 +19,7 @@ enum {
     KNOWN_HASHES = 256
 };
 
-/* How a word of the command leads to a file. */
+/* How a word of the command names a file: as a path, or as a program that is found on the PATH. */
 enum { AS_PATH = 'f', ON_PATH = 'p' };
 
 struct named_file {

@@ -1,8 +1,10 @@
-/* Notices changes of the files that a converter (data.command) names inside an argument, or finds on the PATH.
+/* Notices changes of the files that a converter (data.command) names inside an argument, or finds on the PATH, so
+ * that its cached output is not reused after such a change.
  *
- * Which words of a command are files that it reads is only a guess. So these files are no part of the cache key. A
- * cache entry has a *note* of them instead, and a change leads on to another entry. Interpreters such as python3 and
- * sh are left out, because they differ between hosts and environments while the converter stays the same.
+ * Which words of a command are files that it reads is only a guess. So these files are no part of the cache key.
+ * Instead, a cache entry stores a *note*: a list of these files with their hashes. If one has changed since, its new
+ * contents are added to the key, which then names another entry. Interpreters such as python3 and sh are left out,
+ * because they differ between hosts and environments while the converter stays the same.
  *
  * Nothing here fails: a file that cannot be read is left out. One thread calls it at a time. */
 #ifndef MTPS_DATA_RAW_CONVERT_COMMAND_FILES_H

@@ -50,7 +50,8 @@ static bool is_stored_by_other(const char *origin)
 {
     struct stat s;
     if (!origin) return false;
-    /* A running job may have deleted the checkpoint by now, and its owner is then unknown. */
+    /* A running job may have deleted the checkpoint by now. Its owner is then unknown, so it counts as another
+     * user's. */
     if (stat(origin, &s) != 0) return fnmatch("*" RUN_CHECKPOINTS "/step-*", origin, 0) == 0;
     if (s.st_uid == geteuid()) return false;
     if (S_ISDIR(s.st_mode)) return true;

@@ -12,9 +12,9 @@ bool foreign_command_is(const struct source_cfg *source);
 /* ST_USAGE if the source has another user's command that is not allowed. The message shows the command. */
 enum status foreign_command_check(const struct source_cfg *source, struct error *err) MUST_USE;
 
-/* Allows each data command that the user has given in these settings, even where another user has stored the same
- * one, and refuses other users' remaining ones. It is for an mtps command that stores the settings in a run of its
- * own. Call it before threads read data. */
+/* Checks the data.command of each source in these settings. One that the user has given is allowed from now on, even
+ * where another user's run or checkpoint stores the same one. One that only another user has stored is refused. It
+ * is for an mtps command that saves the settings in a run of its own. Call it before threads read data. */
 enum status foreign_command_adopt(const struct settings *s, struct error *err) MUST_USE;
 
 #endif

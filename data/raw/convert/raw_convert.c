@@ -129,7 +129,7 @@ enum status raw_convert_check(const struct raw_form *form, const char *file, str
     TRY(is_parquet(form->rows, file, &parquet, err));
     if (parquet == form->parquet || is_empty(file)) return ST_OK;
     struct source_guard state;
-    if (form->parquet) TRY(source_guard_take(file, &state, err)); /* the file may be gone */
+    if (form->parquet) TRY(source_guard_take(file, &state, err)); /* reports a missing file as missing */
     return error_set(err, ST_DATA, "%s: is %s file, but %s %s: a source cannot mix Parquet and text files", file,
                      form->parquet ? "not a Parquet" : "a Parquet", form->first, form->parquet ? "is" : "is not");
 }
@@ -159,8 +159,8 @@ static void add_recipe(struct source_hash *h, const struct source_cfg *source, e
     source_hash_text(h, file);
 }
 
-/* Adds a file's contents to the hash, or only its metadata if it is large. Returns false if a later change of the
- * file might go unnoticed. */
+/* Adds a file's contents to the hash, or only its metadata if it is large. Returns false if the hash might miss a
+ * later change: the file cannot be read, or is large and so new that another write could leave its time the same. */
 static bool add_contents(struct source_hash *h, const char *path)
 {
     struct source_guard state;
@@ -334,8 +334,9 @@ static void write_info(const struct conversion *m, const char *info_path, uint64
     buffer_close(&info);
 }
 
-/* Adds the list of the converter's files (command_files.h) to a cache entry that lacks it, so that later changes are
- * noticed. Another user's entry stays as it is, because our umask might hide it from its owner. */
+/* Adds the list of the files that data.command reads (command_files.h) to a cache entry that lacks it, so that later
+ * changes of them are noticed. Another user's entry stays as it is, because a file that is rewritten with our umask
+ * might be unreadable for its owner. */
 static void add_note(const struct source_cfg *source, const struct conversion *m, const char *info_path,
                      const struct stat *rows)
 {

@@ -71,7 +71,7 @@ struct items_writer {
     const struct items_cfg *items;
     const char *file;
     struct raw_names columns; /* columns of the file */
-    const char **names;       /* [n]: the list, those it is compared with, then other columns */
+    const char **names;       /* [n] input columns: the exploded list, the lists of items.in, then the others */
     size_t n, n_lists;
     struct raw_reader *reader;
     struct ids *in;  /* [n_lists] the ids of each list; the first is not used */
@@ -82,7 +82,7 @@ struct items_writer {
     void *arg;
     /* The search of raw_items_origin() for the origin of one output line. */
     uint64_t lines_left; /* lines of the output up to the wanted one */
-    uint64_t origin;     /* the file's line that gave it; 0 until it is reached */
+    uint64_t origin;     /* the input line that gave the wanted output line; 0 until it is reached */
 };
 
 /* ---- columns ---- */
@@ -107,9 +107,9 @@ static bool is_replaced(const struct items_writer *w, const char *name)
     return replaced;
 }
 
-/* Whether an output column of `items.in`, which tells if the item is in another list, has that list's name while the
- * file lacks the list. That happens in rows to score, which have no labels. The column is then absent like any other
- * label, and a reader that needs it reports that name. */
+/* Whether an output column of `items.in`, which tells if the item is in another list, is left out of the output. It
+ * is if it is named after that list and the file lacks the list, as rows to score do, which have no labels. A reader
+ * that needs the column then reports it as missing, like any other label. */
 static bool is_absent(const struct items_writer *w, size_t indicator)
 {
     const char *list = w->items->in.value[indicator];

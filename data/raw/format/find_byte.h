@@ -18,7 +18,8 @@ ALWAYS_INLINE uint64_t find_byte_in_16(const char *s, char c)
 #ifdef __SSE2__
     return (unsigned)__builtin_ia32_pmovmskb128(equal);
 #else
-    /* The mask leaves each byte a different bit, and the multiplication adds up the eight bytes of a half. */
+    /* Packs the results of the 16 comparisons into 16 bits. `bits` keeps a different bit of each byte in a half, and
+     * multiplying by `each` adds up those eight bytes in the highest one. */
     const uint64_t bits = UINT64_C(0x8040201008040201), each = UINT64_C(0x0101010101010101);
     uint64_t half[2];
     memcpy(half, &equal, sizeof half);

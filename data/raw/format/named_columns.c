@@ -215,8 +215,9 @@ static bool lacks_key(const struct header *h, const struct join_cfg *join)
     return false;
 }
 
-/* Whether the capitals of this header's names may be changed. With side tables, `Price` of one file and `price` of
- * another may be two columns. A file is then respelt only if it could not be used as it is. */
+/* Whether this header's names may be respelt in the configuration's capitals. With side tables, `Price` of one file
+ * and `price` of another may be two columns. A file is then respelt only if it could not be used as it is: it has no
+ * configured name exactly, or lacks the key of the join. */
 static bool may_respell(const struct named_columns *c, const struct header *h)
 {
     const struct data_cfg *d = &c->settings->data;
@@ -261,8 +262,8 @@ static const char *spelling(const struct named_columns *c, const struct header *
     for (size_t i = 1; i < found.n; i++)
         if (!raw_text_equal(found.v[i], found.v[0])) return NULL;
     if (found.n) return found.v[0].s;
-    /* If the file spells other names exactly as configured, this one's capitals are taken as meant, and no pattern
-     * takes it. */
+    /* A name such as `F1` is not respelt to fit a feature's pattern such as `f*` if the file spells other names
+     * exactly as configured, since its capitals are then probably meant. */
     if (is_feature || h->has_exact_name) return NULL;
     return fits_pattern(c, name, tolower, room) || fits_pattern(c, name, toupper, room) ? room : NULL;
 }

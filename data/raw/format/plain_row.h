@@ -22,14 +22,15 @@ struct plain_row {
     size_t length;
     char delimiter;
     uint32_t *starts; /* cell i is [starts[i], starts[i + 1] - 1) */
-    /* `cell`, `missing`, `texts` and `fields` have an entry for each wanted column. */
+    /* The next four arrays have an entry for each wanted column: the index of its cell in the line, its markers of
+     * missing values, and room for its text and its field. */
     const uint32_t *cell;
     const struct list_cfg *const *missing;
     struct text *texts;
     struct raw_field *fields;
     const struct raw_wanted *want;
-    const struct values_screen *screen; /* for the source's missing values */
-    struct values_screen strict;        /* `screen`, but as with data.values: normalized, whatever is configured */
+    const struct values_screen *screen; /* a quick test for texts that may be missing or need trimming */
+    struct values_screen strict;        /* that quick test as with `data.values: normalized`, whatever is configured */
     uint64_t missing_key;
     bool reads_digits; /* an empty cell is a missing value, and a cell of digits never is */
 };

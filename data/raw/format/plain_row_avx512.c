@@ -124,7 +124,8 @@ ALWAYS_INLINE __mmask8 are_words(const struct cells *c)
     return has_any(c->length, SHORT) & has_any(c->bytes & not_e, EACH_BYTE(0x40));
 }
 
-/* Returns the mask of the cells that may be missing or need trimming, as values_screen_doubts() does. */
+/* Returns the mask of the cells whose first and last bytes suggest a marker of missing values, or spaces to trim. It
+ * is the vector form of values_screen_doubts(). */
 ALWAYS_INLINE __mmask8 are_doubted(const struct values_screen *s, const struct cells *c)
 {
     return has_any(look_up(s->first, c->bytes) & look_up(s->last, c->on_top >> 56), 0xff);

@@ -4,7 +4,7 @@
 #include "data/raw/io/source_guard.h"
 
 enum {
-    NEAR = 24 << 10, /* this many bytes of good rows are taken to be outside quotes */
+    NEAR = 24 << 10, /* an offset with so many bytes of good rows after it counts as outside quotes */
     ROWS_PER_BAD = 8 /* text with so many rows per bad one still counts as good */
 };
 
@@ -31,7 +31,7 @@ enum status raw_boundary_header(const struct source_cfg *source, const char *pat
 struct probe {
     struct source_lines *lines;
     struct raw_csv *csv;        /* NULL for other formats */
-    uint64_t n_bad, n_one_line; /* records so far: bad ones, and rows of one line */
+    uint64_t n_bad, n_one_line; /* records parsed so far: the bad ones, and the good ones of a single line */
     bool ended;
 };
 
@@ -39,7 +39,7 @@ struct search {
     const struct source_cfg *source;
     const char *path;
     uint64_t rows;              /* the offset at which the rows begin, after the header */
-    struct probe first, second; /* two parsers from the offset; `second` is opened only if a quote may be open there */
+    struct probe first, second; /* parsers that take the offset as inside and as outside a quoted cell */
 };
 
 static enum status open_probe(const struct search *s, struct probe *p, struct error *err)
@@ -83,7 +83,8 @@ static enum status read_record(struct probe *p, struct error *err)
     return ST_OK;
 }
 
-/* Advances whichever of two parsers is behind, until both are at the same line or it has ended. */
+/* Advances whichever of two parsers is behind, until both are at the same line (*met) or the one behind reaches its
+ * end. */
 static enum status meet(struct probe *a, struct probe *b, bool *met, struct error *err)
 {
     for (;;) {
@@ -122,7 +123,8 @@ static enum status leave_quotes(struct search *s, uint64_t *offset, struct error
     start_probe(outside, *offset, SOURCE_LINE_MAX);
     while (!outside->ended && source_lines_count(outside->lines) < source_lines_count(inside->lines))
         TRY(read_record(outside, err));
-    /* The parser gives up a broken quote that has swallowed a whole row. */
+    /* Keep the offset if the quoted cell would be malformed and would contain a whole row. The CSV parser does not
+     * treat such a quote as the start of a cell either. */
     if (end == SPLIT_BROKEN && outside->n_one_line) return ST_OK;
     inside->n_bad = end == SPLIT_BROKEN;
     TRY(meet(outside, inside, &met, err));
@@ -142,7 +144,8 @@ static enum status find_line(const struct search *s, uint64_t *offset, struct er
     struct text line;
     source_lines_seek(lines, *offset - 1, UINT64_MAX);
     TRY(source_lines_next(lines, &kind, &line, err));
-    /* Skip the partial line too, since the backslash that escapes its end may come before the offset. */
+    /* If a backslash can escape a line break, go on to the first line end that is not escaped. The partial line at
+     * the offset is always skipped, since the backslash that escapes its end may come before the offset. */
     for (bool skip = escapes; skip;) {
         TRY(source_lines_next(lines, &kind, &line, err));
         skip = kind == LINE_OK && line.n && line.s[line.n - 1] == '\\';

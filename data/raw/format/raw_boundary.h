@@ -14,8 +14,9 @@
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
-/* Opens a text file of the source. With values_cfg.matches_spelling the file keeps the configured encoding, since
- * such a model may have learnt UTF-8 read as Latin-1. */
+/* Opens a text file of the source. With values_cfg.matches_spelling (a model that matches values by their exact
+ * spelling), the configured encoding is used even if the file looks like UTF-8. Such a model may have learnt its ids
+ * from UTF-8 that was read as Latin-1. */
 enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
                               struct error *err) MUST_USE;
 

@@ -7,15 +7,15 @@
 #include "common/base/mem.h"
 #include "data/raw/raw_reader.h"
 
-enum { RAW_NO_COLUMN = UINT32_MAX }; /* ends a chain of `next` */
+enum { RAW_NO_COLUMN = UINT32_MAX }; /* in raw_cells.next: no further column has this name */
 
 /* How the features read a column, as flags. */
 enum raw_readers {
     READ_KNOWN = 1,
-    READ_AS_IDS = 2,       /* as one id or several */
+    READ_AS_IDS = 2,       /* a feature reads the column as one id or several */
     READ_AS_SINGLE = 4,    /* read by a feature that names the column and takes one id, never as a list */
-    READ_AS_FLAT_LIST = 8, /* as a list, and never with weights */
-    READ_UNWRAPPED = 16    /* a list of at most one value is that value */
+    READ_AS_FLAT_LIST = 8, /* a feature reads the column as a list, and none with weights */
+    READ_UNWRAPPED = 16    /* a list of at most one value, such as [12.7], is read as that value */
 };
 
 struct raw_cells {
@@ -50,7 +50,8 @@ enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
 /* Sets every requested column with this name, unless the value means missing for it.
  * The value's bytes must last for the row, and may be changed in place. */
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
-/* Ends the life of the earlier rows' typed values. Their memory is freed once a chunk is full, not for each row. */
+/* Begins a row, and so invalidates the typed values of earlier rows. Their arena is freed only once it has outgrown
+ * its first block of memory, not for each row. */
 static inline void raw_cells_next_row(struct raw_cells *c)
 {
     if (c->chunk && c->chunk != c->row.head) arena_close(&c->row);

@@ -81,7 +81,7 @@ static bool is_column(const struct raw_json *j, struct text name)
 static bool needs_text(struct raw_cells *c, size_t index, const struct datum *list)
 {
     if (c->forms[c->first[index]].pair) return false;
-    if (!c->want.source->values->typed) return true; /* the list's escaped letters are then left uncomposed */
+    if (!c->want.source->values->typed) return true; /* keeps an escaped letter and accent apart */
     for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i])
         if (!field_takes_lists(&c->forms[i])) return true;
     return !datum_is_flat(list, false);

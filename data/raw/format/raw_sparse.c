@@ -23,7 +23,7 @@ enum { NO_FRAGMENT = UINT32_MAX, WEIGHT_BYTES = 32 };
 
 /* The separators of a format. */
 struct syntax {
-    char plain;    /* between the values at the start of a line, which have no names */
+    char plain;    /* separates the unnamed values, such as the label, at the start of a line */
     char items;    /* between items */
     char name;     /* between an item's column and the rest */
     char weight;   /* between an id and its weight; '\0': the rest is one value */
@@ -238,8 +238,8 @@ static enum status read_items(struct raw_sparse *s, const struct syntax *f, stru
 
 /* ---- Vowpal Wabbit ---- */
 
-/* Reads "1 0.5 tag". The last value is the tag if it touches the following bar or
- * begins with a quote. */
+/* Reads the part of a vw line before the first `|`, such as "1 0.5 tag": a label, an importance, a base and a tag.
+ * The last value is the tag if no space separates it from the bar, or if it begins with a quote. */
 static enum status read_head(struct raw_sparse *s, struct text head, struct error *err)
 {
     bool touches = head.n && head.s[head.n - 1] != ' ', last = false;

@@ -16,17 +16,18 @@
 #include "data/raw/io/source_input.h"
 
 enum {
-    NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
+    NAMES_FROM_ROWS = 10000,   /* rows that are searched for column names, in a format without a header */
     LATER_FILES = 8,           /* JSON Lines: how many files after the first are searched for column names */
     LATER_ROWS = 500,          /* the rows that are read of each of the LATER_FILES */
     READ_AHEAD_FROM = 64 << 10 /* bytes; a smaller compressed file is not worth a thread */
 };
 
-/* The first row of the source. It shows the csv parser which column holds numbers. */
+/* What is known of the source's first row. The csv parser uses that row to learn of a column that holds numbers, so
+ * readers of later file ranges must be told. */
 struct first_row {
     bool known, exists;
     size_t file, number;
-    uint64_t offset; /* after the first row, in a file that can be split */
+    uint64_t offset; /* the file offset at which that row ends, if the file can be split */
 };
 
 struct text_rows {
@@ -37,7 +38,7 @@ struct text_rows {
     struct raw_json *json;
     struct raw_sparse *sparse;
     struct first_row first;
-    pthread_mutex_t lock; /* guards `first` while other readers share it */
+    pthread_mutex_t lock; /* guards `first` (the source's first row), which other threads' readers copy */
 
     /* The members of this group describe the range that is being read. */
     const char *path;
@@ -47,7 +48,7 @@ struct text_rows {
     bool whole, hashed, ended;
     struct raw_bounds bounds; /* the range's bytes; 0 and the size on disk for a whole file */
     uint64_t offset;          /* the file offset from which the range's lines count */
-    uint64_t lines_before;    /* the header's lines, unless `lines` has counted them */
+    uint64_t lines_before;    /* header lines to add to line numbers; 0 if `lines` has counted them */
     struct text record;
 };
 
@@ -358,7 +359,8 @@ static double done(const void *self)
     return fmin(1, bytes / (double)(r->bounds.end - r->bounds.begin));
 }
 
-/* Adds up to one record's length after the range to the hash, since a stray quote has made the parser look at it. */
+/* Adds the bytes after the file range to its hash, up to the longest possible record. A stray quote has made the
+ * parser read beyond the range's end, so the range's rows depend on those bytes too. */
 static enum status hash_overrun(struct text_rows *r, struct source_hash *hash, struct error *err)
 {
     const struct raw_bounds after = {
@@ -436,8 +438,8 @@ static enum status read_later_files(struct text_rows *r, size_t first, struct er
     return ST_OK;
 }
 
-/* Adds the source's column names. Listed names come first, whether or not the rows have them. The parser collects
- * the others. */
+/* Adds the source's column names to `out`. CSV has them in its header. For other formats, the names that the
+ * configuration lists come first, whether or not the rows have them, and then those found in the first rows. */
 static enum status names(void *self, struct raw_names *out, struct error *err)
 {
     struct text_rows *r = self;
@@ -466,7 +468,9 @@ static enum status find_first_row(struct text_rows *r, struct error *err)
     return ST_OK;
 }
 
-/* Takes the source's first row from `origin`, which reads it once for all readers. They may be thousands. */
+/* Copies what is known of the source's first row from `origin`, the reader from which this one was made. If that
+ * does not know it yet, the row is read now and stored there, so that it is read once and not by each of maybe
+ * thousands of readers. */
 static enum status share_first_row(struct text_rows *r, struct text_rows *origin, struct error *err)
 {
     if (!origin->first.known) {

@@ -60,8 +60,9 @@ static enum status shape_of(struct search *s, struct text line, const char *deli
     return ST_OK;
 }
 
-/* Whether a line above the header is a title. A header below rows is that of a second file which was appended, so
- * only lines that cannot be rows are titles. A spreadsheet pads a title with empty cells. */
+/* Whether a line above a possible header is a title, which may be skipped. Only lines that cannot be data rows
+ * count, because a header below rows belongs to a second file that was appended. A title may have as many cells as
+ * the header, since a spreadsheet pads it with empty ones. */
 static bool is_title(struct text line, bool is_first, const struct shape *shape, const struct shape *header)
 {
     if (shape->cells != header->cells || !line.n || *line.s == '#') return true;
@@ -73,7 +74,7 @@ static bool is_title(struct text line, bool is_first, const struct shape *shape,
 struct start {
     const char *delimiter;
     size_t line;
-    size_t evidence; /* for a header; 0: none; 1: two lines have equally many cells; more: 1 + known names */
+    size_t evidence; /* that the line is the header; 0: none; 1: the next has as many cells; else 1 + known names */
     bool is_in_doubt;
 };
 
@@ -115,7 +116,7 @@ static enum status try_delimiter(struct search *s, const char *delimiter, struct
     return ST_OK;
 }
 
-/* Reads the first lines, and leaves the reader where it was. */
+/* Copies the file's first lines to s->line, and leaves the reader's position as it was. */
 static enum status look_ahead(struct search *s, struct source_lines *lines, struct text *record, struct error *err)
 {
     const size_t first = record->n;

@@ -7,9 +7,10 @@
 #include "data/raw/format/raw_split.h"
 #include "data/raw/io/source_lines.h"
 
-/* Finds the real header and delimiter. *record is the line just read, which is the header as configured. If it names
- * no configured column, *record may become a later line, and split->delimiter another one. Nothing changes that the
- * configuration has written, or if the file leaves a doubt. */
+/* Finds the real header line and delimiter of a CSV file. *record is the line just read, where the configuration
+ * expects the header. If it names no configured column, *record may become a later line, and split->delimiter
+ * another one. A setting that the configuration gives explicitly is never overridden, and nothing changes if the
+ * file is ambiguous. */
 enum status table_start_find(const struct named_columns *named, struct source_lines *lines, struct raw_split *split,
                              struct text *record, struct error *err) MUST_USE;
 

@@ -70,7 +70,7 @@ static void choose_order(struct source_decode *d)
     d->needs_order = false;
     if (d->n >= 4 && (!memcmp(d->block, "\xff\xfe\0\0", 4) || !memcmp(d->block, "\0\0\xfe\xff", 4))) {
         iconv_t wider = iconv_open("UTF-8", "UTF-32");
-        if ((intptr_t)wider == -1) return; /* the zero bytes are then reported */
+        if ((intptr_t)wider == -1) return; /* stays UTF-16, whose zero bytes are reported later */
         iconv_close(d->converter);
         d->converter = wider;
         d->width = 4;

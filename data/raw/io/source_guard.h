@@ -1,12 +1,12 @@
 /* Detects that an input file was overwritten, extended or replaced while it was read.
  *
- * A guard is the state of a file at one moment. Take it before the first byte is read and
- * check it after the last one: if the check passes, all bytes came from one version of the
- * file, however often it was opened in between. source_file.h does this for each open file.
+ * A guard is the inode, size and times of a file at one moment. Take it before the first byte is read and check it
+ * after the last one: if the check passes, all bytes came from one version of the file, however often it was opened
+ * in between. source_file.h does this for each open file.
  *
- * Device and inode numbers differ between hosts, so a guard is valid only on the host that
- * took it. The state of an object is the last one that this process has seen, so it costs no
- * request; its readers see to it that a change is seen. Thread-safe. */
+ * Device and inode numbers differ between hosts, so a guard is valid only on the host that took it. For an object in
+ * a store, a guard uses the size and times that this process last saw, so it costs no request. Reading the object
+ * updates those if it has changed. Thread-safe. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_GUARD_H
 #define MTPS_DATA_RAW_IO_SOURCE_GUARD_H
 

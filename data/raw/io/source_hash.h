@@ -47,8 +47,8 @@ void source_hashing_add(struct source_hashing *h, const char *bytes, size_t n);
 struct source_hash source_hashing_end(struct source_hashing *h);
 void source_hashing_close(struct source_hashing *h);
 
-/* Adds all bytes of an input to *hash, in chunks of which the last may be empty, and writes them to
- * a new file at `to` unless that is NULL. The file is not synced. */
+/* Hashes the file or object `from` into *hash, and also copies it to a new file at `to` unless that is NULL. The
+ * bytes are hashed in chunks, of which the last may be empty. The copy is not synced. */
 enum status source_copy(const char *from, const char *to, struct source_hash *hash, struct error *err) MUST_USE;
 
 /* Hashes 16 evenly spaced samples of a file, which cover all of a file of up to
@@ -60,8 +60,8 @@ bool source_sample(const char *path, uint64_t *out);
 /* Adds the source_sample() of an object to the hash, where it stands for all the object's bytes. */
 enum status source_hash_object(const char *address, struct source_hash *h, struct error *err) MUST_USE;
 
-/* Writes a fingerprint that all hosts agree on: size, modification time in whole
- * seconds, and the hash of the samples. */
+/* source_state() writes a file's fingerprint as a text that all hosts agree on: its size, its time of modification
+ * in whole seconds, and the hash of some samples of its contents (source_sample()). */
 enum { SOURCE_STATE = 80 };
 void source_state(const char *path, const struct source_guard *state, char out[SOURCE_STATE]);
 

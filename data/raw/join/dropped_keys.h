@@ -1,14 +1,18 @@
-/* With `replace`, the last file gives a key's row, and `where` judges that row. The files are read from the
- * last to the first, so a key that `where` has dropped must not be taken from a file that is read later. */
+/* Remembers the keys of a side table whose rows its filter `where` has dropped.
+ *
+ * With `replace`, a key's row comes from the last file that has the key. If `where` drops that row, the key has
+ * none. The files are read from the last to the first, so such a key must not get an older row from a file that is
+ * read later. */
 #ifndef MTPS_DATA_RAW_JOIN_DROPPED_KEYS_H
 #define MTPS_DATA_RAW_JOIN_DROPPED_KEYS_H
 
 #include "common/base/containers/sets.h"
 #include "common/base/mem.h"
 
-/* The keys whose rows `where` has dropped. A zeroed struct is empty. A `file` is that of raw_reader_file(). */
+/* The keys of a side table whose rows its filter `where` has dropped. A zeroed struct is empty. Files are identified
+ * by the pointer that raw_reader_file() returns. */
 struct dropped_keys {
-    uint64_t n_harmless; /* so many more dropped rows do not hide their keys in other files (replace_rule.h) */
+    uint64_t n_harmless; /* dropped rows still to come that leave their keys' older rows valid (replace_rule.h) */
     struct key_set hashes;
     const char *file;   /* the file of the last dropped key */
     size_t n_of_others; /* the first so many of `hashes` come from other files than `file` */
@@ -26,8 +30,8 @@ static inline enum status dropped_keys_add(struct dropped_keys *d, const char *f
     return mem_error(err, "keys of a side table", d->hashes.n * sizeof hash);
 }
 
-/* Whether `where` has dropped this key's row in another file, which hides its row in this file too. Within one file,
- * `where` may choose among the rows of a key. */
+/* Whether this key's row in `file` must be ignored, because `where` has dropped the key's row in another, newer
+ * file. A dropped row of the same file does not count, so that `where` can choose among a key's rows there. */
 static inline bool dropped_keys_hide(const struct dropped_keys *d, const char *file, uint64_t hash)
 {
     const uint32_t at = key_set_find(&d->hashes, hash);

@@ -23,22 +23,22 @@ enum {
 
 struct logged_event {
     struct moment at;
-    uint64_t cells; /* where its columns lie in its batch of files: per column a 32-bit length, and bytes */
+    uint64_t cells; /* its offset in its batch's `cells`, where each column is a 32-bit length and bytes */
     uint32_t batch;
-    _Atomic uint32_t n_used; /* rows have found at least so many consecutive events, from this one on */
+    _Atomic uint32_t n_used; /* at least so many consecutive events, from this one on, have matched a row */
 };
 
 struct batch_of_events {
     uint64_t id;
     struct buffer cells;
-    uint32_t moves_to; /* the batch's index once others are dropped; UINT32_MAX if it is dropped */
+    uint32_t moves_to; /* its new index after other batches are dropped; UINT32_MAX: it is dropped */
     _Atomic uint64_t joined, repeated;
 };
 
 struct events {
     const struct join_cfg *cfg;
     const char *const *names;
-    size_t n_names, flag; /* flag: its index among the names, or SIZE_MAX */
+    size_t n_names, flag; /* flag: the index in `names` of the column "had an event", or SIZE_MAX */
     uint64_t limit;
     struct logged_event *v;
     size_t n, capacity, n_sorted, cell_bytes;
@@ -89,8 +89,8 @@ static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
                                                   "it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
 }
 
-/* Counts a row for a warning. While data is prepared for the cache, which needs the count of each file range, it
- * warns at once. Other readers get one warning at their end. */
+/* Counts a row that needs a warning. While a finished log is parsed into the cache, it calls `warn` at once, because
+ * the cache stores the warnings of each file range. Otherwise it only adds to *count, for one warning at the end. */
 static void count_row(const struct events *e, _Atomic uint64_t *count, void (*warn)(const struct events *, uint64_t))
 {
     if (e->is_finished && read_warnings_current())
@@ -171,7 +171,7 @@ enum status events_index(struct events *e, struct time_span period, struct time_
     for (size_t slot = 0, i = 0; slot <= n_slots; slot++) {
         e->directory[slot] = (uint32_t)i;
         for (; i < e->n && e->v[i].at.key >> e->shift == slot; i++)
-            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* new events may now lie among the used ones that follow */
+            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* new events may have split its run of used ones */
     }
     e->complete = period;
     return copy_spans(&e->unknown, unknown, err);
@@ -213,9 +213,10 @@ static uint32_t first_from(const struct events *e, uint64_t key, double time)
     return low;
 }
 
-/* Marks the events in a row's window as found, and counts those that no row has found before. It jumps over the
- * others by n_used, and lengthens those jumps, so that a busy key does not take quadratic time. Threads may shorten
- * each other's jumps, which only costs time. */
+/* Marks the events [first, end) in a row's time window as used, and counts those that no row has matched before. An
+ * event's n_used is the length of a run of used events from it on. The loop skips such runs and then lengthens them,
+ * so that a key with many events does not take quadratic time. A race between threads may shorten a run, which only
+ * costs time. */
 static void mark_used(struct events *e, uint32_t first, uint32_t end)
 {
     for (uint32_t i = first, n; i < end; i += n ? n : 1) {
@@ -359,8 +360,8 @@ struct events_reader {
     struct arena arena;
 };
 
-/* Lists the log's columns in r->known, and adds those of the key and of `match`, with which a file of JSON Lines may
- * have no row. */
+/* Lists the event log's columns in r->known. The columns of the key and of `match` are always added for formats such
+ * as JSON Lines, whose names come from the rows: a file may have no row with them, as when it has only heartbeats. */
 static enum status list_known(struct events_reader *r, struct error *err)
 {
     const struct join_cfg *cfg = r->e->cfg;

@@ -14,8 +14,9 @@
 #include "data/raw/raw.h"
 
 struct events;
-/* Makes an empty table of events. names[n] are the columns to keep, which may include the flag. All is borrowed.
- * `limit` is the memory that the events may take. */
+/* Makes an empty table of events. names[n] are the columns to keep, which may include the join's `flag`, the column
+ * that says whether a row had an event. The arguments are borrowed. `limit` is the most bytes that the events may
+ * take. */
 enum status events_create(const struct join_cfg *cfg, const char *const *names, size_t n, uint64_t limit,
                           struct events **out, struct error *err) MUST_USE;
 void events_destroy(struct events *e);
@@ -25,7 +26,7 @@ const char *const *events_columns(const struct events *e, size_t *n);
 struct events_read {
     uint64_t n_rows;  /* rows that are not bad */
     uint64_t n;       /* events that have a key and a time, and pass `where` */
-    uint64_t n_until; /* those events with a time up to events_batch.until */
+    uint64_t n_until; /* those of the n events whose time is at most events_batch.until */
     /* The periods that the times of all rows cover. That includes *heartbeats*: rows without any column of the key
      * and of `match`, which only show that the log was being written. */
     struct time_stretches stretches;
@@ -66,8 +67,8 @@ enum event_match {
 enum event_match events_find(struct events *e, struct moment row, struct text *texts, struct raw_field *fields,
                              double *happened);
 
-/* How many events rows have found for the first time: as the earliest in a row's window, which is joined, or as a
- * further one. */
+/* Counts the events that have fallen into some training row's time window for the first time. `joined` were the
+ * earliest in that window, and so were joined to the row. `repeated` were later ones in it. */
 struct events_used {
     uint64_t joined, repeated;
 };
@@ -76,7 +77,7 @@ struct events_used events_take_used(struct events *e, uint64_t id);
 /* Returns how many rows since the last call got no labels only for lack of their key or time. */
 uint64_t events_take_unmatchable(struct events *e);
 
-/* Whether the table has all events of a row at this time. */
+/* Whether the table covers the whole time window in which a row with this time looks for its events. */
 bool events_cover(const struct events *e, double time);
 
 /* Stores the periods without events that may be outages (stretches_doubtful()). They change no label. */

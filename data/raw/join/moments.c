@@ -16,9 +16,9 @@ struct moment_way {
     const char *what; /* a name for messages */
     const struct values_cfg *values;
     uint64_t seed;
-    bool trims; /* spaces around the key's values do not count, as in side tables */
-    /* Whether times that are probably misread give warnings. For the main rows that look up events, other code gives
-     * those. */
+    bool trims; /* spaces around the key's values are ignored, as in the keys of side tables */
+    /* Whether to warn of times that are probably misread. It is false for training rows that look up their events,
+     * because other code warns of their times. */
     bool is_watched;
     struct moment_expr time, *of;
     size_t n_of;

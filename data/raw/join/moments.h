@@ -25,7 +25,8 @@ void moments_close(struct moments *m);
 
 /* The moments_add functions each add a way to read a key and a time from a row. `known` has the columns of the rows,
  * and the configuration is borrowed. */
-/* Adds a way to read a row's key for an event log, together with `time`: that of an event, or that of a main row. */
+/* Adds the key by which rows and the events of the join `cfg` are matched, together with a time. `time` is the
+ * expression of an event's time if the rows are events, and that of a training row's time otherwise. */
 enum status moments_add_events(struct moments *m, const struct join_cfg *cfg, const struct text_cfg *time,
                                const struct raw_columns *known, struct error *err) MUST_USE;
 /* Adds a way to read a row's data.time, with a key that is never missing. */

@@ -23,10 +23,10 @@ enum replace_rule replace_rule_of(const struct join_cfg *join)
 
 /* ---- finding later snapshots ---- */
 
-/* The *tail* of a table is its last files, as far as `where` keeps none of their rows. */
+/* Counts for the *tail* of a side table: its last files, in none of which `where` keeps a row. */
 struct tail {
     uint64_t n_rows;
-    uint64_t n_kept, n_hidden; /* rows that pass `where`; those whose key the last, rejected files have */
+    uint64_t n_kept, n_hidden; /* the table's rows that pass `where`; those of them whose key is in the tail */
 };
 
 /* A scan of a side table. It reads the key, the inputs of `as_of`, and then those of `where`. */
@@ -38,7 +38,7 @@ struct scan {
     struct expr *where, *as_of;
     struct expr_scratch *scratch;
     struct text *inputs;
-    size_t n_identifying; /* the columns before those of `where` */
+    size_t n_identifying; /* the leading columns: those of the key and of `as_of` */
     struct key_set dropped;
     struct arena arena;
 };
@@ -134,7 +134,7 @@ static enum status measure_tail(const struct join_cfg *join, struct tail *out, s
     return st;
 }
 
-/* Whether the comparison at `sign` has its constant first, as in `0 < stock`. */
+/* Whether the comparison whose operator is at `sign` in `text` has its constant on the left, as in `0 < stock`. */
 static bool is_reversed(const char *text, const char *sign)
 {
     const char *left = sign, *right = sign + strspn(sign, "<>= ");
@@ -152,9 +152,10 @@ static bool has_upper_bound(const char *text)
     return false;
 }
 
-/* Whether a side table's last files, of which `where` keeps no row, look like later snapshots, since they would hide
- * most kept rows. An upper bound such as `day <= 2` suggests dates. `hidden == 0` or `stock > 0` may really take
- * down many items. */
+/* Guesses whether a side table's last files, of which `where` keeps no row, are later snapshots and not updates that
+ * remove items. They are if they repeat the keys of most kept rows. Half is enough with an upper bound such as `day
+ * <= 2`, which suggests dates. Otherwise it takes 90%, since `hidden == 0` or `stock > 0` may really remove many
+ * items. */
 static bool are_snapshots(const struct join_cfg *join, const struct tail *t)
 {
     const double most_hidden = has_upper_bound(join->source.where.text) ? 0.5 : 0.9;

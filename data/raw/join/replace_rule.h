@@ -9,18 +9,19 @@
 #include "data/raw/raw.h"
 
 enum replace_rule {
-    REPLACE_NEVER_HIDES, /* a row that fails `where` hides no older row; also without both `where` and `replace` */
+    REPLACE_NEVER_HIDES, /* a row that fails `where` leaves its key's older rows valid; also if `where` or `replace` is unset */
     REPLACE_ALWAYS_HIDES,
     REPLACE_SKIPS_SNAPSHOTS
 };
 
 enum replace_rule replace_rule_of(const struct join_cfg *join);
 
-/* Gives how many of the rows that have a key and fail `where` belong to later snapshots, and so do not hide their
- * keys' older rows. They are the first ones when the last file is read first. Usually this reads only one row. */
+/* Counts the rows with a key that fail `where` only because their files are later snapshots, as with `day <= 2`.
+ * Such rows leave their keys' older rows valid. When the files are read from the last to the first, they are the
+ * first *out rows that fail. Usually this function reads only one row. */
 enum status replace_rule_count_harmless(const struct join_cfg *join, uint64_t *out, struct error *err) MUST_USE;
-/* Warns if a side table's last files are taken for later snapshots that `where` leaves out, or if the current rule
- * and a stored model's disagree on that. */
+/* Warns if `where` keeps no row of a side table's last files, and these are therefore taken for later snapshots that
+ * leave the older rows valid. It also warns if a stored model has another rule for that than the current one. */
 void replace_rule_warn(const struct join_cfg *join);
 
 #endif

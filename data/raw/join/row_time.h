@@ -14,7 +14,7 @@ struct row_time {
      * it knows which side tables it reads. */
     bool is_needed;
     size_t *places;     /* [n] where the time's columns are among a main row's fields */
-    struct expr *owned; /* `expr`, unless it is shared */
+    struct expr *owned; /* `expr` if this struct must free it; NULL if another thread's owns it */
     struct text *inputs;
     struct expr_scratch *scratch;
     struct arena arena;

@@ -10,8 +10,9 @@
 
 /* The keys that are being prefetched, for one table and one thread. A zeroed struct is ready. */
 struct side_ahead {
-    uint64_t at_directory, at_keys; /* key hashes whose next prefetch is of the directory, and of the keys */
-    size_t at_offsets;              /* the row whose cell offsets are prefetched next */
+    uint64_t at_directory,
+        at_keys;       /* hashes of the keys whose directory entry, and whose stored key, is prefetched next */
+    size_t at_offsets; /* the row whose cell offsets are prefetched next */
 };
 
 /* Whether the table is large enough for prefetching. A smaller one stays in the processor's cache. */
@@ -20,8 +21,8 @@ static inline bool side_ahead_pays(const struct side_table *t)
     return t->keys.n >= 8192;
 }
 
-/* Begins to prefetch the side table's row for key[n], which is looked up four or more rows later, unless a text is
- * empty. It ignores t->newer. */
+/* Begins to prefetch the side table's row for the key with the columns key[n], which will be looked up four or more
+ * rows later. It does nothing if a column is empty. Newer layers of the table (t->newer) are not prefetched. */
 void side_ahead_add(struct side_ahead *a, const struct side_table *t, const struct values_cfg *values,
                     const struct text *key, size_t n);
 

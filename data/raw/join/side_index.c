@@ -75,8 +75,9 @@ static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
     }
 }
 
-/* A counting sort of keys into the hash directory: each slot first tells where its keys end, and moves back to their
- * beginning as they are placed. The threads place the keys of a slot in any order, which the last step sorts. */
+/* The state of a counting sort of the keys by their slot in the hash directory. A slot first holds the position at
+ * which its keys end. Placing a key decrements it, so it ends up at their beginning. Threads place the keys of a
+ * slot in any order, so a last step sorts them. */
 struct indexing {
     const struct side_table *table;
     const struct side_rows *read;

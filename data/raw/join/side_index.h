@@ -12,7 +12,7 @@ enum { SIDE_INDEX_DATED_BYTES = 56 };
 
 /* The key of a side table's row, which is stored in the cells after the row's n_cells. */
 struct side_row_key {
-    struct text columns[JOIN_MAX_KEYS]; /* results of side_key() */
+    struct text columns[JOIN_MAX_KEYS]; /* each key column's text, normalized by side_key() */
     size_t n;
 };
 void side_row_key_of(const struct side_table *t, size_t row, struct side_row_key *out);

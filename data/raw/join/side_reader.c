@@ -383,8 +383,8 @@ static void close_thread(struct side_thread *t)
     buffer_close(&t->batch.text);
 }
 
-/* Prepares the reading threads, or leaves the files to the calling thread if they do not suit threads. That thread
- * then also reports what is wrong with the files. */
+/* Prepares threads to read the side table. If its files are small, or cannot be split into ranges, it prepares none.
+ * The calling thread then reads them alone, and reports any fault of theirs. */
 static enum status open_threads(struct side_reader *r, struct error *err)
 {
     const struct source_cfg *source = &r->spec->cfg->source;
@@ -422,7 +422,8 @@ static enum status parse_expression(const struct source_cfg *source, const struc
 
 static enum status list_columns(struct side_reader *r, struct error *err)
 {
-    /* List statistics use no markers of missing values, so that they are the same whichever feature reads them. */
+    /* An empty list of markers of missing values. A side table that is computed from lists (`items`) is read with
+     * it, so that its counts do not depend on the `missing` setting of the feature that reads them. */
     static const struct list_cfg nothing;
     const struct raw_join_spec *spec = r->spec;
     const struct items_cfg *items = &spec->cfg->source.items;
@@ -436,7 +437,7 @@ static enum status list_columns(struct side_reader *r, struct error *err)
     for (size_t k = 0; k < n_keys; k++) r->names[k] = spec->cfg->keys.v[k];
     if (items->given) TRY(list_stats_create(&spec->cfg->source, spec->names, spec->n, &r->tally, err));
     for (size_t i = 0; i < spec->n; i++) {
-        /* The column of counts has no input of its own, so it reads the key. */
+        /* The column items.count is computed, and is not in the file. The key's column is read in its place. */
         const bool counts = items->count && !strcmp(items->count, spec->names[i]);
         r->names[n_keys + i] = counts ? r->names[0] : spec->names[i];
         r->missing[n_keys + i] = items->given ? &nothing : spec->missing[i];

@@ -14,7 +14,7 @@ struct side_row {
     double time;   /* the row's time; 0 in a table that is not dated */
     const char *file;
     uint64_t line;  /* the row's line in its file; 0 for list statistics, which have no single line */
-    bool is_wanted; /* it passes `where`; other rows come only with `replace` */
+    bool is_wanted; /* the row passes `where`; rows that fail it are given only with `replace` */
 };
 
 struct side_cell {

@@ -29,13 +29,14 @@ enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit, s
  * bytes. */
 struct stored_stats {
     size_t n_files, n_rows, width;
-    const char *file, *row; /* the next file and the next row to read */
+    const char *file, *row; /* where the next file's entry and the next row begin in the stored bytes */
     const char *names;
 };
 /* Opens a reader of a model's stored list statistics, join->kept. ST_DATA if the bytes are not a table with the
  * join's columns. */
 enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *out, struct error *err) MUST_USE;
-/* Returns the next of n_files files. The path is that of the original file. */
+/* Returns the next of the n_files files from which the statistics were computed: its original path, and the size and
+ * hash of its exploded rows. */
 struct raw_converted stored_stats_file(struct stored_stats *k);
 /* Reads the next of n_rows rows: cells[i] gets the column names[i]. */
 void stored_stats_row(struct stored_stats *k, const char *const *names, size_t n, struct text *cells);

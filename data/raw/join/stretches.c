@@ -9,7 +9,7 @@ enum {
     DAY_S = 24 * 3600,
     WEEK_S = 7 * DAY_S,
     EVENTS_MISSED = 20, /* a silence is long if so many events were due in it; by chance, once in 500 million */
-    EVENTS_AT_EDGE = 8, /* a log covers up to so many mean distances between events beyond its first and last one */
+    EVENTS_AT_EDGE = 8, /* a log counts as running for so many mean gaps before its first event and after its last */
     SLACK_S = 60,
     FEW = 8,
     SMALL = 20 /* a covered period is small below 1 / SMALL of the largest */
@@ -85,8 +85,9 @@ static int compare_firsts(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
-/* The mean distance between times. Long silences are usual only in a sparse log, and even there none
- * counts as more than a day, because wrong times lie years away. */
+/* Returns the mean gap between a log's events, in seconds. The silences between its covered periods count only in a
+ * sparse log, where they are usual. Even there each counts as at most a day, since one wrong timestamp may lie years
+ * away. */
 static double mean_distance(struct time_stretches sorted)
 {
     double seconds = 0, silent = 0, end = -INFINITY;
@@ -103,7 +104,7 @@ static double mean_distance(struct time_stretches sorted)
 
 /* The periods without events between those that an event log covers. */
 struct silences {
-    struct time_spans spans; /* the silences in order, except where rows without a key show that the log was running */
+    struct time_spans spans; /* the silences in order, without the times at which heartbeat rows show the log running */
     struct time_span log;
     double chance_length; /* a silence of up to this length may be chance */
     double common_length; /* a length that silences often reach; 0 if they are rare */
@@ -114,7 +115,8 @@ static double length_of(struct time_span x)
     return x.last - x.first;
 }
 
-/* The length that silences reach at least three times, and once in two weeks. */
+/* Returns the length of the log's commonly long silences: the greatest that is reached at least three times, and at
+ * least once in two weeks on average. It is 0 if there are fewer silences. */
 static double common_length(const struct silences *all, struct arena *arena)
 {
     const size_t n = all->spans.n;
@@ -123,7 +125,7 @@ static double common_length(const struct silences *all, struct arena *arena)
     if (!lengths) return 0;
     for (size_t i = 0; i < n; i++) {
         lengths[i] = length_of(all->spans.v[i]);
-        seconds -= fmax(lengths[i] - WEEK_S, 0); /* wrong times lie years away */
+        seconds -= fmax(lengths[i] - WEEK_S, 0); /* a wrong timestamp must not add years to the log */
     }
     times_sort(lengths, n);
     const double times = fmax(3, floor(seconds / (2 * WEEK_S)));
@@ -162,12 +164,13 @@ static struct time_span silence_at(const struct silences *all, double time)
 /* How often a silence recurs on nearby days or weeks. MOSTLY means on at least half of them, but not all. */
 enum recurrence { RARELY, MOSTLY, ALWAYS };
 
-/* How many of the nearby days or weeks are silent at the same time. */
+/* Finds how regularly the silence x recurs at the same time of the three days or weeks (`period`) before and after
+ * it. */
 static enum recurrence recurs(const struct silences *all, struct time_span x, double period)
 {
     enum { NEARBY = 3 };
-    /* Two silences match if one covers four fifths of the other. So a weekend with a lost Monday does not
-     * match other weekends. */
+    /* A silence on another day or week matches x if it covers four fifths of x, once shifted. So a weekend followed
+     * by an outage on Monday does not match ordinary weekends. */
     const double slack = fmax(length_of(x) / 5, all->chance_length);
     int n_compared = 0, n_silent = 0;
     for (int k = -NEARBY; k <= NEARBY && length_of(x) < 1.1 * period; k++) {
@@ -175,7 +178,8 @@ static enum recurrence recurs(const struct silences *all, struct time_span x, do
         const double middle = (then.first + then.last) / 2;
         if (k == 0 || middle < all->log.first || middle > all->log.last) continue;
         const struct time_span other = silence_at(all, middle);
-        /* A weekend or a long outage says nothing about nights. */
+        /* Skip a day or week whose silence is much longer than x. A weekend or a long outage does not show whether
+         * nights are silent. */
         if (length_of(other) > length_of(x) + period / 2) continue;
         n_compared++;
         n_silent += fmin(other.last, then.last) - fmax(other.first, then.first) >= length_of(x) - slack;
@@ -184,7 +188,7 @@ static enum recurrence recurs(const struct silences *all, struct time_span x, do
     return n_silent < n_compared ? MOSTLY : ALWAYS;
 }
 
-/* A silence without its ends, where a working log may have had no event by chance. */
+/* Returns the silence x, shortened at both ends by the time for which a running log may have no event by chance. */
 static struct time_span inner_part(const struct silences *all, struct time_span x)
 {
     return (struct time_span){x.first + all->chance_length / 2, x.last - all->chance_length / 2};
@@ -193,11 +197,11 @@ static struct time_span inner_part(const struct silences *all, struct time_span 
 /* Returns the times of the rows that get no label because of a long silence of the event log. */
 static struct time_span rows_of_silence(const struct silences *all, struct time_span x, double early, double wait)
 {
-    const double most_factor = 1.75; /* a lost day doubles the silence between two dates */
+    const double most_factor = 1.75; /* below 2, since a lost day doubles the usual gap of a log with only dates */
     if (recurs(all, x, DAY_S) != RARELY || recurs(all, x, WEEK_S) != RARELY)
         return (struct time_span){x.first + early, x.last - wait};
-    /* The silence may be a holiday or an outage. Only in an outage does the main log have rows, and the warning that
-     * those get no label then reveals it. */
+    /* The silence does not recur, so it is a holiday or an outage, and the rows inside it get no label. On a holiday
+     * there are no such rows. After an outage, the warning about these rows reveals it. */
     if (length_of(x) < fmin(wait, most_factor * all->common_length)) return inner_part(all, x);
     return (struct time_span){x.first - wait, x.last + early};
 }
@@ -211,8 +215,9 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
     qsort(s.v, s.n, sizeof *s.v, compare_firsts);
     const struct silences all = find_silences(s, arena);
     const double edge = EVENTS_AT_EDGE * mean_distance(s);
-    /* At both ends of the event log, a row loses its label only if its whole window lies outside. The windows of the
-     * first and last rows of any sound log reach beyond its events. */
+    /* Before the event log's start and after its end, a row loses its label only if its whole time window lies
+     * outside the log. A partial overlap is normal: even with a sound log, the windows of the first and last rows
+     * reach beyond its events. */
     rows.v[0].last = all.log.first - edge - wait;
     for (size_t i = 0; i < all.spans.n; i++)
         if (length_of(all.spans.v[i]) > all.chance_length)

@@ -71,7 +71,7 @@ bool former_patterns_are_alike(const struct list_cfg *then, const struct list_cf
 struct finding {
     size_t pattern;
     bool is_named;
-    const char *rest; /* the path below the pattern's folder; NULL if no pattern has found it */
+    const char *rest; /* the file's path below the folder of the pattern that matches it; NULL if none does */
 };
 
 static bool may_match(const char *glob, const char *rest)
@@ -108,8 +108,10 @@ static void join(const struct pattern *p, const char *rest, char out[PATH_MAX])
     if (snprintf(out, PATH_MAX, "%s%s", p->fixed, rest) >= PATH_MAX) out[0] = '\0';
 }
 
-/* Guesses a file's former path from the old pattern whose last folder names match most of those in `path`, or in one
- * of its folders from byte `first` on. Of equal ones, the pattern `likely` wins. False if none has a name in common. */
+/* Guesses a file's former path by matching names. It finds the old pattern in `then` whose fixed part ends in the
+ * most names in common with `path`, or with one of its folders that ends at byte `first` or later. That fixed part
+ * then replaces the matched part of `path`. In a tie, the pattern with the index `likely` wins. False if none has a
+ * name in common. */
 static bool guess_by_names(const struct list_cfg *then, size_t likely, const char *path, size_t first,
                            char out[PATH_MAX])
 {
@@ -157,7 +159,8 @@ void former_path_guess(const struct list_cfg *then, const struct list_cfg *now, 
     split(then->v[own], &p);
     if (are_paired && !may_match(p.glob, f.rest) && guess_by_beginning(then->v[own], now->v[own], path, out)) return;
     if (!are_paired || !end_alike(then->v[own], now->v[own])) {
-        /* Match only from the new pattern's own folder on, since one above it may have the old name by chance. */
+        /* If the old and the new patterns correspond, match names only from the new pattern's folder on. A folder
+         * above it may have the old folder's name by chance. */
         const size_t first = are_paired ? (size_t)(f.rest - path) : 0;
         if (guess_by_names(then, own, path, first, out)) return;
     }

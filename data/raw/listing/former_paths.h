@@ -16,7 +16,7 @@
 void former_path_guess(const struct list_cfg *then, const struct list_cfg *now, const char *path, char out[PATH_MAX]);
 
 bool former_patterns_are_same(const struct list_cfg *a, const struct list_cfg *b);
-/* Whether the patterns differ at most in their spelling (same_place.h). */
+/* Whether two lists of file patterns name the same places, even if their paths are spelt differently (same_place.h). */
 bool former_patterns_name_same(const struct list_cfg *a, const struct list_cfg *b);
 /* Whether the patterns differ at most in the folders in which they begin. */
 bool former_patterns_are_alike(const struct list_cfg *then, const struct list_cfg *now);

@@ -20,7 +20,7 @@ struct walk {
     const struct listing *l;
     double since; /* a listing of an object store from before this time is made again */
     bool is_glob;
-    bool takes_folders; /* folders that the glob matches count too */
+    bool takes_folders; /* a folder that the glob matches is taken too, with all files below it */
     size_t n_files, n_matches;
     const struct table_format *table; /* the format, such as Delta Lake, of the last table that was met */
     char path[PATH_MAX];
@@ -33,7 +33,7 @@ struct folder {
     size_t length;    /* of the folder's path, with the slash */
     struct source_guard state;
     int watch;
-    struct listed_file files; /* what the folder's files have in common */
+    struct listed_file files; /* the properties that all its files share, such as their done file */
 };
 
 bool done_file_covers(const struct done_file *done, const struct source_guard *file)
@@ -64,7 +64,8 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
 {
     struct error why;
     bool is_missing = presence_is_absent(code);
-    /* A prefix exists only while there are objects below it. */
+    /* A missing path is normal below the pattern's top folder. In an object store it is for that folder too, which
+     * exists only while it has objects. */
     bool may_vanish = !is_root || address_is(w->path);
     if (w->l->followed && is_missing && may_vanish) return ST_OK;
     if (!w->l->followed && by_glob && (is_missing || code == EACCES)) {
@@ -77,8 +78,9 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
 
 /* ---- tables ---- */
 
-/* Refuses a table, such as Iceberg, whose transaction log cannot be read. With a glob it only gets a warning,
- * because the user may know that its rows were only ever appended. */
+/* Handles a table, such as Iceberg, whose transaction log cannot be read, so that its files may hold deleted rows.
+ * If the pattern names the folder, it fails. With a glob it only warns, because the user may know that rows were
+ * only ever appended. */
 static enum status without_log(const struct walk *w, const char *root, const char *why, struct error *err)
 {
     static atomic_flag warned = ATOMIC_FLAG_INIT;
@@ -163,8 +165,9 @@ static void find_done_file(struct walk *w, struct folder *f)
     w->path[f->length] = '\0';
 }
 
-/* Whether w->path marks others as done. NAME.done does if it is empty or stands beside NAME;
- * otherwise a writer has given that name to a finished file of rows. */
+/* Whether w->path is a marker that says other files are complete. The configured names of done files are. So is
+ * NAME.done if it is empty or a file NAME stands beside it; otherwise it is a file of rows that its writer has
+ * renamed on finishing it. */
 static bool is_done_file(struct walk *w, const char *name)
 {
     struct storage_info info;
@@ -191,8 +194,9 @@ static enum status walk_entry(struct walk *w, const struct folder *f, struct sto
     if ((size_t)snprintf(w->path + f->length, space, "%s", e.name) >= space)
         return unreadable(w, false, false, ENAMETOOLONG, err);
     enum name_kind name = name_kind_of(e.name, part);
-    /* A glob of a finished source takes the auxiliary files, such as markers and checksums, that a shell would give
-     * it. A bare star rather means the whole folder, so there they are only reported, unless they are empty. */
+    /* Auxiliary files, such as markers and checksums, are skipped, unless the glob of a source that is not followed
+     * matches them as it would in a shell. A bare `*` rather means the whole folder, so with it they are not read
+     * but only reported, unless they are empty. */
     bool as_in_shell = part && !rest && !w->l->followed && !w->takes_folders;
     bool is_auxiliary = name == NAME_AUXILIARY || is_done_file(w, e.name);
     if (is_auxiliary && !as_in_shell) return ST_OK;
@@ -241,8 +245,8 @@ static bool is_inside_itself(const struct folder *f)
     return false;
 }
 
-/* Lists the folder w->path. Unless `may_be_in_table`, it is known that no folder above it is a table such as Delta
- * Lake. */
+/* Lists the folder w->path, and visits its entries. `may_be_in_table` is false if no folder above it is a table such
+ * as Delta Lake, which saves looking for a transaction log there. */
 static enum status walk_folder(struct walk *w, struct folder *f, bool may_be_in_table, struct error *err)
 {
     struct storage_info info;
@@ -259,7 +263,8 @@ static enum status walk_folder(struct walk *w, struct folder *f, bool may_be_in_
     f->watch = storage_changes_add(w->l->changes, path);
     f->files.in_root = !f->outer;
     if (!f->outer) f->files.local = storage_is_local(path);
-    /* The done file is looked up first, so that the list has all the files that it covers. */
+    /* Look for the done file before listing the folder. In the other order, a file written between the two steps
+     * would be missing from a list that counts as complete. */
     find_done_file(w, f);
     code = storage_list(path, &entries);
     enum status st = code ? unreadable(w, !f->outer, f->rest, code, err) : ST_OK;
@@ -364,7 +369,7 @@ enum status listing_walk(const struct listing *l, const char *pattern, struct er
     snprintf(glob, sizeof glob, "%s%s", pattern, wants_folders ? "*" : "");
     if (is_glob && !l->followed && !wants_folders) TRY(walk_glob(&w, glob, false, err));
     if (is_glob && !w.n_files) TRY(walk_glob(&w, glob, true, err));
-    /* The name of a file or folder may have the signs of a glob in it. */
+    /* If the glob has matched nothing, try it as a plain path, since a real name may contain `*`, `?` or `[`. */
     bool may_be_name = !w.n_files && !(l->followed && address_is(pattern));
     if (!is_glob || (may_be_name && !storage_stat(pattern, &info))) {
         snprintf(w.path, sizeof w.path - 1, "%s", pattern);

@@ -15,7 +15,7 @@
 /* The nearest marker of completion, such as _SUCCESS, in a data file's folder or above it. */
 struct done_file {
     bool exists;
-    bool in_root;         /* it lies in the folder in which the pattern begins */
+    bool in_root;         /* the marker lies in the top folder of the source's pattern */
     size_t folder_length; /* the length of the path of its folder */
     int64_t modified_ns, changed_ns;
 };
@@ -36,9 +36,9 @@ struct listed_file {
 };
 
 struct listing {
-    /* Whether the source is a followed job's. It then need not exist yet, and may not be a table whose format moves
-     * old rows into new files. Its globs match files and folders alike; otherwise folders count where no file
-     * matches. */
+    /* Whether the source is a followed job's. It then need not exist yet. It must not be a table whose format moves
+     * old rows into new files, since those would look like new data. Its globs match files and folders alike, while
+     * those of other sources match folders only if no file matches. */
     bool followed;
     const struct list_cfg *done_files; /* the names of done files, or NULL */
     struct storage_changes *changes;   /* watches each folder that is listed for changes; or NULL */

@@ -13,7 +13,8 @@
 #include "data/raw/listing/former_paths.h"
 #include "data/raw/raw.h"
 
-/* The run's config.yaml, or NULL if it is the checkpoint's text or cannot be read. */
+/* Parses the config.yaml of the run that a checkpoint belongs to. Returns NULL if its text equals `config`, the
+ * checkpoint's own configuration, or if it cannot be read. */
 static struct settings *read_newer(const char *config, const char *checkpoint)
 {
     enum { MOST_BYTES = 64 << 20 };
@@ -29,8 +30,9 @@ static struct settings *read_newer(const char *config, const char *checkpoint)
     return is_newer ? run : NULL;
 }
 
-/* Whether the run's configuration differs from `then` only in its files, which have then moved. This is false for a
- * followed job, whose files may change without a move. */
+/* Whether the run's config.yaml differs from the checkpoint's settings `then` in nothing but the data files, which
+ * means that these have moved. It is always false for a followed job, which may be given other files without any
+ * move. */
 static bool resumes(const struct settings *then, const struct settings *run)
 {
     char *differences = NULL;
@@ -41,8 +43,8 @@ static bool resumes(const struct settings *then, const struct settings *run)
     return st == ST_OK && !n && !run->follow.enabled;
 }
 
-/* Copies one source's file patterns from the run's config.yaml into the tree of `then`, the checkpoint's settings.
- * False if that keeps its own. */
+/* Replaces one source's file patterns in `then`, the checkpoint's settings, by those in the run's config.yaml.
+ * Returns false, and changes nothing, if they are the same or the new ones find no files. */
 static bool take_patterns(struct settings *then, const struct source_cfg *old, const struct settings *run,
                           const struct source_cfg *now, const char *key)
 {
@@ -65,7 +67,8 @@ static bool take_all_patterns(struct settings *then, const struct settings *run)
         snprintf(key, sizeof key, "data.joins.%zu", j);
         has_moved |= take_patterns(then, &a->joins[j].source, run, &b->joins[j].source, key);
     }
-    /* A resume accepts any test files, so other test files alone do not show that the data has moved. */
+    /* The test files get their new patterns only if other data has moved too. A resume may name any test files, so a
+     * change of these alone need not be a move. */
     if (has_moved) take_patterns(then, &a->eval, run, &b->eval, "data.eval");
     return has_moved;
 }

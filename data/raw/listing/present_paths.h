@@ -16,15 +16,16 @@ enum status present_paths_parse(const char *config, const char *path, const char
 void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
 /* Whether a path or a pattern depends on the current folder. It may be NULL, an address or standard input. */
 bool present_paths_is_relative(const char *path);
-/* Rewrites a source's pattern, or the word at `place` of its command, so that it means in any folder what it means
- * in `folder`. Returns the item itself if it needs no change, and NULL without memory. */
+/* A function that makes a relative path independent of the current folder, by resolving it against `folder`. `item`
+ * is a source's file pattern, or word number `place` of its data.command. Returns `item` itself if it needs no
+ * change, and NULL without memory. */
 typedef const char *present_paths_item(struct arena *arena, const char *folder, const char *item, size_t place);
 present_paths_item present_paths_pattern, present_paths_word;
 
-/* Makes the relative paths that are stored for all sources start at the folder `home`, which is absolute or NULL.
- * Those of --set stay as they are, and so does the printed configuration. */
+/* Resolves the relative paths in the stored settings of all sources against the folder `home`, which is absolute or
+ * NULL. Paths given with --set stay as they are, and so does the printed configuration. */
 enum status present_paths_anchor(struct settings *s, const char *home, struct error *err) MUST_USE;
-/* Whether present_paths_anchor() has made `now` of `stored`. */
+/* Whether the patterns `now` are just the relative patterns `stored`, as present_paths_anchor() has resolved them. */
 bool present_paths_are_anchored(const struct list_cfg *now, const struct list_cfg *stored);
 
 #endif

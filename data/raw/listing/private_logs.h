@@ -6,17 +6,18 @@
 #include "common/base/os/privacy.h"
 #include "common/config/settings.h"
 
-/* Tells common/base/os/privacy.h that the files of one source are inputs. Those that are not there are reported
- * where they are read. */
+/* Registers the files of one source as inputs whose permissions limit those of the command's outputs
+ * (common/base/os/privacy.h). Missing files are skipped here, and reported when they are read. */
 void private_logs_note_source(const struct source_cfg *source);
-/* Gives the users who may read the prepared rows of one source, for privacy_limit_to(). Colleagues may share those
- * rows even if another input is private. The result is `room`, or NULL if counters bring other inputs into the rows. */
+/* Returns the users who may read the cached rows of one source, for privacy_limit_to(). Colleagues can thus share
+ * that cache even if another input is private. The result is written to `room`. It is NULL if counters bring data
+ * from other inputs into the rows. */
 const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source,
                                            struct readers *room);
 /* Tells common/base/os/privacy.h that all sources are inputs, and so is the run that a hot start reads. */
 void private_logs_note(const struct settings *s);
-/* Notes all inputs as private_logs_note() does, and guards the run directory, the cache and the folder of published
- * versions. */
+/* Registers all inputs as private_logs_note() does, and protects the run directory, the cache and the folder of
+ * published versions according to the inputs' permissions. */
 void private_logs_guard(const struct settings *s);
 
 #endif

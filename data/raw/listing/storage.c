@@ -51,7 +51,8 @@ bool storage_has(const char *folder, const char *name)
     char path[2 * PATH_MAX];
     if (address_is(folder)) return objects_has(folder, name);
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    /* Listing the folder has refreshed its names. */
+    /* A plain access() is enough even on a network file system, since listing the folder has refreshed its cached
+     * names. */
     if (access(path, F_OK) == 0) return true;
     return !presence_is_absent(errno) &&
            presence_is_found(path, "if it is the log of a table, deleted rows may be read");
@@ -75,7 +76,8 @@ int storage_resolve(const char *path, char out[PATH_MAX])
     return 0;
 }
 
-/* Whether the file's times may be those that it had elsewhere, and say nothing of its arrival. */
+/* Whether the path is in an object store that may keep a file's times from before its upload. Those do not tell when
+ * it arrived. */
 static bool has_writers_times(const char *path)
 {
     return address_is(path) && !remote_times_are_arrivals(path);
@@ -185,7 +187,8 @@ struct file_progress storage_progress(const char *path)
     struct stat info;
     int fd = address_is(path) ? -1 : open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return p;
-    /* NFS and SMB also refuse a lease whenever the server has not delegated the file. */
+    /* has_writer() infers a writer from a refused lease. That holds only on a local disk: NFS and SMB also refuse
+     * one whenever the server has not delegated the file to this host. */
     p.has_writer = has_writer(fd) && storage_is_local(path);
     p.ends_within_line = !fstat(fd, &info) && info.st_size > 0 && ends_within_line(fd, (uint64_t)info.st_size);
     close(fd);

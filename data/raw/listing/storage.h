@@ -19,7 +19,8 @@ enum status storage_error(const char *path, int code, struct error *err);
  * clock_seconds(). For an address, the other storage functions answer from those results. `deep` says that the
  * subfolders will be wanted too. It does nothing for a local path. */
 int storage_survey(const char *path, bool deep, double since);
-/* Lists the folder of an object of which nothing is known yet, since more of its objects will be asked for. */
+/* Lists the folder of an object, unless the object's state is known already. One listing then also answers for its
+ * neighbours, which will be asked for next. */
 void storage_survey_beside(const char *path);
 
 struct storage_info {
@@ -33,8 +34,9 @@ bool storage_has(const char *folder, const char *name);
 int storage_resolve(const char *path, char out[PATH_MAX]);
 /* Whether the files at this path get their times from this host's clock. */
 bool storage_is_local(const char *path);
-/* Returns the seconds that have surely passed since time_ns, one of the file's times; 0 or less if it proves
- * nothing. A file server's clock may be wrong, and some object stores keep the times of the writer. */
+/* Returns a lower bound on the seconds that have passed since time_ns, one of the file's timestamps; 0 or less if
+ * nothing is certain. The plain difference could be too large: a file server's clock may be wrong, and some object
+ * stores keep the time that the file had before its upload. */
 double storage_least_age(const char *path, int64_t time_ns);
 /* Reads a whole file, and appends a zero. The caller frees *text with mem_free(). */
 enum status storage_read(const char *path, char **text, size_t *n, struct error *err) MUST_USE;

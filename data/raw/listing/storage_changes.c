@@ -24,7 +24,7 @@ struct storage_changes {
     struct key_set heard;  /* hashes of change, folder and name */
 
     double poll_seconds;
-    int prefix_changed; /* eventfd */
+    int prefix_changed; /* an eventfd that the watches of object stores signal */
     struct prefix_watch **prefixes;
     size_t n_prefixes, capacity;
     atomic_bool is_interrupted;
@@ -115,7 +115,8 @@ static uint64_t key_of(enum storage_change change, int folder, const char *name)
 
 enum storage_change storage_changes_of(const struct storage_changes *c, int folder, const char *name)
 {
-    /* Checking an object takes no request, so each counts as changed every time. */
+    /* Objects always count as changed. Checking them again costs no request, since their state is cached
+     * (object_tree.h). */
     if (c && folder == FOLDER_OF_OBJECTS) return CHANGE_RENAMED;
     if (c && folder == FOLDER_OF_REMOTE_FILES) return CHANGE_WRITTEN;
     for (enum storage_change k = CHANGE_RENAMED; c && c->heard.n && k != CHANGE_NONE; k--)

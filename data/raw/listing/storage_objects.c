@@ -55,9 +55,9 @@ int objects_stat(const char *address, struct storage_info *out)
     return 0;
 }
 
-/* Whether the object store has `name` in the folder. The name is that of a subfolder, or of a file in one.
- * Credentials that are limited to a prefix are refused above it, which counts as "no". An outage must not pass for
- * that answer, so it gives true, and the caller's next request reports it. */
+/* Whether the object store has `name` in the folder. The name is that of a subfolder, or of a file in one. If the
+ * store refuses the listing, as it does above the prefix to which credentials are limited, the result is false. In
+ * an outage it is true, so that the caller goes on to a request that reports the outage. */
 bool objects_has(const char *folder, const char *name)
 {
     char address[2 * PATH_MAX];

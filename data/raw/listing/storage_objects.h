@@ -1,4 +1,4 @@
-/* The functions of storage.h for addresses. */
+/* Implements the functions of storage.h, such as listing a folder, for addresses in an object store. */
 #ifndef MTPS_DATA_RAW_LISTING_STORAGE_OBJECTS_H
 #define MTPS_DATA_RAW_LISTING_STORAGE_OBJECTS_H
 

@@ -14,7 +14,8 @@ enum { MOST_SERIES = 32, GUESSED_SERIES = 4, LONGEST_NUMBER = 18, TIME_DIGITS = 
 
 struct series {
     uint64_t shape;
-    const struct object_node *last, *before; /* the last two names that differ only in digits, by their numbers */
+    const struct object_node *last,
+        *before; /* the series' two highest-numbered objects, whose names differ only in digits */
 };
 
 static bool is_digit(char c)
@@ -108,8 +109,8 @@ static bool guess_time(const struct series *s, int steps, char out[GUESS_NAME])
 
 /* ---- numbers ---- */
 
-/* Guesses a name in which each number goes on by `steps` times its last increase. With 0, the last number that has
- * increased goes on by 1. */
+/* Guesses a later name of a series, by adding to each number in the last name `steps` times its last increase:
+ * part-10 and part-12 give part-14 for 1. With 0, only the last number that has increased goes up, by 1. */
 static bool guess_numbers(const struct series *s, int steps, char out[GUESS_NAME])
 {
     const char *before = s->before->name, *last = s->last->name;

@@ -19,9 +19,9 @@ enum {
     WINDOW_GROWTH = 8,        /* a reader prefetches so many times what it has read in order */
     MOST_AWAITED_BYTES = 256 << 20,
     MOST_AWAITED = 1024,
-    /* The limits for cached bytes that have been read already. They are kept for a while, because neighbouring file
-     * ranges share the header and their ends. There must be room for all ranges that one pass fetches ahead, or
-     * readers stall. */
+    /* The most bytes and byte ranges that stay cached after they have been read. They are kept for a while, because
+     * the readers of neighbouring parts of a file need the same header and the same bytes at their boundary. The
+     * limits must leave room for all ranges that a followed job's pass prefetches, or readers stall. */
     MOST_SPENT_BYTES = 96 << 20,
     MOST_SPENT = 512,
     FORGOTTEN_SECONDS = 120 /* prefetched bytes that stay unread so long are given up */
@@ -32,7 +32,7 @@ struct object {
     char *address;
     struct object_version version;
     size_t refs;         /* the readers and cached byte ranges that refer to the object */
-    double confirmed_at; /* when the latest request began that found this version still in the store */
+    double confirmed_at; /* the start of the latest request that showed this version to be current */
     bool is_confirming, has_changed;
 };
 
@@ -50,7 +50,7 @@ struct extent {
 
 struct object_reader {
     struct object *object;
-    uint64_t run_begin, run_end; /* the bytes that were last read in order */
+    uint64_t run_begin, run_end; /* the object's byte range that the latest sequential reads have covered */
     uint64_t limit;
 };
 
@@ -145,8 +145,8 @@ static enum status request_range(void *arg, struct error *err)
 {
     const struct range_request *r = arg;
     const struct extent *e = r->extent;
-    /* Without a tag, versions differ only in their time, in whole seconds. So the read waits until that
-     * second is over. */
+    /* If the store gives no version tag, only the time of modification, in whole seconds, tells versions apart. A
+     * rewrite within the same second would go unnoticed, so the read waits until that second is over. */
     const double left = (double)r->info.modified + 2 - clock_unix_seconds();
     if (!r->info.tag && left > 0 && left <= 2) usleep((useconds_t)(1e6 * left));
     return remote_read(e->object->address, &r->info, e->begin, e->bytes, e->end - e->begin, err);
@@ -259,7 +259,8 @@ static bool make_room(void)
     }
 }
 
-/* The extent with the byte at the offset. Without one, *gap_end is lowered to the next one. */
+/* Returns the cached byte range (extent) that has the byte at `offset`. If there is none, it returns NULL and lowers
+ * *gap_end to where the next cached range begins. */
 static struct extent *extent_at(const struct object *o, uint64_t offset, uint64_t *gap_end)
 {
     for (struct extent *e = all.extents; e; e = e->next) {
@@ -285,8 +286,8 @@ static struct extent *add_extent(struct object *o, uint64_t begin, uint64_t end,
     return *at = e;
 }
 
-/* Queues the parts of the bytes from `begin` to `end` that are not cached. A part that begins at or after `urgent`
- * waits until it is large enough to be worth a request. */
+/* Queues the uncached parts of the bytes [begin, end) for prefetching. It stops at a part that begins at or after
+ * `urgent`. Such a part is not needed yet, and a later call fetches it with more bytes in one request. */
 static void queue_missing(struct object *o, uint64_t begin, uint64_t urgent, uint64_t end,
                           const struct object_reader *owner)
 {

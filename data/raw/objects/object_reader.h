@@ -25,8 +25,9 @@ enum status object_reader_read(struct object_reader *r, uint64_t offset, void *t
 /* Ends prefetching at this offset. Later bytes are fetched only when they are read. */
 void object_reader_limit(struct object_reader *r, uint64_t end);
 
-/* Prefetches exactly these bytes, which some reader will want soon, unless much is waiting to be read already. With
- * n = 0 it only asks the store for the object's version tag. A failure is left to that reader. */
+/* Prefetches exactly these bytes of an object, which some reader will want soon, unless many prefetched bytes are
+ * still unread. With n = 0 it only asks the store for the object's version tag. A failure is ignored here, and
+ * reported when the bytes are read. */
 void object_expect(const char *address, uint64_t offset, uint64_t n);
 
 #endif

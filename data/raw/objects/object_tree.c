@@ -45,8 +45,7 @@ static struct object_node *child_of(const struct object_folder *f, size_t n, str
     return NULL;
 }
 
-/* Returns a node's list of children, and makes it if need be. Like the next function, it gives NULL when memory is
- * short. */
+/* Returns a node's list of children, and makes it if need be. NULL when memory is short. */
 static struct object_folder *folder_of(struct object_node *node)
 {
     if (!node->folder) node->folder = mem_zeroed(1, sizeof *node->folder);
@@ -162,8 +161,9 @@ static int by_name(const void *a, const void *b)
     return order ? order : y->is_folder - x->is_folder;
 }
 
-/* Drops what the listing has not met, and sorts what it has added behind the first n_old. An
- * object with the name of a folder only marks that folder. */
+/* Finishes a folder's children after a listing. It sorts them, since new ones were appended after the first n_old,
+ * and drops those that the listing no longer has. Of two with one name only the first stays, since an object with
+ * the name of a folder is only that folder's marker. */
 static void tidy_folder(struct object_folder *f, size_t n_old, struct answer *a)
 {
     size_t n = 0;
@@ -188,7 +188,7 @@ static size_t group_size(const struct remote_entry *e, const struct remote_entry
     return n;
 }
 
-/* Warns that a folder takes the place of the object with its name, which is harmless only if that is empty. */
+/* Warns that an object is left out because a folder has the same name. That loses data unless the object is empty. */
 static void warn_of_hidden_object(struct object_node *node, const struct answer *a, struct text path)
 {
     const size_t n = strlen(a->address) - (a->address[strlen(a->address) - 1] == '/');
@@ -281,8 +281,8 @@ enum status object_tree_list(const char *folder, bool deep, bool *changed, struc
     return st;
 }
 
-/* Asks the store about one object. A missing object gives ST_OK, because it is an answer, and ST_NOINPUT from
- * object_request() is not. */
+/* Asks the store about one object. A missing object gives ST_OK, so that the caller can tell this answer from a
+ * failed request, for which object_request() may return ST_NOINPUT. */
 static enum status request_stat(void *answer, struct error *err)
 {
     struct answer *a = answer;
@@ -311,7 +311,8 @@ static enum status stat_node(const char *address, struct object_node *out, bool 
     pthread_mutex_unlock(&lock);
     *changed |= a.changed;
     if (exists && !node) return mem_error(err, address, sizeof *node);
-    /* A listing that began later may have replaced the answer, and it gives no version tag. So ask again. */
+    /* Ask again if the node has no version tag. That happens when a listing that began later has replaced our answer
+     * in the tree, since listings give no tags. */
     if (exists && out->is_file && !out->version.has_tag) return stat_node(address, out, changed, err);
     return ST_OK;
 }
@@ -427,7 +428,7 @@ enum status object_tree_checksum(const char *address, struct object_version *ver
     TRY(object_tree_file(address, version, err));
     if (!version->has_tag) TRY(object_tree_stat(address, version, &changed, err));
     enum status st = object_request(request_checksum, &request, err);
-    if (st == ST_NOINPUT) { /* what was known may have been out of date */
+    if (st == ST_NOINPUT) { /* the cached version may be outdated, so refresh it and retry */
         TRY(object_tree_stat(address, version, &changed, err));
         st = object_request(request_checksum, &request, err);
     }

@@ -11,7 +11,7 @@
 
 struct object_version {
     struct remote_info info; /* its tag counts only with `has_tag` */
-    uint32_t rewrites;       /* how often the object was seen replaced with the same size and the same second */
+    uint32_t rewrites;       /* how often the object was seen overwritten without a change of its size and time */
     bool has_tag;            /* the store was asked for the object's version tag, which may still be 0 */
 };
 bool object_version_equal(const struct object_version *a, const struct object_version *b);

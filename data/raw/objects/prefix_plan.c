@@ -10,13 +10,13 @@
 #include "data/raw/objects/name_guess.h"
 
 enum {
-    SMALL_PAGES = 2,   /* a listing of so many pages is made as often as it is wanted */
+    SMALL_PAGES = 2,   /* a listing of up to so many pages is cheap enough for any poll */
     MEDIUM_PAGES = 20, /* a listing of so many pages still fits into a minute's requests */
     NEWEST_FOLDERS = 8,
     TURNS = 6 /* one in so many requests lists a folder that is unlikely to get new objects */
 };
-/* The pace of polling: 90 requests a minute for the regular steps. That leaves 30 for listings of up to MEDIUM_PAGES
- * pages: one of 20 pages in a minute, or several smaller ones. */
+/* The pace of polling, within a limit of 120 requests a minute. The regular polls take about 90. That leaves 30 for
+ * listing larger folders of up to MEDIUM_PAGES pages: one of 20 pages in a minute, or several smaller ones. */
 static const double SECONDS_PER_REQUEST = 60.0 / 88, SECONDS_PER_MEDIUM_PAGE = 6;
 static const double FULL_SECONDS_PER_PAGE = 0.9, LEAST_FULL_SECONDS = 300;
 
@@ -36,7 +36,7 @@ struct target {
     const char *address;
     bool is_guess, is_folder;
     size_t pages;
-    double weight, due; /* how often it is made, and when next; each time moves `due` on by 1 / weight */
+    double weight, due; /* the request's frequency and next turn; each use adds 1 / weight to `due` */
 };
 
 struct prefix_plan {
@@ -44,7 +44,7 @@ struct prefix_plan {
     bool is_file, is_surveyed, has_warned;
     size_t n_objects;
     uint64_t n_steps;
-    double full_at, medium_at; /* the times of the last full listing, and of the next one of up to MEDIUM_PAGES */
+    double full_at, medium_at; /* when the prefix was last listed in full; when a medium-sized folder is next due */
     size_t turn;               /* the last listed of the folders that are unlikely to get new objects */
 
     struct arena arena; /* holds the addresses until `places` is rebuilt */
@@ -210,8 +210,8 @@ static bool list_new_folder(struct prefix_plan *p, struct prefix_step *out)
     return false;
 }
 
-/* Plans the listing of a folder of up to MEDIUM_PAGES pages that is likely to get new objects, if one is due. Such
- * folders take turns, on requests of their own. */
+/* Plans the listing of a medium-sized folder (up to MEDIUM_PAGES pages) that is likely to get new objects, if one is
+ * due. Such folders take turns by their weights, and have a budget of requests apart from the regular polls. */
 static bool list_medium_folder(struct prefix_plan *p, double now, struct prefix_step *out)
 {
     struct place *best = NULL;
@@ -254,7 +254,7 @@ void prefix_plan_next(struct prefix_plan *p, bool changed, double now, struct pr
     if (changed || !p->is_surveyed) survey(p);
     const size_t pages = pages_of(p->n_objects);
     const bool is_turn = ++p->n_steps % TURNS == 0;
-    /* A prefix with nothing below it may become an object. */
+    /* If nothing lies below the followed address yet, it may turn out to be a single object, so that is polled too. */
     const bool may_be_file = !p->n_places && p->prefix[strlen(p->prefix) - 1] != '/';
     if (p->is_file || (may_be_file && is_turn)) {
         set_step(out, STEP_STAT, p->prefix, 1);
@@ -263,7 +263,7 @@ void prefix_plan_next(struct prefix_plan *p, bool changed, double now, struct pr
         set_step(out, STEP_LIST_DEEP, p->prefix, pages <= SMALL_PAGES ? pages : 1);
     } else if (!list_new_folder(p, out) && !list_medium_folder(p, now, out) && !(is_turn && take_turn(p, out)) &&
                !ask_likely(p, out) && !take_turn(p, out)) {
-        /* A stat of the prefix shows at least that the store answers. */
+        /* With nothing to list, ask about the prefix itself. That at least shows whether the store answers. */
         set_step(out, STEP_STAT, p->prefix, TURNS);
     }
 }

@@ -70,8 +70,8 @@ static void *watch_main(void *watch)
         st = take_step(&step, &changed, &why);
         if (w->stop) break;
         if (set_status(w, st, &why) || changed) eventfd_write(w->changed, 1);
-        /* After a find, ask again at once: a new folder has objects, and a rightly guessed name may have a
-         * successor. */
+        /* After a request has found a change, make the next one without a pause: a new folder probably has objects
+         * to list, and an object whose name was guessed may have a successor. */
         const bool hurries = changed && (step.what == STEP_STAT || !follows_change);
         next = hurries ? 0 : began + fmax(step.pause, w->poll_seconds);
     }

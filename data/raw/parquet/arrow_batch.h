@@ -55,7 +55,7 @@ struct arrow_column {
     size_t n, first_bit;
     const uint8_t *valid; /* the validity bitmap; NULL if there are no nulls */
     const char *values, *data;
-    uint64_t base; /* the first offset */
+    uint64_t base; /* the first offset of a column of strings or lists, subtracted from all */
     struct text name, format;
     const struct arrow_column *parent;
     struct arrow_column *children;
@@ -96,7 +96,7 @@ static inline bool arrow_is_valid(const struct arrow_column *c, size_t i)
     return !c->valid || arrow_bit(c, c->valid, i);
 }
 
-/* Reads an integer of 1, 2, 4 or 8 bytes. */
+/* Loads an integer of 1, 2, 4 or 8 bytes from a buffer, which need not be aligned. */
 static inline uint64_t arrow_load(const char *at, size_t width)
 {
     uint16_t two;

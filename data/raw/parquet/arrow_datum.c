@@ -22,8 +22,9 @@ static bool is_typed(const struct arrow_reading *r)
 
 /* ---- numbers ---- */
 
-/* Makes a datum of a float. Stored models have a large float as the integer that it equals, and with data.values:
- * as_written a whole one as 5.0. */
+/* Converts an Arrow float to a typed value. Stored models have learnt ids in certain spellings, which must be kept:
+ * a large float becomes the integer that it equals, and with `data.values: as_written` a whole one is spelt like
+ * 5.0. */
 static struct datum of_float(const struct arrow_reading *r, struct arrow_value v)
 {
     const size_t width = v.column->width;

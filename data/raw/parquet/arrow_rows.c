@@ -19,8 +19,8 @@ struct cell {
     struct buffer dictionary; /* the offsets and strings from which `keys` were computed */
 };
 
-/* A column of the commonest kinds, with all that a row needs of it in one place: ASCII
- * strings, ids from a dictionary, and numbers that stay typed. */
+/* A column that is read on the fast path, with all the pointers that reading a row needs. That path takes the
+ * commonest kinds: ASCII strings, ids from a dictionary, and numbers that need no conversion to text. */
 struct plain_column {
     const struct arrow_column *column;
     const char *indices; /* 32-bit, into a dictionary; NULL if there is none */
@@ -42,7 +42,7 @@ struct arrow_rows {
     /* The batch's columns whose members differ from row to row. */
     struct varying_column {
         const struct arrow_column *column;
-        size_t name; /* the column's index into `outer` */
+        size_t name; /* its name's index in `outer`, the names of structs and maps */
     } * varying;
     size_t n_varying, varying_capacity;
     /* The requested columns by their kind in the current batch; each array is [cells.names.n]. */
@@ -118,7 +118,8 @@ static struct text set_name(struct arrow_rows *r, size_t outer, struct text memb
     return r->name.failed ? empty : (struct text){r->name.text, r->name.n};
 }
 
-/* Appends a dot to the current dotted name, and returns the length after which a member's name follows. */
+/* Descends into a struct or a map: appends a dot to the current name, as in "outer.". Returns the new length, at
+ * which a member's name begins. */
 static size_t enter(struct arrow_rows *r)
 {
     buffer_puts(&r->name, ".");
@@ -282,8 +283,8 @@ static bool find_keys(struct arrow_rows *r, struct cell *cell, const struct arro
     for (size_t i = 0; i < entries->n; i++) {
         struct text t = arrow_bytes((struct arrow_value){entries, i});
         bool plain = (entries->ascii || raw_text_is_ascii(t)) && values_screen_present(&r->screen, false, &t);
-        /* With data.values: as_written, a text that the features would warn about must reach them as a text, and not
-         * as a hash. */
+        /* With `data.values: as_written`, do not hash an entry in advance if the features would warn about its
+         * spelling. They can only do so if they get its text. */
         plain = plain && (values_normalized(r->reading.values) || !values_differ(t));
         char buf[VALUES_ID];
         if (plain) t = values_id_by(r->reading.values, t, buf);
@@ -292,7 +293,8 @@ static bool find_keys(struct arrow_rows *r, struct cell *cell, const struct arro
     return true;
 }
 
-/* Registers a cell for the fast path of plain columns. Returns false if it needs the general path. */
+/* Registers the wanted column with this index for the fast path (struct plain_column). Returns false if it needs the
+ * general path. */
 static bool add_plain(struct arrow_rows *r, size_t index)
 {
     struct cell *cell = &r->v[index];

@@ -121,7 +121,7 @@ static void stop(void)
 
 static void stop_at_exit(void)
 {
-    if (pthread_mutex_trylock(&decoder.lock)) return; /* the decoder ends with our socket anyway */
+    if (pthread_mutex_trylock(&decoder.lock)) return; /* no need to wait: the decoder ends when our socket closes */
     stop();
     pthread_mutex_unlock(&decoder.lock);
 }
@@ -201,7 +201,8 @@ static void measure_locked(void)
 
 struct parquet_memory parquet_decoder_memory(void)
 {
-    /* A forked Python copies about so much of the memory that it shares, by writing to it. */
+    /* The estimated private memory of a connection's process. It is forked from the Python parent, and copies about
+     * so many bytes of their shared pages by writing to them. */
     enum { COPIED_BYTES = 4 << 20 };
     struct parquet_memory m = {0};
     pthread_mutex_lock(&decoder.lock);

@@ -44,7 +44,8 @@ void parquet_sparse_expect(const char *path)
     source_expect(path, state.bytes > SOURCE_PEEK ? state.bytes - SOURCE_PEEK : 0, SOURCE_PEEK);
 }
 
-/* A footer that makes no sense is left to the decoder to report. */
+/* Copies the object's magic number and footer into a sparse file. An impossible footer length is no error here,
+ * because the Parquet decoder reports the damage. */
 enum status parquet_sparse_open(struct source_input *in, struct parquet_sparse *out, struct error *err)
 {
     const uint64_t size = in->guard.bytes;

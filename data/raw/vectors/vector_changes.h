@@ -26,8 +26,9 @@ struct vector_counts {
 bool vector_counts_note(struct vector_counts *c, struct vector_sketch stored, struct vector_sketch read);
 void vector_counts_add(struct vector_counts *to, const struct vector_counts *more);
 
-/* Detects that another encoder has made the vectors: ST_MISMATCH if those of most known ids differ by more than
- * rounding. Unless the files are the whole table, a few such ids are taken for corrections. */
+/* Checks that the files' vectors come from the same encoder as the model's. ST_MISMATCH if the vectors of most known
+ * ids differ by more than rounding. If the files are only an update and not the whole table (`is_whole`), a few
+ * changed ids are accepted as corrections. */
 enum status vector_counts_check(const struct vector_counts *c, const struct vector_source *source, bool is_whole,
                                 struct error *err) MUST_USE;
 

@@ -226,10 +226,11 @@ enum status vector_read_mean(struct vector_source source, float *mean, struct er
     if (!sum.v) return mem_error(err, "vectors", cfg->dim * sizeof *sum.v);
     source.mean = NULL;
     const enum status st = vector_read(&source, add_to_sum, &sum, err);
-    /* Centring a single vector would leave nothing of it. */
+    /* A single vector gets the mean 0, because subtracting its true mean would turn it into zeros. */
     for (size_t j = 0; j < cfg->dim; j++) mean[j] = sum.n > 1 ? (float)(sum.v[j] / (double)sum.n) : 0;
     if (cfg->dtype == ROWS_BF16) bfloat16_round(cfg->dim, mean);
-    /* A mean of zeros would not be stored, and later files would then get another mean. */
+    /* Make the mean nonzero. An all-zero row means "no vector" and is not stored, so later files would be centred
+     * with a new mean. */
     if (sum.n && vector_is_zero(mean, cfg->dim)) mean[0] = FLT_MIN;
     mem_free(sum.v);
     return st;

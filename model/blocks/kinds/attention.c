@@ -175,7 +175,7 @@ static struct attention_network *begin_network(const struct op_run *r, bool back
     return t;
 }
 
-/* The examples from row `first` on that go through the attention network together. */
+/* A group of examples that go through the attention network together: the op's rows from `first` on. */
 struct examples {
     const struct op_run *r;
     size_t first;

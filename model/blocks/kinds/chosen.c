@@ -52,16 +52,17 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op of one layer, before its activation ---- */
 
-/* The parameters of one layer. Rows of w and of the factors belong to the columns of x. A row of the factors has all
- * levels side by side, and so have the offsets. */
+/* The sizes and parameter offsets of one layer. The shared weights w and the per-level factors each have a row for
+ * each input column. A row of the factors has those of all one-hot levels side by side, and so does the vector of
+ * per-level biases (`offsets`). */
 struct chosen_layer {
     size_t in, out, n_levels;
-    size_t w, factors; /* [in, out] and [in, n_levels * out] */
-    size_t b, offsets; /* [out] and [n_levels * out] */
+    size_t w, factors; /* the shared weights [in, out], and their factors [in, n_levels * out] */
+    size_t b, offsets; /* the shared bias [out], and what each level adds [n_levels * out] */
 };
 
 enum { IN_X, IN_LEVELS };
-enum { OUT_Y, OUT_LEVEL, OUT_SCRATCH }; /* the row's level as a float, or n_levels if it has none */
+enum { OUT_Y, OUT_LEVEL, OUT_SCRATCH }; /* OUT_LEVEL: the row's one-hot level, or n_levels for none */
 
 static size_t level_of(const struct op_run *r, size_t row)
 {
@@ -212,8 +213,8 @@ static void plan_layer_tensors(struct plan *p, const char *name, const struct ch
     offsets.of_cols = levels;
     bool has_block = false;
     for (const struct plan_field *f = x.fields; f < x.fields + x.n_fields; f++) {
-        /* Tensors are named after the input's fields. As in an mlp, the first field that is not a feature gets no
-         * suffix. */
+        /* Each field of the input has tensors of its own, whose names end in /FIELD. As in an mlp, the first field
+         * that comes from a block and not from a feature gets no such suffix. */
         bool is_first_block = f->input == NET_NONE && !has_block;
         has_block |= is_first_block;
         const char *suffix = is_first_block ? "" : plan_text(p, "/%s", f->name);

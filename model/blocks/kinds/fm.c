@@ -62,7 +62,7 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op ---- */
 
-/* Where a field's vector stands in a row. */
+/* Where to find one field's embedding vector for an example. */
 struct fm_vector {
     bool made; /* the op computes the vector in its own memory; else it lies in the input x */
     size_t at;
@@ -84,7 +84,7 @@ struct fm_spec {
     size_t b;       /* biases [K]; NET_NONE: none */
 };
 
-enum { OUT_Z, OUT_SUMS, OUT_MADE }; /* results; sums and pair terms; vectors of numbers and levels */
+enum { OUT_Z, OUT_SUMS, OUT_MADE }; /* logits; sums s and pair terms p; vectors of numeric and one-hot fields */
 enum { TILE = 8 };                  /* floats that are summed in a register */
 
 /* Computes one row's sums s_j and pair terms p_j. A field's vector begins at base[made] + at. */
@@ -147,7 +147,8 @@ static void logits_backward(const struct fm_spec *f, const float *params, const 
     }
 }
 
-/* dv_ij = dp_j (s_j - v_ij), added to what stands in x's gradient when `add`. */
+/* Computes the gradients of one example's field vectors, dv_ij = dp_j (s_j - v_ij). With `add`, those of the vectors
+ * in the input x are added to the gradient that is there. */
 VECTOR_CLONES
 static void vectors_backward(const struct fm_spec *f, const float *const base[2], const float *restrict s,
                              const float *restrict dp, bool add, float *const to[2])

@@ -13,9 +13,9 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op ---- */
 
-/* The outputs of the op. Its spec is the funnel's steps, as struct sizes_cfg, and input k is the logit of task k.
- * Its memory holds the derivatives for the backward pass: each step's joint logit by its own input (slope), and then
- * by the step before (carry). */
+/* The outputs of the op. Input k is the conditional logit of task k, and the op's spec lists the funnel's tasks as a
+ * struct sizes_cfg. OUT_Z has the joint logits. OUT_SLOPES keeps their derivatives for the backward pass: first each
+ * step's by its own input (slope), and then each step's by the joint logit of the step before (carry). */
 enum { OUT_Z, OUT_SLOPES, N_OUT };
 
 static void forward(const struct op_run *r)

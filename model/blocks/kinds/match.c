@@ -37,7 +37,7 @@ static const float EPSILON = 1e-12f; /* norms below 1e-6 count as small */
 /* The settings of a match op, whose input N_SIDES k + side is the vector of task k on that side. */
 struct match_spec {
     size_t K, width;
-    size_t ld;     /* from one task's vector to the next in OUT_USER and OUT_ITEM */
+    size_t ld;     /* the stride between the tasks' vectors in the outputs OUT_USER and OUT_ITEM */
     float inverse; /* 1 / temperature */
     size_t bias;   /* [K] */
 };

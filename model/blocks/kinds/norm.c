@@ -33,7 +33,7 @@ static enum status shape(struct shaping *s)
 struct norm_group {
     size_t col, width;
     size_t gain, bias; /* offsets in the parameters */
-    size_t memory;     /* the group's first column in OUT_MEMORY */
+    size_t memory;     /* where the values kept for the backward pass begin, in the output OUT_MEMORY */
 };
 
 struct norm_spec {

@@ -6,7 +6,7 @@
 #include "model/ops/pairs_kernels.h"
 #include "model/plan/plan.h"
 
-enum { MOST_FIELDS = 362 }; /* so many fields have about as many pairs as a layer may have units */
+enum { MOST_FIELDS = 362 }; /* gives about 65,000 pairs, the limit on a layer's width */
 
 static bool are_embeddings(const struct graph *g, const struct shape *in)
 {

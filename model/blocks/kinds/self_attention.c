@@ -95,7 +95,8 @@ static uint64_t cost_of_positions(const void *n_rows, size_t n)
     return (*(const size_t *)n_rows + 1) * (uint64_t)(64 * __builtin_sqrt((double)n));
 }
 
-/* A position's gradient is the sum over the rows that have an item there. */
+/* Sums the gradients of the position embeddings. That of a position is the sum over the examples whose list has an
+ * item there. */
 static void sums(const struct op_run *r, struct sums *to)
 {
     const struct positions *s = r->op->spec;

@@ -66,7 +66,7 @@ static void attend_backward(size_t n, size_t dim, size_t ld, const float *u, con
         const float *g = u + 3 * ld;
         float *dg = du + 3 * ld;
         float change = vec_dot(dim, d, u) - vec_dot(dim, d, g);
-        float s = a[0] * a[1] * change / root; /* gradient of u's <query, key>; g's is -s */
+        float s = a[0] * a[1] * change / root; /* gradient of u's attention score; that of g's is -s */
         for (size_t j = 0; j < ld; j++) {
             du[j] = a[0] * d[j];
             dg[j] = a[1] * d[j];
@@ -89,8 +89,8 @@ struct transfer_step {
 };
 
 enum { IN_OWN, IN_BEFORE, N_IN };
-/* The op's outputs: the result; u, handed on from the previous funnel step, beside this step's input g; value, query
- * and key of u beside those of g; the two attention weights. */
+/* The op's outputs, in the terms of the formula at the top: the result g'; the vector u from the previous funnel
+ * step, beside this step's input g; the value, query and key of u, beside those of g; and the two attention weights. */
 enum { OUT_TOLD, OUT_PAIR, OUT_PARTS, OUT_WEIGHTS, N_OUT };
 
 /* Views n rows that each hold two vectors side by side as 2 n rows of one matrix. Both vectors use the same weights,
@@ -137,7 +137,8 @@ static void sums(const struct op_run *r, struct sums *to)
 
 enum projection { VALUE, QUERY, KEY, N_PROJECTIONS };
 
-/* The columns of a padded matrix from `col` on, as a matrix [dim, dim] of their own. */
+/* Returns a view of the square [dim, dim] part of m that begins at column `col`, such as the query weights within
+ * the joined matrix of value, query and key. */
 static struct op_matrix square_of(struct op_matrix m, size_t col)
 {
     m.w += col;
