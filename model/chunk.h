@@ -18,13 +18,13 @@ struct level_chunk {
     struct arena arena;
     size_t n, max;       /* rows now, and at most */
     float **act, **grad; /* [n_buffers] */
-    /* [n_buffers] bf16 versions of act and grad, which replace them for layers whose outputs are stored as bf16
-     * (weights.h); NULL for other buffers. If those of NET_Y are set, the model's first layer writes and reads them,
-     * and act and grad of NET_Y hold that buffer's other columns. */
+    /* [n_buffers] The activations and gradients in bf16, used in place of `act` and `grad` for layers whose outputs
+     * are stored as bf16 (weights.h); NULL for other buffers. The buffer NET_Y may use both forms: the model's first
+     * layer then has its outputs and their gradients here, and the buffer's other columns stay in `act` and `grad`. */
     uint16_t **act16, **grad16;
     float **pre;                /* [n_buffers] values before the activation; NULL where not needed */
     const uint64_t *keys;       /* [n] the rows' random keys for dropout; NULL: no dropout, as in scoring */
-    float **norm;               /* [n_norms] memory of norm.h; NULL without a backward pass */
+    float **norm;               /* [n_norms] what each layer norm keeps for the backward pass; NULL without one */
     struct mix_rows *rows;      /* scratch: [most experts that one gate mixes] */
     struct mix_expert *experts; /* scratch: [net.n_experts] */
     struct mix_use *uses;       /* scratch: [the experts of each gate, summed over the gates] */

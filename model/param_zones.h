@@ -1,9 +1,10 @@
-/* Red zones (common/base/red_zone.h) between the arrays of a vector of dense parameters, or
- * of their gradients. Optimisers and messages pass over the whole vector, so its zones can
- * be marked only while the model alone uses it.
+/* Puts red zones (gaps that the address sanitizer watches, common/base/red_zone.h) between the arrays in a vector of
+ * dense parameters or of their gradients. Optimisers and messages read the whole vector, gaps included, so the zones
+ * can be active only while the model alone uses it.
  *
- * The zones lengthen the vector, and a checkpoint with staleness stores it as it lies. So even
- * a build with the sanitizer has them only if the variable MTPS_PARAM_ZONES is set. */
+ * The zones lengthen the vector, and a checkpoint with staleness stores the vector with its layout, so they change
+ * such checkpoints. Even a build with the sanitizer therefore has them only if the environment variable
+ * MTPS_PARAM_ZONES is set. */
 #ifndef MTPS_MODEL_PARAM_ZONES_H
 #define MTPS_MODEL_PARAM_ZONES_H
 

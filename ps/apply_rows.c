@@ -35,7 +35,7 @@ static enum status touch(const struct update *u, struct table *table, size_t n, 
                          const uint32_t *counts, struct error *err)
 {
     const uint64_t step = u->step, marked = u->server->marked;
-    size_t n_first = 0; /* rows that change for the first time since the last checkpoint's mark (table_mark()) */
+    size_t n_first = 0; /* rows updated for the first time since the last checkpoint (table_mark()) */
     for (size_t i = 0; i < n; i++) {
         if (!rows[i]) continue;
         const struct row_usage old = table_usage(table, rows[i]);
@@ -75,8 +75,9 @@ static void recall_rows(struct update *u, struct missing *m)
     m->n = n;
 }
 
-/* Whether the keys had no embedding rows when they were pulled, and need not wait for admission. A search would then
- * seldom find a row, and table_insert() finds existing rows too. */
+/* Whether the keys in m can be inserted without searching for them first. That holds if they had no embedding rows
+ * when they were pulled, and need not wait for admission. A search would seldom find a row then, and table_insert()
+ * copes with a row that exists. */
 static bool are_likely_new(const struct update *u, const struct missing *m)
 {
     if (u->shard->waiting[u->index]) return false;
@@ -227,7 +228,8 @@ static enum status apply_group(struct update *u, struct error *err)
     return ST_OK;
 }
 
-/* Points the update at one of the tables that have the same pushed keys as table `first` (a chain, in join.h). */
+/* Makes `table` the one that is being updated. It got the same keys in this push as table `first`, so the two are
+ * updated in turns (a chain, in join.h). */
 static void turn_to(struct update *u, size_t first, size_t table)
 {
     const struct server *s = u->server;

@@ -57,7 +57,7 @@ enum status bucket_move_boundaries(struct server *s, struct wire_reader *r, stru
         return error_set(err, ST_PEER,
                          "cannot rebalance the servers: the new bucket ranges are invalid, or a "
                          "step is in progress");
-    server_save_stop(s); /* a save is left over if it failed to begin at another server */
+    server_save_stop(s); /* our save may still run if it has failed to start at another server */
     memcpy(s->boundaries, boundaries, (n + 1) * sizeof *boundaries);
     s->buckets = (struct range){boundaries[s->spec.index], boundaries[s->spec.index + 1]};
     for (size_t i = 0; i < s->spec.n_shards; i++) {

@@ -94,7 +94,8 @@ enum status changed_rows_list(struct server *s, struct wire_reader *r, struct bu
     size_t n_tables = s->spec.n_tables, n = 0;
     const struct row_filter usual = row_filter_at(s->past.steps + s->step, min_count, max_age);
     for (size_t t = 0; t < n_tables; t++) {
-        /* A side table's vectors are never trained, so they have neither a count nor an age. */
+        /* The filter on min_count and max_age spares tables of vectors. Their rows are never trained, and so have
+         * neither a count nor an age. */
         const bool is_spared = wire_get(r) || s->tables[t].is_given;
         const struct row_filter filter = is_spared ? (struct row_filter){0} : usual;
         for (size_t i = 0; i < s->spec.n_shards; i++) changes_set_filter(s->shards[i].tables[t], filter);

@@ -1,5 +1,6 @@
-/* evict.each_epoch: a table forgets what it has learnt in the epoch before. After a cold start it is
- * emptied. A loaded table copies each row before its first update, and returns to these copies. */
+/* Implements evict.each_epoch, which resets an embedding table at the start of each epoch. A table that was trained
+ * from scratch is emptied. One that a hot start has loaded returns to its loaded rows, for which it copies each row
+ * before its first update. */
 #include <assert.h>
 #include <string.h>
 
@@ -69,8 +70,8 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     return ST_OK;
 }
 
-/* Resets the embedding rows of these keys to the copies made before their first update. Keys are looked up together,
- * so that their cache misses overlap. */
+/* Restores the embedding rows of these keys from the copies that were made before their first update. If a key's row
+ * is gone, its copy is removed. Keys are looked up together, so that their cache misses overlap. */
 static enum status restore_keys(const struct server *s, struct shard *h, size_t table, const uint64_t *keys, size_t n,
                                 struct error *err)
 {

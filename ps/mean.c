@@ -66,8 +66,8 @@ void mean_update(struct server *s, size_t first, size_t n)
         const struct rate_now rate = s->n_rates ? s->rates_now[s->rate_of[f]] : (struct rate_now){RATE_PLAIN, 0};
         if (is_frozen(rate, optimizer_from(s, f, &unused))) continue;
         if (s->mean_counts[f] < RUNNING_MEAN_MOST) s->mean_counts[f]++;
-        /* A gate's bias that a schedule sets is copied, not averaged: an average that included its closed value
-         * would keep the gate closed. */
+        /* For weights that a schedule sets, such as a gate's bias, the mean is simply the current value. An average
+         * that included the bias of the closed gate would keep the gate closed after the schedule has opened it. */
         const float limit = rate.kind == RATE_SET ? 1 : s->mean_limit;
         running_mean_add(length, s->mean_counts[f], limit, s->params + f, s->mean + f);
     }

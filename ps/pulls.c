@@ -20,8 +20,9 @@ void pulls_close(struct pulls *p)
     for (size_t i = 0; p->ring && i < p->depth; i++) buffer_close(&p->ring[i].memory);
 }
 
-/* Lets table t reuse the row numbers found in an earlier table of the pull, if one has the same keys and numbers its
- * rows alike (table_is_twin()). `room` has space for the numbers. */
+/* Saves the look-ups of table t if an earlier table in the pull is its twin: one with the same keys, which stores
+ * each under the same row number (table_is_twin()). Table t then reuses the numbers found there. `room` has space
+ * for them. */
 static void follow_twin(struct pulled_table *pulled, struct table *const *tables, size_t t, uint32_t *room)
 {
     for (size_t twin = t; pulled[twin].earlier != twin;) {
@@ -70,7 +71,8 @@ static enum status begin_pull(struct pull *pull, size_t n_tables, struct table *
         bytes += requests[t].n * key_bytes;
         if (SPARE_KEYS * key_bytes > spare) spare = SPARE_KEYS * key_bytes;
     }
-    /* A shard's number of keys varies from step to step, and steps should not allocate. */
+    /* When the buffer must grow, reserve extra room. A shard's number of keys varies from step to step, and later
+     * steps should not have to allocate. */
     if (bytes >= pull->memory.capacity) bytes += bytes / 2 + spare;
     uint64_t *keys = wire_scratch(&pull->memory, bytes);
     if (!keys) {
@@ -94,7 +96,8 @@ static enum status begin_pull(struct pull *pull, size_t n_tables, struct table *
     return ST_OK;
 }
 
-/* Keys that are looked up together. Each search has a stretch of one table's keys. */
+/* A group of keys that are looked up together, so that their cache misses overlap. It may span tables; each of
+ * `searches` has consecutive keys of one table. */
 struct group {
     size_t n, n_keys;
     struct table_search searches[TABLE_SEARCH_KEYS];

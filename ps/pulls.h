@@ -17,8 +17,8 @@ struct pulled_table {
     struct row **rows; /* [n] each key's embedding row; NULL if it had none */
     /* [n] each key's initial weights; set only if they are random and the key had no row */
     const float **initial;
-    uint64_t moves;    /* table_moves() at the pull */
-    size_t earlier;    /* the last table before this one with the same keys in the pull, or else this table itself */
+    uint64_t moves;    /* table_moves() at the pull; `rows` is valid while that stays the same */
+    size_t earlier;    /* the nearest earlier table with the same keys in this pull; else its own index */
     uint32_t *numbers; /* [n] or NULL; row numbers, as in struct table_search */
     bool has_numbers;
 };
@@ -57,8 +57,8 @@ void pulls_prefetch(const struct pulls *p, struct table *const *tables);
 /* The record of the pull that had exactly these keys in this table, or NULL. */
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n, const uint64_t *keys);
 
-/* Returns the record of the table that lies `tables` places after p in the same pull. NULL if p is NULL, or has
- * other keys. */
+/* Given the record p of one table in a pull, returns the record of the table whose index is higher by `tables`. NULL
+ * if p is NULL, or if other keys were pulled from that table. */
 static inline const struct pulled_table *pulls_recall_later(const struct pulled_table *p, size_t tables)
 {
     return p && p[tables].n == p->n && p[tables].keys == p->keys ? p + tables : NULL;

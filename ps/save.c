@@ -40,17 +40,17 @@ struct writer {
     struct save *save;
     size_t file;         /* the index of the file that is being written */
     size_t shard;        /* the shard that the table's next rows come from */
-    struct source *held; /* that shard's source, or NULL */
+    struct source *held; /* the snapshot of the shard that this writer has locked, or NULL */
     uint64_t *removed;   /* the removed keys of the current table */
     struct chunk chunk;
-    struct chunk given; /* the previous chunk of rows, which the helper threads still read */
+    struct chunk given; /* the rows last handed to the file, which helper threads may still be reading */
 };
 
 struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table *tables; /* the embedding tables, then those of ids awaiting admission and of rows' copies */
+    struct ckpt_table *tables; /* the embedding tables, then the ids awaiting admission, then the rows' loaded copies */
     size_t n_tables;
     struct source *sources; /* [n_tables][n_shards] */
     size_t n_sources;
@@ -128,7 +128,7 @@ struct gathering {
 
 static void copy_floats(float *to, const float *from, size_t n)
 {
-    if (n == 1) /* in lr, a call for each value would take longer than all the rest */
+    if (n == 1) /* avoids a memcpy() call per value, which would dominate saving an `lr` model */
         *to = *from;
     else
         memcpy(to, from, n * sizeof *to);
@@ -257,7 +257,7 @@ static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *ou
     for (size_t i = 0; i < n_shards; i++) {
         (void)removed_in_file(w, table, i, &some);
         out->n += some;
-        if (!w->file) /* the first file reports the rows of the whole table */
+        if (!w->file) /* only the first checkpoint file reports the whole table's number of rows */
             out->table_rows += snapshot_table_rows(source_of(w->save, table, i)->snapshot);
     }
     mem_free(w->removed);

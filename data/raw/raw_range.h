@@ -32,8 +32,8 @@ enum status raw_ranges_list(const struct source_cfg *source, uint64_t range_byte
                             struct error *err) MUST_USE;
 void raw_ranges_close(struct raw_ranges *r);
 
-/* Tells the accounting of processor time (common/base/cpu_account.h) that the current piece of work is one file
- * range, and so does not grow with the data: a larger file is split into ranges of at most 128 MiB. */
+/* Tells the accounting of processor time (common/base/cpu_account.h) that the current piece of work is this file
+ * range, whose size is bounded: however large the file, a range has at most 128 MiB. */
 void raw_range_bound_piece(const struct raw_range *range);
 
 /* Prefetches the first `bytes` of a range of an object. For a local file it does nothing. */

@@ -192,8 +192,9 @@ static void store_direct(const struct pass *p, struct columns to)
     copy_rows(p->n, n_tasks, z, to);
 }
 
-/* Begins the first layer's sums with the terms of the user's or the item's inputs. The bias goes with the one that
- * has all of that layer's inputs, or else with the user. */
+/* Computes the first layer's sums over the user's inputs, or over the item's. If these are all of that layer's
+ * inputs, the sums are complete and get the bias. Otherwise they go into `partials`, and only the user's get the
+ * bias, so that it is added once. */
 static void begin_layer1(const struct pass *p, enum infer_role role, struct columns partials)
 {
     size_t width = p->s->n_sums;

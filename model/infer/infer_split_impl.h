@@ -26,13 +26,14 @@ struct role_gathered {
 };
 
 struct role_plan {
-    /* The inputs of layer 1, by the way in which they enter its sums. */
+    /* The inputs of the first layer, by how they enter its sums: multiplied by its weights, as embedding rows that
+     * are multiplied already, or as one-hot levels that each select a row of the weights. */
     struct input_list multiplied, projected, levels;
     struct role_weights *weights; /* [members] layer 1's weights for the inputs in `multiplied` */
     struct input_list direct;
     struct role_gathered *gathered;
     struct net_level *steps;  /* the nodes to run for the user, the item or the pair, in order */
-    struct net_columns *kept; /* the user's or item's columns that are logits, or that a node run for each pair reads */
+    struct net_columns *kept; /* the user's or item's activations to store: logits, and inputs of per-pair nodes */
     size_t n_gathered, n_steps, n_kept;
     size_t n_early_steps; /* so many of `steps` run before the first layer */
     /* Offsets in one ensemble member's partial result, and its width. Sums of the first layer, if any, come first. */
@@ -45,13 +46,14 @@ struct infer_split {
     struct role_plan roles[N_ROLES];
     size_t n_members; /* the models of the ensemble; 1 without one */
     size_t n_sums;    /* the outputs of layer 1 (N); 0 without layer 1 */
-    /* Whether the first layer is finished for the user, the item or the pair. Partial results hold its unfinished
-     * sums only with ROLE_PAIR. */
+    /* When the first layer's output is complete: once for the user, once for each item, or only for each pair. Only
+     * with ROLE_PAIR do the user's and the item's partial results hold unfinished sums of that layer. */
     enum infer_role x_role;
 };
 
-/* infer_split_nodes.c: assigns each node to the user, the item or the pair, by the roles of the inputs. It fills
- * s->x_role, and `gathered`, `steps` and `kept` of each of s->roles. */
+/* Decides for each node of the net whether it runs once for the user, once for each item or for each pair, from the
+ * `roles` of the inputs that it depends on. It fills s->x_role, and `gathered`, `steps` and `kept` of each of
+ * s->roles. Defined in infer_split_nodes.c. */
 enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles, struct error *err) MUST_USE;
 
 /* The first of an input's rows of layer 1's weights, which have N columns. */

@@ -85,8 +85,9 @@ static struct net_columns mix_input(const struct net *net, const struct net_mix 
     return columns_at(e->buf, e->col, e->width);
 }
 
-/* Assigns each mixture of experts in this level of the net to the user, the item or the pair. Neighbouring mixtures
- * stay one step, in which they share their experts' rows in the cache. */
+/* Decides whether each mixture of experts in this level of the net runs for the user, the item or the pair.
+ * Consecutive mixtures with the same answer run as one step, so that their experts' outputs are still in the cache
+ * for each. */
 static void sort_mixes(const struct sorting *g, const struct net_level *level)
 {
     struct net_level *step = NULL;
@@ -107,8 +108,9 @@ static void sort_mixes(const struct sorting *g, const struct net_level *level)
     }
 }
 
-/* Assigns op i to the user, the item or the pair. An op that pools a list by attention reads the list from the
- * batch, so its result has been assigned already. */
+/* Decides whether op i runs for the user, the item or the pair. What its first output depends on counts too. An op
+ * that pools a list by attention reads the list from the batch and not through an input, so the list's dependence
+ * was marked on that output beforehand. */
 static void sort_op(const struct sorting *g, size_t i)
 {
     const struct net_op *op = &g->net->ops[i];
@@ -122,8 +124,8 @@ static void sort_op(const struct sorting *g, size_t i)
 
 /* ---- what a partial keeps ---- */
 
-/* Counts the runs of the user's or the item's columns that are needed again for each pair, and lists them if `out`
- * is not NULL. */
+/* Finds the activations that are computed once for the user or the item (`role`), but read for each user-item pair,
+ * and so must be stored. Returns the number of their runs of adjacent columns, and lists these if `out` is not NULL. */
 static size_t list_kept(const struct sorting *g, enum infer_role role, struct net_columns *out)
 {
     const unsigned kept = 1U << role | READ_BY_PAIR;

@@ -72,9 +72,10 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p, struct 
 
 /* ---- the whole ---- */
 
-/* Whether the user's or the item's partial result holds sums of the first layer. If that layer has no input of the
- * item, x_role depends on the other inputs' roles, and the layout of the item's result must not. The user's sums
- * always have the bias. */
+/* Whether the user's or the item's partial result holds sums of the first layer. The user's does whenever that layer
+ * is finished for each pair, since it carries the bias. The item's does only if the layer also has an input of the
+ * item. Its layout then does not depend on the roles of the other inputs, so cached items stay valid when those
+ * change. */
 static bool holds_sums(const struct infer_split *s, enum infer_role role)
 {
     const struct role_plan *p = &s->roles[role];
@@ -106,7 +107,8 @@ static enum status plan(struct infer_split *s, const struct infer_split_spec *sp
     TRY(split_sort_nodes(s, spec->role, err));
     for (enum infer_role role = 0; role < N_ROLES; role++) {
         lay_out(s, role);
-        /* A single user's row is multiplied as fast with the unpacked weights, which all threads share. */
+        /* With one user for each call, do not pack the weights of the user's inputs. A single row is multiplied as
+         * fast with the unpacked weights, and all threads share those. */
         bool in_place = role == ROLE_USER && !spec->many_users && s->f->rounded_w == NULL;
         if (!in_place) TRY(pack_role(s, &s->roles[role], err));
     }

@@ -17,8 +17,9 @@ static const double OCCURRENCE_COST = 6;
  * gathered features has products of its own, with such passes. All projected features together pay it once. */
 static const double PASS_COST = 25;
 
-/* Returns the cost saved by multiplying each of a feature's distinct rows once (project) and not each example's
- * (gather). A one-hot feature is never multiplied, and so ends a run of gathered features. */
+/* Returns the cost saved by multiplying each of a feature's distinct embedding rows by the first layer once
+ * (project), instead of once for each example (gather). A one-hot feature only selects a row of the weights, and
+ * cannot be gathered, so its saving is infinite. */
 static double saving_of(const struct layer1_form_choice *f)
 {
     if (f->kind == INPUT_ONE_HOT) return INFINITY;

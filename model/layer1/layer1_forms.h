@@ -13,8 +13,8 @@ struct layer1_form_choice {
     bool is_given;
     double distinct_share; /* distinct ids per row of a batch, U_f / B */
     double mean_per_row;   /* occurrences in an example */
-    bool project;          /* the result: multiply each distinct row once (project), or each example's (gather) */
-    double lead;           /* scratch */
+    bool project;          /* the result; true: multiply each distinct embedding once; false: once per example */
+    double lead;           /* scratch for layer1_choose_forms() */
 };
 
 /* Chooses for each feature whether to multiply its distinct embedding rows once (`project`) or each example's. The

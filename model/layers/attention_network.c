@@ -45,7 +45,7 @@ struct layer {
 struct segment {
     size_t example;  /* the example's index within the block */
     size_t item;     /* its first item, as an index in the list */
-    size_t first, n; /* the segment's range of items within the piece */
+    size_t first, n; /* the range of these items among those now in the network */
 };
 
 /* One thread's scratch for the network, whose first layer has h outputs. */
@@ -55,7 +55,7 @@ struct attention_network {
     void (*multiply)(const struct gemm *g);
     bool as_written;
     size_t dim, ld, h, ldh;
-    float *a, *b, *p;    /* [dim, ldh] the first layer's matrices A, B and W_p */
+    float *a, *b, *p;    /* [dim, ldh] the first layer's matrices A, B and W_p (see the top of the file) */
     float *a_t, *p_t;    /* [h, ld] the transposes of A and W_p */
     float *own;          /* an example's first-layer matrix A + diag(q) W_p, its transpose or its gradient */
     float *da, *dp;      /* [dim, ldh] the gradients of A and W_p */
@@ -63,7 +63,7 @@ struct attention_network {
     float *pooled;       /* [BLOCK, ld] the pooled vectors, or their gradients */
     float *base, *dbase; /* [BLOCK, ldh] q B + b */
     float *e, *de;       /* [PIECE, ld] the items and their gradients */
-    float *x;            /* [PIECE, 4 dim] the input of the formula; in training, a packed b */
+    float *x;            /* [PIECE, 4 dim] each item's [e, q, e - q, e q]; in training, scratch for packing */
     struct layer *layers;
     struct segment segments[BLOCK]; /* each example's range among the items now in the network */
     size_t n_segments, n_items;
@@ -74,7 +74,8 @@ static void *carve_bytes(struct carver *c, size_t bytes)
     return carve(c, (bytes + sizeof(float) - 1) / sizeof(float));
 }
 
-/* Tells whether layer j follows train.precision. The first one multiplies by an example's matrix. */
+/* Whether the products of layer j are large enough to follow train.precision, and so to run in bf16. The first layer
+ * counts with `dim` inputs and not 4 dim, since it uses each example's reduced matrix (own_matrix()). */
 static bool is_large(const struct attention_mlp *mlp, size_t j)
 {
     return list_product_is_large(PIECE, j > 0 ? mlp->layers[j].in : mlp->dim, mlp->layers[j].out);
@@ -251,7 +252,8 @@ static float factor_of(const struct block *k, const struct segment *s, size_t pl
     return factors != NULL ? factors[s->item + place - s->first] : 1;
 }
 
-/* Copies the block's targets and computes q B + b. */
+/* Starts a block of examples: copies their attention targets q, and computes q B + b, the part of the first layer
+ * that is the same for all items of an example. */
 static struct block begin_block(struct attention_network *t, const struct attention_lists *lists)
 {
     for (size_t r = 0; r < lists->n; r++) copy_row(t->dim, lists->of[r].target, t->q + r * t->ld);
@@ -267,8 +269,8 @@ static struct block begin_block(struct attention_network *t, const struct attent
     return (struct block){.lists = lists, .a = t->mlp, .t = t, .n = lists->n};
 }
 
-/* Moves on to the next PIECE items of these examples, if there are any. Only lists that are longer than that are
- * split. */
+/* Loads the next group of up to PIECE list items of these examples into the network's scratch. Returns false if none
+ * are left. An example's list is split between groups only if it is longer than PIECE. */
 static bool next_piece(struct block *k)
 {
     struct attention_network *t = k->t;

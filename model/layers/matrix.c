@@ -29,7 +29,8 @@ static void pack(const struct matrix *m, const float *params, bool trans, struct
     size_t k = trans ? m->out : m->in, n = trans ? m->in : m->out;
     size_t pieces = k * n / PIECE + 1;
     if (packed == NULL) return;
-    /* Transposing takes about twice as long as copying. */
+    /* Take this thread's part of the packing. A transposed copy is given twice the cost, since it takes about twice
+     * as long. */
     struct range own = share_take(share, pieces, (trans ? 2 : 1) * k * n / pieces / 8);
     for (size_t i = own.first; i < own.end; i++) {
         const struct gemm_operand w = {params + m->w, m->ldw, trans};

@@ -14,11 +14,11 @@ struct matrix {
     void *forward, *backward; /* packed copies; NULL: that product reads the parameters themselves */
     /* `rows` and `gradient` are NULL unless the matrix's rows are scattered in the parameters. */
     const size_t *rows; /* [in] row i is at w + rows[i] * ldw */
-    float *gradient;    /* [in, out] where the matrix's gradient is summed, and copied from */
+    float *gradient;    /* [in, out] scratch where the gradient is summed, before it is copied to those rows */
 };
 
-/* Whether a matrix with these kernels may consist of scattered rows of the parameters (matrix.rows). It needs its
- * packed copies then. */
+/* Whether a matrix that uses these kernels may have its rows scattered in the parameter vector (matrix.rows). That
+ * works only in f32 without BLAS, and the products must then use the packed copies. */
 static inline bool matrix_allows_rows(const struct bf16_kernels *bf16)
 {
     return bf16 == NULL && !gemm_is_blas();

@@ -29,7 +29,8 @@ ALWAYS_INLINE void store_rows(float *p, size_t next, lanes v)
 #define STORE_ROWS store_rows
 #define SPREAD_ROWS(p, next) _mm512_mask_mov_ps(simd_all((p)[0]), 0xff00, simd_all((p)[next]))
 #define WHERE_NONZERO(test, v) _mm512_maskz_mov_ps(_mm512_cmp_ps_mask(test, simd_all(0), _CMP_NEQ_UQ), v)
-/* Index i of eight lanes of a and eight of b, among the 32 lanes of two such pairs of rows. */
+/* The permutation index for element i of one row. Vectors a and b each hold two rows of eight floats. i from 0 to 7
+ * selects from that row in a, and i from 8 to 15 from that row in b. */
 #define IN_ROW(row, i) (8 * (row) + (i) % 8 + (i) / 8 * 16)
 #define ROW_OF(row, a, b, c, d, e, f, g, h)                                                                            \
     IN_ROW(row, a), IN_ROW(row, b), IN_ROW(row, c), IN_ROW(row, d), IN_ROW(row, e), IN_ROW(row, f), IN_ROW(row, g),    \

@@ -17,7 +17,7 @@ enum { PIECE = 32 * 1024 };
 struct table_sources {
     struct row_source *v;
     size_t n, capacity;
-    bool is_given; /* a table of vectors needs no gradients, and has no sources */
+    bool is_given; /* the table holds fixed vectors from a side table, and so gets no gradients */
 };
 
 struct row_grads {
@@ -88,14 +88,14 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s, const s
     size_t ld = s->ld, end = id->t_off[distinct.end];
     if (distinct.end - distinct.first == id->n_distinct) {
         const bool has_all = gather_has_all_rows(id);
-        if (width == 1 && has_all && to.ld == 1) { /* a linear model's inner loop */
+        if (width == 1 && has_all && to.ld == 1) { /* the fast path for linear models: one weight per id */
             for (size_t r = 0; r < end; r++) to.rows[idx[r]] += d[r * ld];
             return;
         }
         for (size_t r = 0; r < end; r++) {
             if (width != 1 && width != 4) PREFETCH(d + (r + AHEAD) * ld);
-            /* A wide row that is no whole number of cache lines often ends in a line that the previous feature has
-             * not touched, so its end is prefetched too. */
+            /* Prefetch the end of a later example's gradient too. If its width is no multiple of a cache line, it
+             * often ends in a line that reading the previous feature's gradient has not loaded. */
             if (width > 4 && width % 16 != 0) PREFETCH_FAR(d + (r + AHEAD + AHEAD) * ld + width - 1);
             add_row(width, 1, d + r * ld, to.rows + (has_all ? idx[r] : row[idx[r]]) * to.ld);
         }
@@ -136,8 +136,8 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
         }
 }
 
-/* Wraps a function with VECTOR_CLONES, since a pointer to that itself makes ld 2.40 abort when there is debugging
- * information. */
+/* Only calls add_pooled_clones(), so that a function pointer can be taken. A pointer to a VECTOR_CLONES function
+ * itself makes ld 2.40 abort when there is debugging information. */
 static void add_pooled(const struct row_source *s, const struct batch_id *id, struct range distinct,
                        struct row_target to)
 {
@@ -242,7 +242,7 @@ static const struct row_source *source_of(const struct table_job *job, size_t i,
     return s;
 }
 
-/* The number of a feature's distinct ids that lie before a row of the table. */
+/* Counts the feature's distinct ids in the batch whose index among the table's rows is below `row`. */
 static size_t ids_before(const struct batch_id *id, size_t row)
 {
     size_t low = 0, high = id->n_distinct;
@@ -271,8 +271,8 @@ static uint64_t cost_before(const void *arg, size_t row)
     return cost;
 }
 
-/* Whether all gradients of the table come from pooled inputs. The other kinds walk through all occurrences of a
- * feature, however few of its ids they are asked for. */
+/* Whether all gradients of the table come from pooled inputs, whose work shrinks with the range of ids that is asked
+ * for. Sources such as sequences walk through all occurrences of a feature, however small that range is. */
 static bool all_are_pooled(const struct table_job *job)
 {
     for (size_t i = 0; i < job->n_sources; i++) {

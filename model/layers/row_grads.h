@@ -19,7 +19,7 @@ struct row_source {
     /* Adds the gradients of some of the feature's distinct ids. */
     void (*add)(const struct row_source *s, const struct batch_id *id, struct range distinct, struct row_target to);
     uint64_t id_cost, occurrence_cost; /* in cycles, roughly */
-    /* The remaining members are the arguments of `add`. */
+    /* The remaining members are the data that `add` works with, such as the gradients `d` that it adds to the rows. */
     const float *d;
     size_t ld, which;
     const void *owner;
@@ -33,8 +33,8 @@ struct row_source row_source_pooled(const struct model_input *input, const float
  * items. */
 struct row_source row_source_items(const struct model_input *input, const float *d);
 
-/* Returns what adds a list's gradients to its embedding rows, given the gradients d[B, ld] of its sequences. It
- * borrows `items`. */
+/* Returns a source of embedding gradients for a list feature that is read as a sequence. d[B, ld] are the gradients
+ * of the examples' sequences, which the source adds to the rows of their items. It borrows `items`. */
 struct net_items;
 struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items, const float *d,
                                       size_t ld);

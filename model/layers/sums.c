@@ -115,7 +115,8 @@ struct product_sum {
     struct sums_rows x, dy;
 };
 
-/* Computes g in bf16. Its result is the part of the weight gradient dw that begins at row i and column j. */
+/* Runs the matrix product g in bf16, over all examples. Its result is the part of the weight gradient dw = x^T dy
+ * that begins at row i and column j. */
 static void multiply_bf16(const struct sums *s, const struct product_sum *p, struct gemm g, size_t i, size_t j)
 {
     /* The loop runs once even without rows, because that clears dw. */
@@ -200,7 +201,8 @@ static void sum_single_output(struct sums *s, const struct product_sum *p)
 static void take_stripes(struct sums *s, const struct product_sum *p, struct share *share)
 {
     const struct matrix *w = p->w;
-    /* Neighbouring column stripes of dw, of which this thread has the same rows, are multiplied together. */
+    /* dw is divided into stripes of columns. Where this thread gets the same rows of adjacent stripes, it computes
+     * them in one product. `in` and `out` are the rows and columns collected so far. */
     struct range in = {0, 0}, out = {0, 0};
     for (size_t j = 0, n; j < w->out; j += n) {
         n = w->out - j < STRIPE + PANEL ? w->out - j : STRIPE;
@@ -230,7 +232,7 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
         sum_single_output(s, &p);
     } else if (s->n_threads < 2 || w->in * w->out < s->n_threads * STRIPE * PANEL) {
         take_stripes(s, &p, &s->share);
-    } else if (s->share.end > 0) { /* the dry run that only adds up costs skips a large product */
+    } else if (s->share.end > 0) { /* skipped in the dry run, which only adds up the costs of the work */
         struct share own = {0};
         take_stripes(s, &p, &own);
         own = share_of(&own, s->thread, s->n_threads);

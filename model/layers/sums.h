@@ -1,7 +1,7 @@
-/* The gradients of dense parameters, which are sums over the rows of a lane. The threads
- * divide the parameters among themselves (common/base/share.h), so each gradient is written by
- * one thread. It is one chain over the rows in their order, whichever thread computes it, and
- * whether the rows come at once or in several rounds. */
+/* Computes the gradients of dense parameters, which are sums over the examples of a lane. The threads divide the
+ * parameters among themselves (common/base/share.h), so each gradient is written by one thread. Its terms are added
+ * one by one in the order of the examples. So the bits depend neither on the thread, nor on whether the examples
+ * come at once or in several rounds. */
 #ifndef MTPS_MODEL_LAYERS_SUMS_H
 #define MTPS_MODEL_LAYERS_SUMS_H
 
@@ -19,9 +19,9 @@ struct sums {
     struct share share;
     size_t thread, n_threads;
     float *grad;       /* the gradient of all dense parameters */
-    bool resume;       /* grad already holds the sums over the lane's earlier examples */
+    bool resume;       /* add to `grad`, which holds the sums over the lane's earlier examples */
     bool last;         /* these are the lane's last examples */
-    bool moderate;     /* cleared if a finished sum fails vec_is_moderate() */
+    bool moderate;     /* set to false if a finished gradient is huge or not finite (vec_is_moderate()) */
     uint32_t *scratch; /* [SUMS_SCRATCH] for bf16 */
 };
 

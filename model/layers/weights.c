@@ -7,7 +7,7 @@ struct weights {
     struct arena arena;
     const struct bf16_kernels *bf16;
     size_t n;
-    struct matrix *matrices; /* [n] holds the four arrays below; `in` is 0 where none is needed */
+    struct matrix *matrices; /* [n] the memory of the four arrays below; an unused matrix has `in` 0 */
     struct matrix *blocks, *blocks_backward, *layers, *ops;
     bool *narrow; /* [n_layers] the layer's output is stored as bf16 */
 };
@@ -81,9 +81,9 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
     }
 }
 
-/* Chooses the fused first layers (net_block) whose outputs are stored as bf16. One product writes the outputs for
- * all stacks that are fused, so either all of them are bf16 or none is. Gradient surgery (surgery.h) needs f32
- * gradients where several tasks' towers are fused. */
+/* Decides which fused first layers (net_block) store their outputs as bf16. Such a block is one matrix product for
+ * several stacks of dense layers, so they get bf16 only if all of them allow it. A block in which several tasks'
+ * gradients meet stays in f32, which gradient surgery (surgery.h) needs. */
 static void choose_narrow_blocks(const struct net *net, struct weights *r)
 {
     for (size_t i = 0; i < net->n_blocks; i++) {

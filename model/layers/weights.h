@@ -26,7 +26,8 @@ void weights_pack(const struct weights *r, const float *params, struct share *sh
 /* The matrix of net->blocks[i] or net->layers[i]. */
 struct matrix weights_of_block(const struct weights *r, const struct net *net, size_t i);
 struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i);
-/* Returns the rows of the matrix of net->blocks[i] whose input columns need a gradient (net_block.learns). */
+/* Returns the weights of net->blocks[i] for the backward pass: only the rows for those input columns that need a
+ * gradient (net_block.learns). */
 struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i);
 /* Returns the matrix of net->matrices[i], which belongs to an op. */
 struct matrix weights_of_op(const struct weights *r, const struct net *net, size_t i);

@@ -15,7 +15,7 @@
 /* The hits of one query, or of several queries of one user. */
 struct list_hits {
     double targets;
-    double found, gain; /* the recall and the nDCG, each times `targets` */
+    double found, gain; /* the recall and the nDCG, each multiplied by the number of targets */
 };
 
 struct judged_list {

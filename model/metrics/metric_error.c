@@ -167,8 +167,9 @@ enum { SAMPLED_ROWS = 512 }; /* sampled examples with the label 0, and as many o
 struct xauc_sample {
     double stands_for[2]; /* examples that a sampled one stands for, by has_zero_label() */
     struct metric_part part;
-    /* [part.n] For each example, the weight of its pairs with examples of other labels, and that of the correctly
-     * ordered pairs minus the wrong ones. */
+    /* [part.n] Two sums for each sampled example, over its pairs with examples of another label. `pairs` is their
+     * total weight. `lead` is the weight of those that the scores order correctly, minus that of the wrongly ordered
+     * ones. */
     double *pairs, *lead;
     /* [part.n] The weights of the examples counted so far, by the rank of their score: as a plain array and as a
      * Fenwick tree. */
@@ -255,7 +256,7 @@ static enum status measure_sample(struct xauc_sample *x, const struct buffer *ro
 
 struct drawing {
     const struct metric_share *share;
-    uint64_t limits[2];   /* the sampling thresholds for a 63-bit hash, by has_zero_label() */
+    uint64_t limits[2];   /* an example is drawn if its 63-bit hash is below limits[has_zero_label()] */
     struct buffer *drawn; /* [threads] */
 };
 
@@ -269,7 +270,8 @@ static void draw_rows(void *drawing, size_t thread)
             buffer_add(&d->drawn[thread], &s->rows[i], sizeof *s->rows);
 }
 
-/* Appends a sample of this worker's examples to `out`. Running out of memory is noted in that buffer. */
+/* Appends a random sample of this worker's examples to `out`. One in stands_for[0] of those with a nonzero label is
+ * drawn, and one in stands_for[1] of those with the label 0. out->failed is set if memory is short. */
 static void draw_sample(const struct metric_share *s, const double stands_for[2], struct buffer *out)
 {
     struct drawing d = {s,

@@ -29,8 +29,9 @@ void metric_moments_join(struct metric_moments *m, struct metric_moments more);
 /* The error of the weighted mean sum / weight. */
 double metric_mean_error(struct metric_moments m, double sum, double weight);
 
-/* The standard error of a metric that is computed from a value for each example (`of_example`). `products` is the
- * sum of squared weight * value * label. */
+/* Returns the standard error of a metric that is computed from a value for each example (`of_example`), such as its
+ * loss. `values` and `labels` are the moments of those values and of the labels. `products` is the sum of weight^2 *
+ * value * label over the examples. */
 double metric_example_error(size_t metric, struct metric_totals totals, struct metric_moments values,
                             struct metric_moments labels, double products);
 
@@ -42,13 +43,13 @@ struct metric_tie {
     double p, n, pp, pn, nn;
 };
 
-/* Running sums for the AUC's error, over examples in ascending order of their scores. Below each example lie
- * negatives of weight x and positives of weight y, where ties count half. */
+/* Running sums for the AUC's standard error, over the examples in ascending order of score. For each example, x is
+ * the total weight of the negatives with a lower score, and y that of the positives; ties count half. */
 struct metric_placements {
     struct metric_tie last; /* the examples with the highest score so far, not yet in the sums below */
     double p, n;
-    struct metric_moments x, y;   /* moments of the two weights below an example, weighted by pp and by nn */
-    double pn, pn_x, pn_y, pn_xy; /* sums that stay 0 unless a label is a fraction */
+    struct metric_moments x, y;   /* moments of x, weighted by the examples' p^2, and of y, weighted by n^2 */
+    double pn, pn_x, pn_y, pn_xy; /* sums of p n, times 1, x, y and x y; all 0 unless a label is between 0 and 1 */
 };
 
 /* The sums for the AUC's error over one range of the examples in order of score. The examples with its lowest score,

@@ -64,8 +64,9 @@ static int compare_splitters(const void *left, const void *right)
     return precedes(*b, *a) - precedes(*a, *b);
 }
 
-/* Takes one example from each stretch of positions, at an offset that varies so that
- * periodic data does not bias the sample. */
+/* Appends this worker's samples for choosing the splitters of the sort. The examples of all workers are divided into
+ * equal intervals, and one is taken from each. Its offset there varies, so that periodic data does not bias the
+ * sample. */
 static void add_samples(const struct metric_share *s, enum metric_word major, enum metric_word minor,
                         struct buffer *out)
 {
@@ -79,8 +80,9 @@ static void add_samples(const struct metric_share *s, enum metric_word major, en
     }
 }
 
-/* Finds the part of a row; part p > 0 begins at lowest[p]. The first search has no branches and compares only the
- * keys, which decides unless the key is that of a splitter. */
+/* Returns the bucket of the sort that an example belongs to; bucket p > 0 begins at the splitter lowest[p]. A first
+ * binary search, without branches, compares only the keys. If the key equals a splitter's, a second search also
+ * compares the positions. */
 static size_t part_of(const struct splitter *lowest, size_t n_parts, struct splitter row)
 {
     size_t part = 0;
@@ -199,8 +201,9 @@ struct reduction {
     uint64_t own[METRIC_MOST_PARTS + 1]; /* where each part (bucket of the sort) begins in share->order */
     struct team_sizes all;
     struct reducing_thread *threads;
-    struct buffer *out; /* [members] a message for each worker: the sizes of at_once parts, then their examples */
-    size_t first;       /* the first part of the examples that this round of messages sends */
+    struct buffer
+        *out;     /* [members] a message for each worker: the sizes of its buckets in this round, then their examples */
+    size_t first; /* the first part of the examples that this round of messages sends */
     struct buffer parts[MOST_AT_ONCE], summaries;
 };
 
@@ -376,8 +379,8 @@ static void summarize_own_parts(void *summarizing, size_t thread)
     }
 }
 
-/* Summarises the parts of the examples that this worker has received. A failure shows in r->summaries, which
- * team_gather() reports. */
+/* Reduces each bucket of sorted examples that this worker has received to a summary. A lack of memory is noted in
+ * r->summaries, and team_gather() reports it. */
 static void summarize_parts(struct reduction *r)
 {
     struct summarizing x = {.reduction = r};

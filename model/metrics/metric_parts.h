@@ -25,9 +25,9 @@ enum metric_word {
     WORD_LABEL, /* from metric_word_of() too */
     WORD_GROUP,
     WORD_GROUP_HIGH,
-    WORD_RANK, /* position in another order, for counting reversed pairs */
+    WORD_RANK, /* the example's rank by score, for counting wrongly ordered pairs */
     METRIC_WORDS,
-    WORD_SCORE_LOW = WORD_RANK /* the low word of a score that is a double, until it is replaced by a float */
+    WORD_SCORE_LOW = WORD_RANK /* also holds the low half of a double score, until that becomes a float */
 };
 
 struct metric_row {
@@ -61,7 +61,8 @@ static inline void metric_set_wide_score(struct metric_row *row, double score)
     row->word[WORD_SCORE_LOW] = (uint32_t)bits;
 }
 
-/* Two words as one key. The same word twice sorts like that word alone. */
+/* Returns an example's 64-bit sort key, which orders by the word `major` and then by `minor`. To sort by one word
+ * alone, pass it twice. */
 static inline uint64_t metric_key(const struct metric_row *row, enum metric_word major, enum metric_word minor)
 {
     return (uint64_t)row->word[major] << 32 | row->word[minor];
@@ -74,11 +75,11 @@ struct metric_share {
     size_t n;
     uint64_t first, total;   /* the number of examples at earlier workers, and at all workers */
     uint16_t *part;          /* [n] each example's bucket of the sort, set by metric_split_by_key() or _by_group() */
-    uint32_t *order;         /* [n] scratch */
+    uint32_t *order;         /* [n] scratch: the examples' indices, ordered by their bucket */
     struct threads *threads; /* NULL: the caller works alone */
 };
 
-/* The bytes that a struct metric_share has for each example. */
+/* The memory for sorting one example: the example itself, and its entries in metric_share.part and .order. */
 enum { METRIC_SORTED_ROW_BYTES = sizeof(struct metric_row) + sizeof(uint16_t) + sizeof(uint32_t) };
 
 size_t metric_n_threads(const struct metric_share *s);
@@ -95,7 +96,7 @@ enum status metric_split_by_key(struct metric_share *s, enum metric_word major, 
 void metric_split_by_group(struct metric_share *s, const uint64_t *skipped);
 
 struct metric_part {
-    struct metric_row *rows; /* [n] the part's examples, at first in their original order */
+    struct metric_row *rows; /* [n] the examples of one bucket of the sort, at first in their original order */
     void *spare;             /* as many bytes as `rows`; metric_sort() overwrites them */
     size_t n;                /* the part's examples; at least 1 */
     uint64_t first;          /* the number of examples in the parts that sort before this one */

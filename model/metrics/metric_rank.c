@@ -122,7 +122,7 @@ struct xauc_total {
 struct xauc_pass {
     struct xauc_total total;
     size_t n_parts;
-    double earlier[METRIC_MOST_PARTS]; /* the weight in each range of scores, over the ranges of labels joined so far */
+    double earlier[METRIC_MOST_PARTS]; /* the weight in each score range, of the lower labels merged so far */
 };
 
 static double xauc_of(struct xauc_total t)
@@ -169,7 +169,7 @@ static void summarize_label_part(const void *arg, struct metric_part *p, void *s
     const struct xauc_pass *pass = arg;
     struct label_summary *s = summary;
     double scratch[METRIC_MOST_PARTS];
-    metric_sort(p, WORD_RANK); /* within one label, this is the order of the scores */
+    metric_sort(p, WORD_RANK); /* the stable sort below keeps each label's examples in order of score */
     metric_sort(p, WORD_LABEL);
     s->counts.labels = metric_stretch_of(p->rows, p->n, WORD_LABEL, WORD_LABEL, PAIR_ALL);
     s->counts.reversed = metric_reversed_pairs(p->rows, p->n, pass->n_parts, scratch);
@@ -398,7 +398,7 @@ static bool add_group_top(struct metric_top *sums, size_t n_top, const struct me
     static_assert(sizeof(struct metric_top_row) <= sizeof(struct metric_row), "fits spare");
     struct metric_top_row *top = group->spare;
     for (size_t i = 0; i < group->n; i++) {
-        const struct metric_row *row = &group->rows[group->n - 1 - i]; /* the best is often the last */
+        const struct metric_row *row = &group->rows[group->n - 1 - i]; /* backwards, since rows often ascend by score */
         top[i] = (struct metric_top_row){metric_value_of(row->word[WORD_SCORE]), metric_value_of(row->word[WORD_LABEL]),
                                          row->weight};
     }

@@ -12,7 +12,7 @@ enum status metric_rank_auc(struct metric_share *s, bool with_error, struct metr
 enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out, struct error *err) MUST_USE;
 
 struct metric_grouping {
-    bool gauc, gxauc, top;   /* the metrics to set; `top` uses the k in the result */
+    bool gauc, gxauc, top;   /* the metrics to compute; `top`: nDCG and recall, at the result's k */
     const uint64_t *missing; /* the key of examples without a group, or NULL */
     bool has_classes;        /* every label is 0 or 1 */
     bool wide;               /* the scores are doubles, from metric_set_wide_score() */

@@ -17,7 +17,7 @@ static const float LARGEST_WEIGHT = 0x1p38f, LARGEST_VALUE = 0x1p40f;
 
 struct bin {
     __int128_t weight, positive; /* sums of w and w y */
-    __int128_t logit;            /* the sum of w z */
+    __int128_t logit;            /* the sum of weight * logit over the bin's rows */
 };
 
 struct totals {

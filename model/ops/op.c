@@ -53,8 +53,9 @@ void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
 
 /* ---- partial sums ---- */
 
-/* Returns the width of a buffer for partial sums of these parameters' gradients. In training, the rows that an op
- * gets begin at a multiple of NET_BLOCK, and the buffers hold whole blocks of so many rows. */
+/* Returns the row width of a buffer in which an op keeps partial sums of these parameters' gradients, one set for
+ * each NET_BLOCK examples. A set is spread over the NET_BLOCK rows of its examples. That is safe in training, where
+ * an op's rows begin at a multiple of NET_BLOCK, and the buffers hold whole blocks of so many rows. */
 size_t op_partials_width(struct range params)
 {
     return net_round(net_blocks(params.end - params.first), NET_PAD);
@@ -76,7 +77,8 @@ float *op_partial(const struct op_run *r, size_t output, size_t row)
 void op_partials_sums(const struct op_run *r, size_t output, struct range params, struct sums *s)
 {
     const struct op_rows partials = op_out(r, output);
-    /* The range may span several arrays of parameters, with the sanitizer's red zones between them. */
+    /* Unpoison the gradients first. The range may span several arrays of parameters, and writing the gaps between
+     * them (red zones) would alarm the sanitizer. */
     red_zone_clear(s->grad + params.first, (params.end - params.first) * sizeof *s->grad);
     sums_columns(s, params.first, net_blocks(op_n_rows(r)), params.end - params.first,
                  (struct sums_rows){partials.grad, NULL, NET_BLOCK * partials.ld});

@@ -12,7 +12,8 @@
 
 #include "model/ops/op.h"
 
-/* Each field's vector is padded to a multiple of this width, which is the number of running sums of vec_dot(). */
+/* Each field's vector is padded with zeros to a multiple of so many floats. vec_dot() keeps that many partial sums,
+ * so the kernels can add in its order and get its bits. */
 enum { PAIRS_PAD = 16 };
 
 /* The columns of one field, such as a feature's embedding. They begin at `col` in the input, and at `padded_col` in

@@ -67,7 +67,8 @@ static void schedule(struct plan *p)
     schedule_layer1(p);
 }
 
-/* Places the parameters that belong to no node. */
+/* Allocates the parameters that belong to no node of the net: the weights of the inputs that are added straight to
+ * the logits, and the tasks' log variances for balancing by uncertainty. */
 static void place_other_params(struct plan *p)
 {
     const struct model *m = p->m;

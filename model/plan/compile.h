@@ -29,9 +29,9 @@ struct plan_piece {
 
 struct plan_output {
     size_t node, width;
-    struct range learns; /* the columns whose gradient the output's node needs */
+    struct range learns; /* the columns for which the producing node needs a gradient */
     size_t n_reads;
-    struct net_head at; /* its place in the buffers, from layout.c on */
+    struct net_head at; /* the output's buffer and column, once layout.c has placed it */
 };
 
 enum node_sort { NODE_PART, NODE_STACK, NODE_MIX, NODE_OP };
@@ -84,12 +84,12 @@ struct plan {
     size_t n_early_nodes;      /* so many of the first nodes pool lists by attention, before the first layer (net.h) */
     size_t *order;             /* [n_nodes] the nodes, each after those that it reads */
     struct plan_piece *logits; /* [K] */
-    bool *has_own_term;        /* [K] whether own_term_take() was called for the task; or NULL */
+    bool *has_own_term;        /* [K] whether the task's own embeddings were added to its logit yet; or NULL */
     size_t *bias_outputs;      /* [K] the bias tower's indices into `outputs`; NULL without one */
     size_t vectors[N_SIDES];   /* the user's and the item's vector in `outputs`, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
-    } * retrieval; /* [net.n_retrieval] the columns that become net.retrieval */
+    } * retrieval; /* [net.n_retrieval] each retrieval task's columns, before they are placed */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
@@ -153,12 +153,14 @@ void outputs_add_side(struct plan *p, enum model_side side);
 void outputs_add_bias_tower(struct plan *p);
 
 void sharing_find_tasks(struct plan *p);
-/* Adds a node that splits the gradient by task (a fork) where several tasks read one value, unless fused first
- * layers or a level of mixtures already keep their gradients apart for balancing. */
+/* Prepares for balancing the tasks' gradients. Where several tasks read one value, it adds a *fork*: a node that
+ * copies the value for each task, so that their gradients arrive apart. No fork is needed if the readers are fused
+ * first layers or the mixtures of one level, which keep them apart themselves. */
 void sharing_add_forks(struct plan *p);
 /* Marks where the gradients of several tasks meet (`meeting` in the net), and tells whether they do anywhere. */
 bool sharing_mark_meetings(struct plan *p);
-/* Whether one task's loss trains another's blocks, so that no gradient is one task's alone. */
+/* Whether the model has a block through which one task's loss trains another task's blocks (BLOCK_COUPLES_TASKS).
+ * The gradient in a task's blocks is then not that task's alone. */
 bool sharing_couples_tasks(const struct graph *g);
 
 void schedule_levels(struct plan *p);

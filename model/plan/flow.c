@@ -1,5 +1,5 @@
-/* Follows a finished net in both directions: backwards for who writes each gradient, and forwards
- * for the inputs that each buffer depends on. */
+/* Analyses the data flow of a compiled net. Going backwards, it decides which node overwrites each gradient and
+ * which ones add to it. Going forwards, it finds the model's inputs that each buffer depends on. */
 #include "model/plan/compile.h"
 
 /* ---- gradients ---- */
@@ -86,7 +86,7 @@ void flow_gradients(struct plan *p)
         write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
         write_gradient(state, r->popularity.buf, r->popularity.col, r->popularity.width);
     }
-    for (size_t i = 0; i < net->n_attentions; i++) { /* the first layer is their first writer */
+    for (size_t i = 0; i < net->n_attentions; i++) { /* layer 1 writes the pooled lists' gradients first */
         const struct net_columns *result = net->ops[i].out;
         if (p->m->x_offset[net->attentions[i].input] != NET_NONE)
             write_gradient(state, result->buf, result->col, result->width);

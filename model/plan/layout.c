@@ -39,7 +39,7 @@ static bool is_computed(const struct plan *p, const struct plan_node *node, size
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
-    if (p->outputs[node->first_out].n_reads == 0) return; /* all its readers are fused into the first layer */
+    if (p->outputs[node->first_out].n_reads == 0) return; /* only the model's first layer reads it: no buffer */
     size_t buf = place_alone(p, node->first_out);
     if (node->is_bias) {
         net->bias.x = buf;
@@ -92,7 +92,8 @@ static struct net_layer hidden_layer(struct net *net, const struct mlp_cfg *mlp,
     return l;
 }
 
-/* Adds a node's stack of dense layers to net->units, with the shapes of its layers. */
+/* Adds a node's stack of dense layers, such as an expert or a tower, to net->units, and the shapes of its layers to
+ * net->layers. */
 static struct net_unit *add_unit(struct net *net, struct plan_node *node)
 {
     const struct plan_stack *s = &node->stack;
@@ -156,8 +157,9 @@ static void place_unit(struct plan *p, const struct net_block *b, const struct p
 
 /* ---- blocks ---- */
 
-/* Returns the alignment of a stack's columns among fused first layers. Gates and towers stand close together. Other
- * stacks are aligned and padded, as mixtures of experts need it. */
+/* Returns the alignment, in floats, of a stack's output columns where several stacks' first layers are fused into
+ * one matrix. Gates and towers are packed without gaps. Experts and bottoms are aligned and padded, as a mixture of
+ * experts needs its inputs. */
 static size_t slot_pad(const struct net_unit *u)
 {
     return u->role == UNIT_EXPERT || u->role == UNIT_BOTTOM ? NET_PAD : 1;
@@ -212,8 +214,9 @@ static void place_block(struct plan *p, const struct plan_node *first)
         if (shares_block(node, first)) place_unit(p, b, node);
 }
 
-/* Hands a ReLU's derivative to the node that reads its output, which has the output and its gradient in registers.
- * Returns the ReLU's layer, or NULL unless `output` comes from a ReLU and is read exactly `reads` times. */
+/* Lets the node that reads a ReLU's output apply the ReLU's derivative in the backward pass, since it has the output
+ * and its gradient in registers anyway. Returns the ReLU's layer. It returns NULL, and the layer applies its own
+ * derivative, unless `output` comes from a ReLU and is read exactly `reads` times. */
 static const struct net_layer *hand_over_relu(struct plan *p, size_t output, size_t reads)
 {
     const struct plan_output *o = &p->outputs[output];

@@ -198,8 +198,9 @@ struct plan_piece node_source(struct plan *p, struct plan_value v)
     return n == 1 ? pieces[0] : find_or_add(p, join_of(pieces, n));
 }
 
-/* Returns a block's value as one run of columns whose gradient may be written. Ops and mixtures of experts always
- * write their inputs' gradients, so behind a stop_gradient they read a copy. */
+/* Returns a block's value as adjacent columns of one node, for a reader that always writes its inputs' gradients, as
+ * ops and mixtures of experts do. Behind a stop_gradient it returns a copy of the value, so that those gradients do
+ * not reach the original. */
 static struct plan_piece writable_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = node_source(p, v);

@@ -1,8 +1,8 @@
-/* The tasks' logits, and the bias tower (model/train/bias_tower.h) that training adds to them.
+/* Plans the tasks' logits, and the bias tower (model/train/bias_tower.h) that training adds to them.
  *
- * The loss overwrites the gradient of a logit, and direct inputs and the bias tower are added to it
- * in place. So a logit is a column of its own that nothing else needs. Where the graph leaves it
- * anywhere else, one op sums the terms of all tasks into a new buffer. */
+ * The loss overwrites a logit's gradient, and linear terms and the bias tower are added to the logit in place. So
+ * each logit needs a column that nothing else reads. If the graph does not leave the logits in such columns, an
+ * extra op sums the terms of all tasks into a new buffer. */
 #include "model/blocks/graph.h"
 #include "model/ops/own_ops.h"
 #include "model/plan/compile.h"
@@ -29,8 +29,9 @@ static struct terms list_terms(struct plan *p)
     return t;
 }
 
-/* Whether these columns can serve as a logit without a copy, although training overwrites a logit. A linear layer's
- * backward pass does not read its output, but an op's may. */
+/* Whether these columns can be a task's logit without a copy. Linear terms and the bias tower are added to a logit
+ * in place, so nothing else may need its value. A tower's last layer does not read its output in the backward pass.
+ * An op may, so its output qualifies only if nothing is added. */
 static bool can_be_logit(const struct plan *p, struct plan_piece piece)
 {
     const struct plan_node *node = node_of(p, piece);
@@ -56,8 +57,8 @@ static bool need_no_sum(const struct plan *p, const struct terms *t)
         for (size_t j = 0; j < k; j++)
             if (pieces_are_equal(t->piece[j], t->piece[k])) return false;
     }
-    /* The weights of a wide or linear block are added to the logits of all tasks at once, which must then be
-     * neighbours. */
+    /* If a wide or linear block adds its terms straight to the logits, the tasks' logits must be adjacent columns,
+     * since it adds to all of them at once. */
     if (p->m->n_direct == 0) return true;
     for (size_t k = 1; k < t->n; k++)
         if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k]))) return false;
@@ -107,7 +108,8 @@ static struct plan_piece softmax_input(struct plan *p, const struct block *b)
     return piece;
 }
 
-/* Plans the logits of the retrieval tasks. Nothing is added to them, so they stay where the graph leaves them. */
+/* Plans the logits of the retrieval tasks. No linear term or bias tower is added to them, so the columns that their
+ * blocks output serve without a copy. */
 void outputs_add_retrieval(struct plan *p)
 {
     const struct graph *g = p->m->graph;
@@ -156,8 +158,8 @@ void outputs_add_bias_tower(struct plan *p)
     p->bias_outputs = plan_scratch(p, m->n_ranking, sizeof *p->bias_outputs);
     const struct plan_value in = bias_inputs(p);
     for (size_t k = 0; k < m->n_ranking; k++) {
-        /* A tanh has a slope from the start for every input, however few the inputs are. The last
-         * layer starts at 0, so a new tower changes no output. */
+        /* The hidden layers use tanh, because with so few inputs all ReLUs might be inactive for one of them, which
+         * would then get no gradient. The last layer starts at 0, so a new tower changes no output. */
         const struct plan_stack tower = {.name = plan_text(p, "bias/%s", m->tasks[k].name),
                                          .hidden = {.layers = m->cfg.bias_tower.layers, .activation = ACT_TANH},
                                          .out = 1,

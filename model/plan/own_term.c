@@ -1,8 +1,8 @@
-/* The term that a task's own embeddings add to its logit (tasks.TASK.own_dim).
+/* Plans the term that a task's own embeddings add to its logit (tasks.TASK.own_dim).
  *
- * Their rows start at 0, and so does the term. With one weight for each id, it is their sum, with a
- * learnt factor for each feature. More weights would add nothing to a linear layer, so they get a
- * hidden one. Its activation is silu, which unlike relu has a slope at 0. */
+ * Their rows start at 0, and so does the term. With own_dim 1, the term is the sum of the ids' weights, with a
+ * learnt factor for each feature. Wider embeddings go through a hidden layer, since a linear one would reduce each
+ * to a single weight again. Its activation is silu, because relu has no slope at the initial 0. */
 #include "model/ops/own_ops.h"
 #include "model/plan/compile.h"
 

@@ -5,9 +5,10 @@
 
 /* ---- levels ---- */
 
-/* Returns the first level of the net at which `reader` can use the output of `maker`. A level runs dense layers,
- * then mixtures of experts, then ops one by one. An op still waits for the level after a mixture, so that the
- * gradients of a level's mixtures are complete before its backward pass begins. */
+/* Returns the first level (stage) of the net in which the node `reader` can use the output of `maker`. A level runs
+ * its dense layers, then its mixtures of experts, then its ops one by one, so some readers fit into their maker's
+ * level. An op that reads a mixture still goes into the next level. The gradients of a level's mixtures are then
+ * complete before its backward pass begins. */
 static size_t earliest_level(const struct plan_node *reader, const struct plan_node *maker)
 {
     if (maker->sort == NODE_PART) return 0;
@@ -52,9 +53,9 @@ void schedule_levels(struct plan *p)
 
 /* ---- layer 1 ---- */
 
-/* Whether a node's first dense layer can be fused into the model's first layer (layer1.h), which reads each feature
- * once and trains all of them. The node's input fields must be those features too, because each then finds its
- * weights by name, in any order. */
+/* Whether a node's first dense layer can be fused into the model's first layer (layer1.h). The node must read whole
+ * features, none behind a stop_gradient, since that layer trains all of them. Its input fields must be exactly those
+ * features, too. Each feature then finds its weights by name, so that layer may reorder them. */
 static bool can_read_x(const struct plan *p, const struct plan_node *node)
 {
     if (node->sort != NODE_STACK || node->is_bias) return false;
@@ -76,7 +77,8 @@ static bool repeats_a_feature(const struct plan_node *part)
     return false;
 }
 
-/* Returns the list of gathered features whose readers have the most weights in their first dense layers, or NULL. */
+/* Chooses the input of the model's fused first layer. Of the nodes that gather features, it returns the one whose
+ * readers have the most weights in their first dense layers, or NULL if none suits. */
 static const struct plan_node *best_part(struct plan *p)
 {
     uint64_t *weights = plan_scratch(p, p->n_nodes, sizeof *weights);
@@ -98,9 +100,9 @@ static int compare_sizes(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Lays out the features of the first layer's input x. They get the order of the configuration, in which numbers that
- * are neighbours in a batch are copied together. If other nodes read the same list of features too, it keeps its own
- * order. */
+/* Lays out the features in the first layer's input x. They are sorted into the order of the configuration, in which
+ * numeric features that are adjacent in a batch can be copied together. If other nodes also read this list of
+ * features, it keeps its own order. */
 static void place_x(struct plan *p, const struct plan_node *part)
 {
     struct model *m = p->m;

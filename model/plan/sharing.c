@@ -1,7 +1,7 @@
-/* Finds which task each node works for, and where the gradients of several tasks meet (model/train/surgery.h). Tasks
- * meet at a computed value that nodes of several tasks read. Fused first layers and mixtures of experts balance the
- * tasks' gradients in the usual cases, without a copy. All other cases get a *fork*, a node that copies the value
- * for each task. */
+/* Finds which task each node works for, and where the gradients of several tasks meet: at a computed value that
+ * nodes of several tasks read. Gradient surgery (model/train/surgery.h) needs each task's gradient there apart.
+ * Fused first layers and mixtures of experts, the usual readers, provide that without a copy. All other cases get a
+ * *fork*, a node that copies the value for each task. */
 #include "model/blocks/graph.h"
 #include "model/plan/compile.h"
 #include "model/train/surgery.h"
@@ -47,7 +47,7 @@ bool sharing_couples_tasks(const struct graph *g)
 struct readers {
     size_t *reads; /* [K] reads by each task */
     size_t n, n_tasks;
-    size_t n_stacks, n_mixes; /* reading stacks of dense layers, and reading mixtures in the same level as the first */
+    size_t n_stacks, n_mixes; /* the readers that are stacks of dense layers; those that are mixtures in one level */
     size_t mix_level;
     bool is_shared; /* some reader works for several tasks */
 };
@@ -70,7 +70,8 @@ static void find_readers(const struct plan *p, struct plan_piece piece, struct r
 }
 
 /* Whether a value with these readers must be copied for each task (a fork), so that the tasks' gradients can be
- * balanced. That belongs where the tasks part. If a shared node reads the value too, they part later. */
+ * balanced. Balancing belongs where the tasks' paths separate. If a node that several tasks share reads the value
+ * too, they separate later, so there is no fork here. */
 static bool needs_fork(const struct readers *r)
 {
     bool one_stack_each = r->n_stacks == r->n && r->n_tasks == r->n;

@@ -85,7 +85,8 @@ struct plan_value plan_joined(struct plan *p, const struct block_list *list)
     if (values == NULL) return (struct plan_value){0};
     for (size_t i = 0; i < list->n; i++) values[i] = plan_of(p, list->v[i]);
     struct plan_value v = plan_concat(p, values, list->n);
-    /* In a block's joined input, the graph has already renamed the fields whose names occur twice. */
+    /* If the list is the block's own concatenated input, take the fields' names from block->in, where the graph has
+     * already made duplicate names distinct. */
     bool is_own_input = list == &p->block->of && (p->block->kind->flags & BLOCK_JOINS) && list->n > 1;
     return is_own_input ? with_fields(p, v, &p->block->in) : v;
 }
@@ -133,7 +134,7 @@ struct plan_value plan_concat(struct plan *p, const struct plan_value *values, s
     return b.v;
 }
 
-/* Those of the columns [at, at + width) that lie in `kept`, counted from `at`. */
+/* Returns the intersection of the columns [at, at + width) with `kept`, relative to `at`. */
 static struct range overlap(size_t at, size_t width, struct range kept)
 {
     size_t first = kept.first > at ? kept.first : at, end = smaller(at + width, kept.end);

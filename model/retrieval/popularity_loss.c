@@ -10,7 +10,7 @@ struct popularity_loss popularity_loss_of(const struct side *side, const struct 
 {
     struct popularity_loss l = {.side = side, .pool = pool};
     for (size_t j = 0; j < pool->items.n_rows; j++) l.n_items += (double)pool->stands_for[j];
-    /* This factor keeps the loss's curvature at about 1 or less, so plain SGD is stable too. */
+    /* Scale the gradients so that the loss's second derivative is about 1 or less. Plain SGD is then stable too. */
     l.factor = share / (l.n_items * SQUARED_LENGTH);
     return l;
 }
@@ -33,8 +33,9 @@ static double error_of(const struct popularity_loss *l, const struct level_chunk
     return (double)*net_row(net, items->act, net->retrieval->popularity, draw) - (double)l->pool->log_count[draw];
 }
 
-/* Computes the gradients of the predicted popularities. The mean error is subtracted in place of learning an
- * intercept, so the scores do not rise as the log and its counts grow. */
+/* Computes the gradients of the predicted log popularities. The items' mean error is subtracted from each error, in
+ * place of learning an intercept. Otherwise all scores would rise as the training log, and with it every item's
+ * count, grows. */
 void popularity_loss_backward(const struct popularity_loss *l, struct level_chunk *items, struct range own)
 {
     const struct net *net = &l->side->m.net;

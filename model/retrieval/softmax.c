@@ -216,7 +216,8 @@ static struct level_chunk *chunk_of(const struct softmax *s, size_t thread, stru
     return t->view;
 }
 
-/* Computes t->offset, which is added to the scores, for the chunk's negatives. They begin at `first`. */
+/* Computes t->offset for the negatives in the chunk, which begin at negative `first`. An offset is added to the
+ * item's scores, and is its bias minus its log sampling probability (the logQ correction). */
 static void take_offsets(const struct softmax *s, const struct task *t, size_t first, const struct level_chunk *c)
 {
     for (size_t i = 0; i < c->n; i++) {
@@ -298,9 +299,9 @@ static void compute_scores(const struct softmax *s, const struct task *t, size_t
     multiply(s, true, scores);
 }
 
-/* Computes the gradients of a chunk's user vectors, from those of the scores P and the negatives' vectors V: dU = P
- * V. The product gives the positive rows one after the other. They then move to their own rows of the chunk, from
- * the last one on. */
+/* Computes the gradients of a chunk's user vectors, dU = P V, from the scores' gradients P and the negatives'
+ * vectors V. Only positive examples take part, so the product gives their gradients without gaps. Each is then moved
+ * to its example's row in the chunk, the last one first so that none is overwritten. Other examples get zeros. */
 static void compute_user_gradients(const struct softmax *s, const struct task *t, size_t first, struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
@@ -349,7 +350,8 @@ void softmax_losses(const struct softmax *s, size_t first, const double *scale, 
 
 /* ---- the negatives, backward ---- */
 
-/* Returns a copy of `sums` that writes the gradients to `grad`, and sums all rows in one round. */
+/* Returns a copy of the thread's summing state (sums.h) that writes its gradients to `grad`, and starts them from
+ * zero. */
 static struct sums sums_into(const struct sums *sums, float *grad)
 {
     struct sums own = *sums;
@@ -390,7 +392,7 @@ void softmax_weight_sums(const struct softmax *s, struct sums *sums)
 {
     const struct net *net = &s->side->m.net;
     struct sums own = sums_into(sums, s->grad);
-    own.resume = learns_popularity(s); /* `grad` already has the gradient of the popularity penalty */
+    own.resume = learns_popularity(s); /* add to `grad`, which has the popularity penalty's gradient */
     for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], s->params, s->items, &own);
     sums->share = own.share;
 }

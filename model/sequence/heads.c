@@ -39,7 +39,7 @@ VECTOR_CLONES static void transpose(size_t rows, size_t n, const float *from, si
 /* Queries that are computed together. The matrices here have a column for each query, and then zeros up to `ld`. */
 struct group {
     size_t first, n, ld;
-    size_t first_key, n_keys; /* the keys that any of the queries sees */
+    size_t first_key, n_keys; /* the range of keys that these queries attend to; not all keys if causal */
     size_t dim;               /* the columns of a head */
     float scale;
     float *q, *dq, *result; /* [width, ld]; q is scaled, and result may hold its gradient */
@@ -89,7 +89,8 @@ static struct group begin_group(const struct heads *h, size_t first)
 
 /* ---- the three products of the head whose columns begin at `col` ---- */
 
-/* out[key, query] = rows[key, :] . columns[:, query] */
+/* Computes one head's dot products of all keys with all queries: out[key, query] = rows[key, :] . columns[:, query].
+ * The head's columns begin at `col`. */
 static void dots(const struct heads *h, const struct group *g, size_t col, const float *rows, const float *columns,
                  float *out)
 {

@@ -32,7 +32,8 @@ struct heads_grads {
     float *q, *k, *v;
 };
 
-/* Overwrites the gradients of q, k and v. It computes the attention weights again. */
+/* The backward pass of the attention: overwrites the gradients of q, k and v in d. It recomputes the attention
+ * weights. */
 void heads_backward(const struct heads *h, const struct heads_grads *d);
 
 #endif

@@ -41,7 +41,8 @@ struct sequence_value {
     struct sequence is;
 };
 
-/* The value of an input that sequence_shape_of() has accepted with a max_len of 0. */
+/* Returns a block's input as a sequence, at its full length. sequence_shape_of() must have accepted that input,
+ * called with max_len 0. */
 struct sequence_value sequence_value_of(struct plan *p, const struct block *input);
 
 /* Whether nothing but the newest item of a block's sequence is read, so that its value may have a
@@ -57,12 +58,12 @@ struct items {
 };
 
 struct items sequence_items(struct sequence s, struct op_rows x, size_t row);
-/* Gives a row of an op's result n items, which the caller fills. */
+/* Sets the length of one example's sequence in an op's result y to n, and returns its items for the caller to fill. */
 struct items sequence_set_length(struct sequence s, struct op_rows y, size_t row, size_t n);
 /* Passes d[length, width], the gradients of one row's items, back to the sequence x that an op reads. */
 void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row, const float *d);
-/* Sets the gradients of one row's items to 0 from item `first` on, in the sequence x that an op reads. It does
- * nothing if another reader of x has written them already. */
+/* Sets to 0 the gradients of one example's items from item `first` on, in the sequence x that an op reads. It does
+ * nothing if the op must add to x's gradient, because another reader of x has written it already. */
 void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row, size_t first);
 
 /* ---- for traces ---- */

@@ -1,8 +1,8 @@
 /* A transformer layer (transformer.h).
  *
- * One example at a time goes through the whole layer, in scratch that stays in the cache. Forward
- * keeps only the result of the heads, and backward computes the other activations again: they are
- * a dozen times as large as the sequence. */
+ * One example at a time goes through the whole layer, in scratch that stays in the cache. The forward pass keeps
+ * only the attention heads' result. The backward pass recomputes the other activations, because storing them would
+ * take a dozen times the memory of the sequence. */
 #include "model/sequence/transformer.h"
 
 #include <string.h>
@@ -35,7 +35,7 @@ struct example {
     const struct layer *l;
     size_t row, n, m, width;
     const float *x;  /* [n, width] the layer's input */
-    float *attended; /* [m, width] the result of the heads */
+    float *attended; /* [m, width] the concatenated outputs of the attention heads */
     float *grads;    /* the parameters' gradients, summed over the example's block of rows */
 
     float *normed[N_SUBLAYERS]; /* [n, width] a sublayer's input, if the norm comes before it */
@@ -190,7 +190,8 @@ static void close_residual(const struct example *e, enum sublayer s, const float
     if (!norm_is_before(e)) normalise(e, s, e->m, y);
 }
 
-/* Turns dy into the gradient of the residual sum, and returns that of the sublayer's output. */
+/* The backward pass of close_residual(). It takes dy back through the layer norm, if that follows the residual sum.
+ * Returns the gradient of the sublayer's output, which is dy after the backward pass of dropout. */
 static const float *close_residual_backward(const struct example *e, enum sublayer s, float *dy)
 {
     if (!norm_is_before(e)) normalise_backward(e, s, e->m, dy);

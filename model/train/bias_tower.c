@@ -29,13 +29,14 @@ void bias_tower_forward(const struct model *m, const float *params, const struct
                            dt = column_of(net, c->grad, net->bias.heads[k]);
         for (size_t r = 0; r < c->n; r++) {
             z.v[r * z.ld] += t.v[r * t.ld];
-            dt.v[r * dt.ld] = g.v[r * g.ld]; /* dt keeps this value for the backward pass */
+            dt.v[r * dt.ld] = g.v[r * g.ld]; /* saves the loss's slope at z for the backward pass */
         }
     }
 }
 
-/* Computes in dt[n] the gradient of the tower's output t for a block of rows. At first dt holds the loss's slope at
- * the plain logit z, and g its slope at z + t. */
+/* Computes in dt[n] the gradient of the bias tower's output t, for a block of examples. On entry dt holds the loss's
+ * slope at the logit z without the tower, and g its slope at z + t. Each example gets its own g, plus the other
+ * examples' mean of g - dt, which keeps z calibrated (bias_tower.h). */
 static void block_gradient(size_t n, struct head_column g, struct head_column dt)
 {
     float change[NET_BLOCK], sum = 0;
@@ -57,5 +58,5 @@ void bias_tower_backward(const struct model *m, const float *params, struct leve
 
 void bias_tower_sums(const struct model *m, const struct level_chunk *round, struct sums *s)
 {
-    level_sums(&m->net, &m->net.levels[m->net.n_levels], NULL /* only ops read them */, round, s);
+    level_sums(&m->net, &m->net.levels[m->net.n_levels], NULL /* params: only ops read them */, round, s);
 }

@@ -23,7 +23,8 @@ bool list_loss_is_used(const struct model *m)
     return false;
 }
 
-/* Returns whether the targets differ, so that the list says something about order. */
+/* Fills in the list's targets and weights from the batch. Returns false if all targets are equal, since the list
+ * then has no order to learn. */
 static bool read_targets(const struct list_loss_lane *lane, const struct list *list)
 {
     const struct batch *b = lane->b;
@@ -106,8 +107,9 @@ static void add_list(const struct list_loss_lane *lane, size_t first, size_t n)
         exponentiate(lane, &list);
         differentiate(lane, &list);
         add_to_head(lane, &list, m->net.heads[k]);
-        /* The bias tower learns from the difference of the loss's slopes with and without its output, which is about
-         * calibration alone (bias_tower.h). Adding this gradient to both slopes keeps it out of that difference. */
+        /* Add the listwise gradient to the slope that the bias tower has saved, too. The tower keeps the model
+         * calibrated by the difference between the loss's slopes with and without its output (bias_tower.h). A
+         * gradient that is in both slopes does not disturb that difference. */
         if (m->net.bias.heads != NULL) add_to_head(lane, &list, m->net.bias.heads[k]);
     }
 }

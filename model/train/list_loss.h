@@ -19,14 +19,14 @@
 
 bool list_loss_is_used(const struct model *m);
 
-/* A lane between its forward and its backward pass. */
+/* The inputs of the listwise loss: one lane's state after its forward pass and before its backward pass. */
 struct list_loss_lane {
     const struct model *m;
     const struct batch *b;
     /* The activations of all rows of the lane. They hold the logits, with the bias tower's output added, and the
      * logits' gradients from the tasks' own losses. */
     const struct level_chunk *rows;
-    const double *scale, *factor; /* [K] as for chunk_losses() */
+    const double *scale, *factor; /* [K] both multiply each task's gradients, as in chunk_losses() */
     float *scratch;               /* [LIST_LOSS_SCRATCH * B], which all threads share */
 };
 enum { LIST_LOSS_SCRATCH = 3 };

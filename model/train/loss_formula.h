@@ -26,9 +26,9 @@ struct loss_formula {
 /* Copies a formula into the arena, in which a failure shows. NULL stays NULL. */
 const struct loss_formula *loss_formula_copy(struct arena *a, const struct loss_formula *f);
 
-/* Returns the loss of a row with logit z, and its derivative in *dz. `kind` gives the link from z to the prediction.
- * The label is in the user's unit, or for a completion the share of the duration. Outside a function's domain the
- * result is not finite. */
+/* Returns the loss of a row with logit z, and its derivative in *dz. `kind` selects the link function from z to the
+ * prediction. The label is in the user's unit; for a completion task it is the watched fraction of the duration. The
+ * result is not finite if the formula leaves a function's domain, as with the log of a negative number. */
 double loss_formula_value(const struct loss_formula *f, enum loss_kind kind, double z, double label, double *dz);
 
 #endif

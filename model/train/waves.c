@@ -34,7 +34,8 @@ struct waves waves_choose(const struct model *m, const struct model_caps *caps, 
         const struct waves waves = {n, n_lanes % n};
         const size_t time =
             n_lanes / n * wave_time(n, caps->max_rows, n_threads) + wave_time(waves.rest, caps->max_rows, n_threads);
-        /* In a tie, more lanes at once are better: each then has fewer threads, which share it more evenly. */
+        /* If two choices take equally long, prefer the one without a last, smaller wave, and then the one with more
+         * lanes at once. Each lane then has fewer threads, which divide its work more evenly. */
         if (time > least || (time == least && waves.rest && !best.rest)) continue;
         if (waves_bytes(m, caps, waves, n_threads, 0) + (n - 1) * gradient > most) continue;
         least = time;

@@ -8,7 +8,7 @@
 #include "model/model.h"
 
 struct waves {
-    size_t full; /* the lanes that are computed at the same time, as one wave */
+    size_t full; /* the number of lanes in a full wave, which are computed at the same time */
     size_t rest; /* the lanes of a last, smaller wave, which has its own buffers; 0: none */
 };
 
@@ -16,8 +16,8 @@ struct waves {
  * memory. Each such lane takes buffers and a dense gradient, so a large model gets fewer. */
 struct waves waves_choose(const struct model *m, const struct model_caps *caps, size_t n_lanes, size_t n_threads);
 
-/* Estimates the bytes of the buffers for computing waves.full lanes at once, and for the last waves.rest, as
- * work_bytes() does for one such number. */
+/* Estimates the bytes of a worker's training buffers: one set for computing waves.full lanes at once, and another
+ * for the last waves.rest lanes. Each is estimated by work_bytes(). */
 uint64_t waves_bytes(const struct model *m, const struct model_caps *caps, struct waves waves, size_t n_threads,
                      size_t negatives);
 

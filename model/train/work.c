@@ -19,7 +19,8 @@ enum { THREAD_ROWS = 2 * SUMS_ROUND };
 /* A model with more weights than this does not fit into the second-level cache. It runs more rows through the net at
  * once (a chunk), so that the weights are fetched less often. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
-/* The rows that go through the net at once in a model without weights, which gains nothing from more. */
+/* The examples that go through the net at once (a chunk) in a model without dense weights. Larger chunks only help
+ * to reuse weights. */
 enum { SHORT_CHUNK = 3 * NET_BLOCK };
 
 /* Whether the activations of the whole lane must be kept at once. Gradient surgery compares the gradients of a whole
@@ -59,7 +60,7 @@ static void choose_rows(struct lane_work *w)
     w->chunk_rows = SHORT_CHUNK;
 }
 
-/* Returns the number of rows for which w->round keeps activations. */
+/* Returns the number of examples whose activations are in memory at once, in w->round. */
 static size_t kept_rows(const struct lane_work *w)
 {
     return w->reuses_chunks ? w->group.n * w->chunk_rows : w->round_rows;
@@ -122,8 +123,9 @@ static enum status make_threads(struct lane_work *w, struct error *err)
                                           .group = w->group};
         TRY(surgery_create(&m->net, &spec, &w->surgery, err));
     }
-    /* There is no work stealing with more threads than cores. A running thread would steal all the work of those
-     * that wait for its core, and the times of the phases would not show what each does on a core of its own. */
+    /* Turn work stealing off if there are more threads than cores. A running thread would steal all the work of
+     * those that wait for its core. The measured times of the phases would then not show what each thread would do
+     * on a core of its own. */
     bool steals = w->group.n > 1 && threads_size(w->group.pool) <= allowed_cores();
     steal_init(&w->tiles, w->group.n, steals, &w->arena);
     steal_init(&w->examples, w->group.n, steals, &w->arena);
@@ -209,8 +211,9 @@ static size_t count_groups(size_t threads, size_t lanes)
     return n;
 }
 
-/* Returns group i of the pool's threads. Barriers wait for the whole pool, so the threads that are left over join
- * the first groups. Groups of one thread pass no barriers, and so cannot be mixed with larger ones. */
+/* Divides the pool's threads into n_groups groups, and returns group i. Threads that are left over join the first
+ * groups, because a barrier waits for the whole pool. If the groups have one thread each, the leftovers stay idle
+ * instead: such a group skips the barriers, at which a larger one would wait for it. */
 static struct thread_group group_of(struct threads *pool, size_t i, size_t n_groups)
 {
     const size_t size = threads_size(pool) / n_groups;

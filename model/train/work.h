@@ -14,7 +14,7 @@ struct work_thread {
     _Alignas(64) struct level_chunk *view; /* a view of the rows that the thread works on */
     uint64_t *keys;                        /* [chunk_rows] the rows' random keys for dropout */
     double *factor;                        /* [K] what multiplies a task's gradient */
-    uint32_t *scratch;                     /* for struct sums; NULL in f32 */
+    uint32_t *scratch;                     /* scratch for summing weight gradients in bf16 (sums.h); NULL in f32 */
     float *gemm_scratch;                   /* scratch for matrix products; NULL if they are small */
     bool moderate;                         /* all its gradients of this step pass vec_is_moderate() */
 };
@@ -27,20 +27,20 @@ struct lane_work {
     struct work_thread *thread;              /* [group.n] */
     struct steal tiles, examples, by_id;     /* work stealing for first-layer tiles, examples and distinct ids */
     size_t max_rows, round_rows, chunk_rows; /* most rows of a lane, kept at once, and computed at once */
-    /* `round` has the activations and their gradients for the rows that are computed between two barriers. `lane`
-     * has the gradients of the model's inputs for the whole lane, which overwrite those inputs. It also has the
-     * first layer's output, if projected embedding rows begin its sums. */
+    /* A lane's examples are computed in rounds, with a barrier between two. `round` has the activations and their
+     * gradients for one round. `lane` has what must last for the whole lane: the model's inputs, which their
+     * gradients later overwrite, and the first layer's output if that begins with sums of projected embedding rows. */
     struct level_chunk *round, *lane;
-    /* Whether each thread reuses one small set of activations for all its rows, so that it stays in the cache. That
-     * holds without dense parameters, when nothing reads the activations later. The lane is then computed in one
-     * round. */
+    /* Whether each thread reuses one small set of activations for all its examples, so that it stays in the cache.
+     * That is possible in a model without dense parameters, where no weight gradient needs the activations later.
+     * The lane is then computed in one round. */
     bool reuses_chunks;
     struct weights *weights;
     struct layer1_work *layer1;    /* the memory of layer 1, or NULL */
     struct item_grads *item_grads; /* [net.n_attentions] */
     struct row_grads *row_grads;
     struct surgery_lane *surgery; /* NULL: loss balancing needs no gradient surgery */
-    struct softmax *softmax;      /* of the retrieval task, from model_work_reserve() on */
+    struct softmax *softmax;      /* the retrieval loss's memory; NULL before model_work_reserve() */
     float *list_scratch;          /* scratch for list_loss.h; NULL if no task has that loss */
     double *block_loss;           /* [blocks of a lane, K] */
     float **member_logits;        /* [members] -> [max_rows, K]; NULL without an ensemble */

@@ -1,6 +1,7 @@
-/* Combines the step messages of several workers (combine.h). Threads split the dense gradient by range and every
- * table by buckets; the order of additions depends on neither. A thread learns the size of its share of a table only
- * by merging it. So it merges into a stretch of a staging array, and after a barrier copies that to its place. */
+/* Combines the step messages of several workers (combine.h). Threads split the dense gradient by range, and each
+ * table's keys by hash range; the order of additions depends on neither. A thread knows how many distinct keys it
+ * has only after merging them, so their position in the combined message is unknown at first. It therefore merges
+ * into a staging array, and copies the result into the message after a barrier. */
 #include "ps/rank/combine.h"
 
 #include <assert.h>
@@ -38,8 +39,8 @@ struct combiner {
     struct key_merge merge; /* merges this thread's ranges of the workers' pulled keys */
 };
 
-/* A largest subtree of the summation tree that lies within the combined workers' lanes, with the sum of its
- * gradients. */
+/* The summed gradients of some lanes. Lanes are always summed along one fixed binary tree, and this is a maximal
+ * subtree of it whose lanes all belong to the combined workers. */
 struct subtree {
     struct wire_node node;
     struct join_plan plan;
@@ -48,7 +49,7 @@ struct subtree {
     struct table_sum *sums; /* [n_tables] the memory behind `runs` */
 };
 
-enum { MAX_SUBTREES = 2 * 32 }; /* the tree over the lanes gives at most two on each level */
+enum { MAX_SUBTREES = 2 * 32 }; /* a range of lanes has at most two maximal subtrees on each level */
 
 struct combine {
     struct combine_spec spec;
@@ -57,7 +58,7 @@ struct combine {
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
     struct wire_keys *keys;     /* [n_tables] */
-    struct join_chain *chains;  /* [n_tables] tables with equal keys in the subtree being summed */
+    struct join_chain *chains;  /* [n_tables] which tables have the same keys in the lanes being summed */
     struct combiner *combiners; /* [n_threads] */
     size_t n_threads;
 
@@ -147,7 +148,8 @@ static enum status reserve_sum(struct subtree *s, size_t table, size_t dim, stru
     return ST_OK;
 }
 
-/* Reserves the memory of a table's combined pull: first[], the united keys, as many staged keys, and the indices. */
+/* Reserves the memory for merging the keys that the workers pull from one table. It holds each worker's offset
+ * (first[]), the merged keys, a staging array of the same size, and each pulled key's index among the merged ones. */
 static enum status reserve_pull(struct combine *c, size_t table, struct error *err)
 {
     struct combine_pull *p = &c->pulls[table];
@@ -162,8 +164,8 @@ static enum status reserve_pull(struct combine *c, size_t table, struct error *e
     return ST_OK;
 }
 
-/* Returns the array into which a thread merges its share of the pulled keys. The first thread's keys begin the
- * combined list, so they need no staging array. */
+/* Returns the array into which a thread merges its range of the keys that the workers pull. That is the staging
+ * array, except for thread 0, whose keys begin the combined list and so can be written in place. */
 static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 {
     const struct combine_pull *p = &c->pulls[table];
@@ -175,8 +177,8 @@ static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 
 static const struct range all_buckets = {0, N_BUCKETS};
 
-/* Returns the keys of a table that a thread has merged. `which` is a subtree of lanes for pushed keys, or n_subtrees
- * for the pulled ones. */
+/* Returns the record of the keys that a thread has merged for one table. `which` selects the list: the index of a
+ * subtree of lanes for the keys of its gradients, or n_subtrees for the pulled keys. */
 static struct staged *staged_by(const struct combine *c, size_t thread, size_t table, size_t which)
 {
     return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];
@@ -317,7 +319,7 @@ static enum status plan(struct combine *c, uint32_t *flags, struct error *err)
     return ST_OK;
 }
 
-/* Lets tables that came with one list of keys share one in the combined message, too. */
+/* Makes tables that share one list of keys in the workers' messages share it in the combined message too. */
 static void share_runs(const struct combine *c, const struct subtree *s)
 {
     join_plan_chains(&s->plan, c->spec.n_tables, c->chains);

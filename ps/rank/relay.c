@@ -123,15 +123,15 @@ void relay_destroy(struct relay *r)
 
 /* ---- to the servers ---- */
 
-/* Returns the lanes whose gradients this step's messages carry. If they carry none, returns the lanes of the last
- * step that did. */
+/* Returns the range of lanes whose gradients the workers' messages of this step carry. If they carry no gradients,
+ * it returns the range of the last step that did. */
 static struct range pushed_lanes(const struct relay *r)
 {
     struct range all = {SIZE_MAX, 0};
     for (const struct wire_step *m = r->messages; m < r->messages + r->n_workers; m++)
         for (size_t i = 0; i < m->n_parts; i++) {
             const struct wire_node node = m->parts[i].node;
-            if (node.level > 31) continue; /* combine_steps() refuses such a node */
+            if (node.level > 31) continue; /* invalid; combine_steps() will refuse the message */
             size_t first = (size_t)node.index << node.level;
             size_t end = first + ((size_t)1 << node.level);
             if (first < all.first) all.first = first;
@@ -141,8 +141,8 @@ static struct range pushed_lanes(const struct relay *r)
     return all.first < all.end ? all : r->lanes;
 }
 
-/* Remakes r->combine if its workers now push other lanes. Only workers know the assignment of lanes, which may
- * change at any step. */
+/* Recreates r->combine, which merges the workers' messages, if these now carry the gradients of other lanes. A relay
+ * learns that only from the messages, since the workers may reassign their lanes at any step. */
 static enum status fit_combine(struct relay *r, struct error *err)
 {
     const struct server_spec *s = r->spec.server;

@@ -7,7 +7,7 @@
 #include "ps/server.h"
 
 struct sender {
-    struct threads *threads; /* they share the copying of messages */
+    struct threads *threads; /* the threads that help to copy messages */
     struct transport *net;
     int rank;
     bool is_relay;
@@ -17,7 +17,7 @@ struct sender {
     uint64_t bytes; /* traffic so far, in both directions */
     struct wire_room room;
     uint64_t step;         /* the step of the reply in `pieces` */
-    unsigned char *packed; /* see wire_pack_early() */
+    unsigned char *packed; /* the reply in its send buffer, if wire_pack_early() packs it; else NULL */
     struct wire_pieces pieces;
 };
 
@@ -33,7 +33,8 @@ enum channel sender_answer_channel(const struct sender *s);
 enum status sender_receive(struct sender *s, size_t n_dense, struct wire_step *out, struct error *err) MUST_USE;
 void sender_release(struct sender *s);
 enum status sender_answer(struct sender *s, const struct wire_answer *a, struct error *err) MUST_USE;
-/* These two do sender_answer() in two halves, between which the caller finishes the copies of all its replies. */
+/* sender_answer() in two steps, so that the replies to many ranks can be copied in parallel. sender_pack() adds this
+ * reply's memory copies to `c`. The caller runs all of those, and then calls sender_send(). */
 enum status sender_pack(struct sender *s, const struct wire_answer *a, struct copies *c, struct error *err) MUST_USE;
 enum status sender_send(struct sender *s, struct error *err) MUST_USE;
 

@@ -88,7 +88,8 @@ size_t changes_take(struct table *t, bool all, uint64_t step, uint64_t *out)
     for (size_t i = 0; i < t->n_rows; i++) {
         const struct row *r = block_row(t->blocks, t->stride, i);
         if (filter_keeps(t, r)) out[n++] = r->key;
-        /* A loaded row may have any step. */
+        /* Raise `since` above every row's last step, or that row's next update would go unlisted. A row loaded from
+         * a checkpoint may have a step that is later than the current one. */
         uint64_t last_step = table_usage(t, r).last_step;
         if (c->since <= last_step) c->since = last_step + 1;
     }

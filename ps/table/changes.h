@@ -21,14 +21,15 @@ void changes_add(struct table *t, uint64_t key);
 void changes_add_rows(struct table *t, size_t n, struct row *const *rows);
 void changes_stop(struct table *t);
 
-/* Sets the filter for the next list of changed keys. Rows that have become too old since the last call count as
- * changed; finding them takes a pass over the table. The filter may change in no other way, unless the next
- * changes_take() asks for all keys. */
+/* Sets the filter, such as a maximum age, that leaves rows out of the next list of changed keys. Rows that have
+ * become too old since the last call count as changed; finding them takes a pass over the table. Apart from its age
+ * limit moving on, the filter may change only if the next changes_take() asks for all keys. */
 void changes_set_filter(struct table *t, struct row_filter filter);
 /* Sets those of rows[n] to NULL that the filter leaves out. */
 void changes_filter_rows(const struct table *t, size_t n, struct row **rows);
 
-/* False if the table cannot tell what changed, for example after it was loaded. */
+/* Whether the table has tracked all changed keys since the last changes_take(). It has not after it was loaded, for
+ * example. */
 bool changes_are_known(const struct table *t);
 /* The most keys that changes_take() gives. */
 size_t changes_count(const struct table *t, bool all);

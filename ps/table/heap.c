@@ -23,7 +23,7 @@ enum {
 };
 
 struct heap_block {
-    size_t size;                        /* in bytes with the head; a multiple of LINE */
+    size_t size;                        /* the block's bytes, with this header; a multiple of LINE */
     size_t size_before;                 /* of the block before this one; 0: there is none */
     struct heap_block *next, *previous; /* link the free blocks of a bin; a block in use has its memory here */
 };
@@ -146,8 +146,8 @@ void heap_free(struct heap *h, void *memory)
     if (memory) free_if_chunk(h, merge_free(h, memory));
 }
 
-/* Allocates the memory that the next blocks would get, and frees it again. Writing the blocks' headers touches each
- * of its huge pages. */
+/* Faults in pages ahead of their use, by allocating the memory that the next blocks would get and freeing it again.
+ * Writing the blocks' headers touches each of its huge pages. */
 void heap_reserve(struct heap *h, size_t bytes)
 {
     enum { PIECE = MEM_HUGE_PAGE / 8, MOST_PIECES = 128 };

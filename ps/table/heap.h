@@ -30,7 +30,7 @@ void heap_free(struct heap *h, void *memory);
 /* Faults in the pages for the next blocks of so many bytes, up to 32 MiB, ahead of their use. It does nothing to a
  * heap without huge pages, and stops when memory is short. */
 void heap_reserve(struct heap *h, size_t bytes);
-/* Frees the reserve of a heap that has no block in use. */
+/* Frees the memory that heap_reserve() has left in a heap. All of its blocks must have been freed. */
 void heap_close(struct heap *h);
 /* Gives the whole pages within these bytes of a block back to the system. They stay part of the
  * block, but lose their contents. */

@@ -17,11 +17,12 @@ struct removal {
 struct removals { /* a zeroed struct tracks nothing */
     struct removal *v;
     size_t n, capacity;
-    uint64_t first_mark, last_mark; /* steps of the first and the newest snapshot */
+    uint64_t first_mark, last_mark; /* the steps of the first and of the latest call of removals_mark() */
     bool tracking;
 };
 
-/* Records a snapshot that later ones may build on. The first call starts the tracking. */
+/* Records that a checkpoint was taken at this step, on which incremental ones may build. The first call starts the
+ * tracking of removed keys. */
 void removals_mark(struct removals *r, uint64_t step);
 void removals_close(struct removals *r);
 enum status removals_add(struct removals *r, uint64_t key, struct error *err) MUST_USE;

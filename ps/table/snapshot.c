@@ -17,7 +17,7 @@
 enum {
     COPIES_PER_BLOCK = 1024,
     BATCH = 64,         /* free slots for row copies that are exchanged under one lock */
-    PREFETCH_AHEAD = 8, /* the prefetch distance, in rows */
+    PREFETCH_AHEAD = 8, /* how many rows ahead of the one being saved are prefetched */
     SCAN_AHEAD = 64     /* the prefetch distance in rows, where only their keys are read */
 };
 
@@ -32,7 +32,7 @@ enum row_state { UNTOUCHED, BUSY, DONE, COPIED };
 struct keyed_row {
     uint64_t key;
     uint32_t number;
-    uint32_t copy; /* the index + 1 of the row's copy, once the saving thread has taken that from its bucket's list */
+    uint32_t copy; /* 1 + the index of the row's copy-on-write copy, once take_copies() has found it; else 0 */
 };
 
 struct snapshot {
@@ -48,20 +48,21 @@ struct snapshot {
 
     unsigned char **copies;   /* blocks of COPIES_PER_BLOCK rows */
     size_t n_copies;          /* the number of blocks in `copies` */
-    uint32_t free;            /* free list: first index + 1, linked through the keys */
+    uint32_t free;            /* 1 + the first free slot for a copy; each free slot's key links to the next */
     bool done;                /* all rows are read */
     uint32_t reserved[BATCH]; /* free slots for row copies, held by the updating thread */
     size_t n_reserved;
-    /* For each bucket, the head of the linked list of its rows' copies: the newest copy's index + 1. In place of its
-     * key, a copy holds the link to the next one, and the number of its row in the upper half. */
+    /* For each bucket (hash range of keys), a linked list of the copy-on-write copies of its rows. An entry is 1 +
+     * the index of the newest copy. A copy's key field is reused: its lower half links to the next copy, and its
+     * upper half has the number of the original row. */
     _Atomic uint32_t copied[N_BUCKETS];
     _Atomic size_t finished; /* the saving thread needs no row of the buckets before this one */
 
     bool listed;
     uint32_t *by_bucket; /* the numbers of the rows to save, sorted by bucket */
     size_t start[N_BUCKETS + 1], bucket, until;
-    size_t n_taken;           /* rows of by_bucket in the buckets whose reading has begun */
-    bool is_ahead;            /* the saving thread has skipped rows before this bucket */
+    size_t n_taken;           /* the number of rows in all buckets whose saving has begun */
+    bool is_ahead;            /* earlier buckets have unsaved rows, so `finished` must not advance */
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
     struct row *row;      /* the row that is being handed to put() */
@@ -120,7 +121,8 @@ static struct row *copy_at(const struct snapshot *s, uint32_t number)
 
 static size_t max_copies(const struct snapshot *s)
 {
-    /* The result counts blocks. A row is copied at most once. */
+    /* The result is in blocks of COPIES_PER_BLOCK. It allows one copy of each row, which is the most that a row
+     * gets, and some spare slots. */
     return (s->n + (size_t)2 * BATCH) / COPIES_PER_BLOCK + 2;
 }
 
@@ -242,7 +244,8 @@ static void preserve_row(struct snapshot *s, const struct row *r, uint32_t numbe
 {
     while (settled_state(s, number) == UNTOUCHED) {
         if (table_usage(s->table, r).last_step < s->since) {
-            /* The row is not in the snapshot, even after this change. */
+            /* The row has not changed since the base of this incremental snapshot, so it needs no copy. Mark it
+             * DONE, or the coming update would make it look like a part of the snapshot. */
             if (claim(s, number, DONE)) return;
         } else if (!s->n_reserved && !reserve_copies(s)) {
             return;
@@ -330,7 +333,7 @@ static bool read_row(struct snapshot *s)
         return true;
     }
     if (settled_state(s, row->number) == DONE) {
-        assert(s->since); /* each row is read once */
+        assert(s->since); /* only an incremental snapshot skips rows, and none is read twice */
         return false;
     }
     if (!row->copy) take_copies(s);
@@ -368,9 +371,9 @@ static enum status list_changed(const struct snapshot *s, uint32_t **out, size_t
     return ST_OK;
 }
 
-/* Fills by_bucket[] and start[], and returns the rows of the largest bucket. Reading keys without
- * the tag is safe, because rows do not move during a snapshot. Each key costs a cache miss, so its
- * bucket is noted in buckets[n]. */
+/* Sorts the rows by bucket (hash range of keys) into by_bucket[] and start[], and returns the number of rows in the
+ * largest bucket. It reads their keys without claiming the rows, which is safe because rows do not move during a
+ * snapshot. Reading a key costs a cache miss, so each row's bucket is computed once and kept in buckets[n]. */
 static size_t list_by_bucket(struct snapshot *s, const uint32_t *list, size_t n, uint16_t *buckets)
 {
     size_t next[N_BUCKETS], peak = 0;

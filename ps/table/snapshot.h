@@ -44,9 +44,9 @@ size_t snapshot_table_rows(const struct snapshot *s);
 /* The removed keys in (bucket, key) order, borrowed until snapshot_end(). */
 const uint64_t *snapshot_removed(const struct snapshot *s, size_t *n);
 
-/* Restricts snapshot_read() to these buckets (hash ranges of keys), which have at most *most rows. Ranges may come
- * in any order, but a range that is begun must be read to its end, and only once. Only one thread at a time may read
- * the snapshot, but several may take turns. */
+/* Restricts snapshot_read() to these buckets (hash ranges of keys), and sets *most to an upper bound on their rows.
+ * Ranges may be selected in any order, but one that is begun must be read to its end, and only once. Only one thread
+ * at a time may read the snapshot, but several may take turns. */
 enum status snapshot_select(struct snapshot *s, struct range buckets, size_t *most, struct error *err) MUST_USE;
 /* Takes a row of the snapshot, and must copy what it needs. It may call table_read() on
  * the row, but not table_usage(). */

@@ -40,11 +40,11 @@ struct table {
     struct index_part *parts; /* the hash index: one part for all buckets, or one for each */
     size_t n_parts;
     struct range buckets;
-    uint64_t moves;            /* see table_moves() */
+    uint64_t moves;            /* changes whenever pointers to rows become invalid (table_moves()) */
     struct snapshot *snapshot; /* the snapshot that is being saved, or NULL */
     bool bf16;
     bool limited; /* the table is limited by max_rows or by a budget of bytes */
-    bool over;    /* a bucket may have more than its share of max_rows */
+    bool over;    /* eviction is due: some bucket may exceed its part of max_rows */
     float initial_state;
     uint64_t max_rows;
     size_t n_rows, most_rows; /* the current number and its peak */

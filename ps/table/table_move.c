@@ -10,7 +10,7 @@
 enum status table_widen(struct table *t, struct range buckets, struct error *err)
 {
     assert(!t->snapshot);
-    changes_stop(t); /* a row that moves away is not a removed row */
+    changes_stop(t); /* stop tracking, or rows that move away would be published as removed */
     if (buckets.first > t->buckets.first) buckets.first = t->buckets.first;
     if (buckets.end < t->buckets.end) buckets.end = t->buckets.end;
     if (t->n_parts == t->buckets.end - t->buckets.first) TRY(table_add_parts(t, buckets, err));

@@ -8,9 +8,10 @@
 #include "data/feature/schema.h"
 #include "data/raw/join/raw_join.h"
 
-/* Reads a side table like raw_join_create(), but gives each null cell a text that counts as missing. `missing` and
- * `stand_ins` of the spec are not used. is_plain[spec.n] marks the columns that something reads with the side
- * table's own `missing` setting, and not with a feature's. NULL marks all. */
+/* Reads a side table like raw_join_create(), but replaces each null cell by a text that all its readers take for
+ * missing. The spec's own `missing` and `stand_ins` are ignored. A column is read with a feature's `missing`
+ * setting, with the side table's, or both; is_plain[spec.n] marks those for which the side table's is used. NULL
+ * marks all. */
 enum status bundle_cells_read(const struct schema *schema, struct raw_join_spec spec, const bool *is_plain,
                               struct bad_rows *bad, struct raw_join **out, struct error *err) MUST_USE;
 

@@ -19,7 +19,7 @@ struct dense_arrays {
 struct side_contents {
     size_t join;
     const struct side_table *table; /* the side table's rows, or NULL */
-    const void *lists;              /* statistics of lists, or NULL */
+    const void *lists;              /* its stored list statistics (stored_stats.h), or NULL */
     size_t lists_bytes;
 };
 
@@ -39,7 +39,7 @@ struct catalogue_contents {
 
 struct contents {
     const char *head; /* members of the header as JSON, without braces */
-    bool shares;      /* the file is shared by published versions, or needs other files */
+    bool shares;      /* it is not self-contained: a part that versions share, or it needs other files */
     struct dense_arrays dense;
     const struct side_contents *sides; /* [n_sides] */
     size_t n_sides;

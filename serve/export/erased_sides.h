@@ -12,7 +12,7 @@ struct erased_side {
     const struct erased_ids *ids;
     const struct values_cfg *values;
     const struct join_cfg *cfg;
-    const struct side_table *files; /* the side table from raw_join_table(); only a key of several columns needs it */
+    const struct side_table *files; /* the table as read from its files; needed only for keys of several columns */
 };
 /* Returns NaN if this key of a side table has no erased id, and else the time up to which its rows are left out. It
  * is a side_key_leaves (side_layers.h) whose argument is a struct erased_side. */

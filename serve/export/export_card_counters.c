@@ -84,8 +84,8 @@ static void put_table(struct buffer *b, const struct export *e, const struct mtp
     }
 }
 
-/* Lists the columns that the counters read in the ways that the bits of `roles` select, without those that the
- * bundle provides. */
+/* Writes into the model card the names of the columns that counters read, except those that the bundle's side tables
+ * provide. `roles` (enum counter_role) selects which uses count: in `of`, in `time`, or for the event. */
 static void put_columns(struct buffer *b, const struct export *e, unsigned roles)
 {
     const struct export_counters *c = &e->counters;

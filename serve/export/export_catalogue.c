@@ -84,8 +84,8 @@ static void choose_columns(struct export *e, const struct catalogue *from, size_
     }
 }
 
-/* Copies the hashes of erased items into the bundle if it takes its items from a side table, which may still list
- * them. */
+/* Copies the hashes of the items that `mtps forget` has erased into the bundle, if its catalogue comes from a side
+ * table. That table may still list them, and they must not be recommended. */
 static void copy_erased(struct export *e, const struct catalogue *from)
 {
     struct catalogue_contents *c = &e->catalogue;
@@ -124,8 +124,9 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     return mem_error(err, "the catalogue", c->bytes.n);
 }
 
-/* Whether the bundle's catalogue also gets this set of rows that were not learnt, such as validation or test rows
- * (catalogue_rest()). The set cannot be divided, so one with a row after --counters-before is left out whole. */
+/* Whether the bundle's catalogue also gets the items of a set of rows that were not trained on, such as validation
+ * or test rows (catalogue_rest()). Such a set is stored only as totals, and cannot be cut at a time. So it is left
+ * out whole if it has a row after --counters-before. */
 static bool takes_rest(const struct export *e, const struct catalogue *from, enum rest_kind kind)
 {
     const struct catalogue *rest = catalogue_rest(from, kind);
