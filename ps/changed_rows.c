@@ -1,11 +1,12 @@
 /* Lists the embedding rows of a version to publish (worker/publish). The leader sends these
  * requests between steps, and is done with a list before the next step:
  *
- *   WIRE_LIST_CHANGES  {all, min_count, max_age, whether each table is spared}
+ *   WIRE_LIST_CHANGES  {all, min_count, max_age, whether each table is exempt from these two limits}
  *                      -> {known, number of keys of each table};
  *                      lists the keys changed since the last such request, or all keys, in
- *                      the order of their mixed hash. With known 0, only all keys can be
- *                      listed. A row that the filter leaves out counts as removed.
+ *                      the order of their mixed hash. `known` is 0 if the changes were not tracked,
+ *                      so that only all keys can be listed. A row that min_count or max_age leaves
+ *                      out counts as removed.
  *   WIRE_CHANGED_ROWS  {table, first, n} -> {keys, a byte for each that is 1 if its row
  *                      was removed, weights}; a table's list ends with its last row.
  *   WIRE_VERSION_FILES hands the lists to spec.version_files, which compares their rows with

@@ -4,8 +4,8 @@
  *   WIRE_DENSE_GET  {first, end, enum dense_wanted} -> {struct wire_dense}
  *   WIRE_DENSE_PUT  {first, end, struct wire_dense} -> {}
  *
- * Pieces come in order, and the last one of a put sets the counters. A put without optimiser state
- * also restarts the running mean. */
+ * Pieces come in order, and the last one of a put sets the server's step and its count of updates. A put
+ * without optimiser state also restarts the running mean of the weights (mean.c). */
 #include "common/math/tiny.h"
 #include "common/net/transfer.h"
 #include "ps/server_impl.h"

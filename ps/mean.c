@@ -1,8 +1,8 @@
-/* The running mean of a server's dense weights (common/math/running_mean.h). Steps never read it.
+/* The running mean of a server's dense weights (common/math/running_mean.h). Training never reads it.
  *
  * Each weight has its own count of updates. A *span* is a stretch within a block whose weights share
- * their count, their rate and their optimiser. A step counts only at the first weight of each span,
- * which halves its cost.
+ * their count, their rate and their optimiser. A step increments only the count of each span's first
+ * weight, which halves the cost of updating the mean.
  *
  *   WIRE_MEAN_GET    {first, end} -> {mean, counts}
  *   WIRE_MEAN_PUT    {first, end, mean, counts} -> {}

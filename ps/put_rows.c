@@ -4,7 +4,7 @@
  *                  zero remove a row.
  *                  {table, n, keys, 0} -> {rows removed}; removes the rows of all other keys.
  *
- * A row that is set counts as pushed in the coming step, so incremental checkpoints and
+ * A row that is set counts as updated in the coming step, so incremental checkpoints and
  * published versions find it. */
 #include <stdlib.h>
 #include <string.h>

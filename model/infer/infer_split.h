@@ -1,15 +1,16 @@
 /* Scores rows that have inputs in common, such as the candidates of one user.
  *
- * Each input has a role. What the inputs of one role contribute to a row is a vector, its
- * *partial*, which is computed once and used for any number of rows. It holds, for each member:
+ * Each input has a *role*: it belongs to the user, the item or the pair. What the user's or the item's inputs
+ * contribute to a row is a vector, their *partial*, which is computed once and used for any number of rows. It
+ * holds, for each member of an ensemble:
  *
  *   - their terms of layer 1's sums, if layer 1 has inputs of other roles, too;
  *   - the values that depend on them alone, where a node with other inputs reads them: features, or
  *     the results of any nodes, such as a tower or self-attention over a history;
- *   - their terms of the logits, if some are direct inputs.
+ *   - their terms of the logits, if some are added straight to those, as in a linear model.
  *
- * The layout and the bits of an item's partial are the same in all splits that give the same inputs
- * the item's role, so one cache serves them all.
+ * The layout and the bits of an item's partial are the same in all plans (struct infer_split) that assign
+ * the same inputs to the item, so one cache serves them all.
  *
  * A row's bits depend on the row, the parameters and the roles alone. Its sums have another
  * order than those of infer_forward(), so logits agree within 1e-6 of their size. */

@@ -1,10 +1,11 @@
-/* A server that sends for the workers of its host (common/net/topology.h says where).
+/* A relay is a server that merges the step messages of its host's workers, and forwards them to all servers
+ * (common/net/topology.h says which servers do).
  *
  *   worker 0 --+  whole messages,              one message a server    +-- server 0
  *   worker 1 --+------------------ relay ------------------------------+-- server 1
  *   worker 2 --+  in shared memory          itself among them          +-- server 2
  *
- * So the dense part crosses the network once a host instead of once a worker, both ways.
+ * So the dense part crosses the network once per host instead of once per worker, both ways.
  * To its workers the relay is the only server, to the servers it is a worker. It is part of
  * the server's loop and never waits for a message, so no worker waits for another. */
 #ifndef MTPS_PS_RANK_RELAY_H

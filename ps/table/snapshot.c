@@ -21,12 +21,12 @@ enum {
     SCAN_AHEAD = 64     /* the prefetch distance in rows, where only their keys are read */
 };
 
-/* A row's tag:
+/* The values of a row's atomic tag, by which the thread that updates the table and the one that saves it agree:
  *
  *   UNTOUCHED  neither thread has come to the row
  *   BUSY       one of the threads is copying the row
- *   DONE       the row has been read, or is not part of the snapshot
- *   COPIED     the owner has saved its values in a copy, which is on its bucket's list */
+ *   DONE       the row has been saved, or is not part of the snapshot
+ *   COPIED     the updating thread has kept its old values in a copy, which is on its bucket's list */
 enum row_state { UNTOUCHED, BUSY, DONE, COPIED };
 
 struct keyed_row {

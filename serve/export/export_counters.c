@@ -47,7 +47,7 @@ static int owner_in_training(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (!strcmp(e->columns.names[i], name)) return e->columns.owner[i];
-    return COLUMN_OF_COUNTER; /* the counter of seen items, in a job that an earlier release has begun */
+    return COLUMN_OF_COUNTER; /* unlisted: the counter of seen items, in a job begun by an earlier release */
 }
 
 /* Whether the filter of a request to recommend may read this counter, even if the model does not. That holds for a
@@ -59,8 +59,9 @@ static bool filters_may_read(const struct export *e, const struct counter_cfg *c
     return c->of.n > 0 && owner_in_training(e, c->name) == COLUMN_OF_COUNTER;
 }
 
-/* Chooses the counters whose states the bundle gets. If the files had a counter's column, training has read that,
- * and mtps cannot vouch that it would compute the same values. */
+/* Chooses the counters whose states the bundle gets: those that scoring or a request's filter may read. A counter is
+ * left out if the training files had a column of its name. Training has then read that column, and mtps cannot be
+ * sure that it would compute the same values. */
 static void choose_counters(struct export *e)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -71,7 +72,7 @@ static void choose_counters(struct export *e)
         if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
             c->which[c->n] = i;
             c->v[c->n++] = &data->counters[i];
-        } else if (!e->spec->recounts_early_rows) { /* no warning if the user has asked for the counter's states */
+        } else if (!e->spec->recounts_early_rows) { /* a default export does not warn; --with-counters does */
             warn(e, "the training files had a column ", name,
                  ", so the counter of that name has no states, and requests must send it");
         }
@@ -130,8 +131,8 @@ void export_close_counters(struct export *e)
     mem_free(e->counters.v);
 }
 
-/* Whether a number that is sent for the counter could mean something else in a file: with a decimal comma, or if
- * `missing` may list 0. */
+/* Whether the counter's computed value could be misread if it were parsed like a column of a file. That happens if
+ * data.decimal is a comma, or if a marker in `missing` may stand for 0. */
 static bool differs_from_column(const struct export *e, const char *counter)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -145,8 +146,8 @@ static bool differs_from_column(const struct export *e, const char *counter)
     return differs;
 }
 
-/* Names in the bundle's header the counters that training has computed itself, and whose values a file's column
- * would spell or read differently (differs_from_column()). Counters that the files had as a column are left out. */
+/* Lists in the bundle's header the counters that training has computed itself, and whose values must therefore not
+ * be parsed like a file's column. Only those for which it matters are listed (differs_from_column()). */
 static void put_computed(const struct export *e, struct header_members *h)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -226,9 +227,9 @@ static bool is_split_by_time(const struct export *e, const struct data_cfg *data
     return !isnan(e->counters.split);
 }
 
-/* Keeps the rows of data.eval out of the counters, which take in all rows of a file, whatever `where` selects. If
- * `where` is what holds those rows back from training, *before becomes the time that divides the two. Without such a
- * time, *out becomes the condition for the training and validation rows. */
+/* Finds how to keep the rows of data.eval out of the counters, if the export asks for that and they share files with
+ * data.train. Counters normally count all rows of a file, whatever `where` selects. With a split by time, *before is
+ * lowered to its cutoff. Otherwise *out becomes a condition that selects only the training and validation rows. */
 static enum status find_earlier_rows(const struct export *e, const struct data_cfg *data, double *before,
                                      struct text_cfg *out, struct error *err)
 {
@@ -293,8 +294,9 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
-/* Whether the counters' states are written in the packed form (serve/infer/packed_states.h). That is impossible if
- * groups are known only by their keys, since packed groups are found by the values of their `of`. */
+/* Whether the counters' states are written in the packed form (serve/infer/packed_states.h): if the model `like` has
+ * it, or without such a model if they are large. It is impossible if the checkpoint knows a counter's groups only by
+ * their hashed keys, since packing needs the values of their `of`. */
 static bool are_packed(const struct export *e, struct text snapshots, const struct mtps_model *like)
 {
     uint64_t bytes = 0;
@@ -305,7 +307,7 @@ static bool are_packed(const struct export *e, struct text snapshots, const stru
         bytes += found.v[found.n - 1].totals.state_bytes;
     }
     if (like && like->counters.n) return packed_states_exist(like);
-    /* The variable lets tests have packed states without a large log. */
+    /* The environment variable lets tests get packed states without a large log. */
     return bytes >= (getenv("MTPS_ALWAYS_PACK") ? 1 : PACKED_BYTES);
 }
 
@@ -325,9 +327,10 @@ static enum status list_priors(const struct counter_keeper *k, struct file_listi
     return ST_OK;
 }
 
-/* Computes the counters' states in the packed form (serve/infer/packed_states.h). A checkpoint's states cannot
- * simply be copied. They have fingerprints of rows, more pending events than a server should add up in each request,
- * and counters that the model does not read. */
+/* Computes the counters' states in the packed form (serve/infer/packed_states.h). A checkpoint's states have the
+ * same encoding, but cannot simply be copied, since they hold more than serving needs: fingerprints of the counted
+ * rows, counters that the model does not read, and more events that are not yet summed than a server should add up
+ * in each request. */
 static enum status count_packed(struct finished_counts_states spec, const struct packing_team *team,
                                 struct file_listing *l, struct snapshot_times *times, struct error *err)
 {
@@ -400,8 +403,8 @@ static void drop_lost_sources(const struct export *e, struct counted_rows *r)
     r->n_sources = n_kept;
 }
 
-/* Moves the counters that have saved states in `snapshots` from `rows` to `stored`, whose counters do not read the
- * training files again. */
+/* Divides the counters in `rows` into two sets. Those with saved states in `snapshots` move to `stored`, and need
+ * not read the training files again, only the further sources. The others stay in `rows`. */
 static void choose_stored(struct text snapshots, struct counted_rows *rows, struct counted_rows *stored)
 {
     size_t n = rows->n;
@@ -414,8 +417,8 @@ static void choose_stored(struct text snapshots, struct counted_rows *rows, stru
     for (size_t i = 1; i < rows->n_sources; i++) stored->sources[stored->n_sources++] = rows->sources[i];
 }
 
-/* Lists the counter states that a hot start has brought from the earlier run. A followed job adopts them only with
- * the first pass that it counts. */
+/* Lists the counter states that a hot start has inherited from the earlier run. It is needed for a followed job that
+ * has counted no pass yet, since the job adopts these states only with its first one. */
 static enum status inherited_states(struct export *e, struct state_lists *out, struct error *err)
 {
     struct data_cfg *data = &e->settings->data;
@@ -440,9 +443,9 @@ static enum status states_of_job(struct export *e, struct stored_joins saved, st
     return has_counted ? st : inherited_states(e, out, err);
 }
 
-/* Collects the counters' states, from the checkpoint or by counting the files again. Saved states cannot give up
- * rows, and add further ones as a hot start does, which is not exact for all late rows. So if there are further rows
- * and all training files are still there, the files are preferred. */
+/* Collects the counters' states, from the checkpoint or by counting the files again. No rows can be taken out of
+ * saved states. Further rows can be added, as in a hot start, but that is not exact for all rows that arrive late.
+ * So if there are further rows and all training files still exist, the files are counted again. */
 static enum status states_of_run(struct export *e, const struct mtps_model *like, struct state_lists *out,
                                  struct error *err)
 {
@@ -466,7 +469,8 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     if (newer.files.n) stored.sources[stored.n_sources++] = &newer;
     bool takes_all = isinf(rows.before) && !rows.where.text;
     bool has_further = newer.files.n || rows.n_sources > 1;
-    /* A default export must not need the database that data.command reads. */
+    /* Avoid running data.command again in a default export (which sets recounts_early_rows), since the database that
+     * it reads may be out of reach. */
     const bool runs_command = source_is_command(&data->train) && !e->spec->recounts_early_rows;
     bool prefers_files = runs_command || (has_further && own.n && !own.n_lost);
     prefers_files &= !e->spec->skips_newer_files;

@@ -1,5 +1,5 @@
-/* Exports the list counters that have no times, such as a user's history. Their states are the histories stored with
- * the model, whatever kind of run has made it. */
+/* Exports the states of list counters that have no times, such as a user's history. They need no counting: every
+ * kind of run stores these histories with its model, and they are copied from there. */
 #include "common/config/seen.h"
 #include "data/prepared/retrieval/histories.h"
 #include "serve/export/export_impl.h"

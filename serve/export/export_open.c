@@ -50,8 +50,8 @@ static enum status open_with(const struct export_opening *spec, const char *cons
     return st == ST_OK ? removed : st;
 }
 
-/* Opens a checkpoint to evaluate its lists. It passes on the caller's `keep_seen` and `candidates`, which may differ
- * from the checkpoint's settings. */
+/* Opens a checkpoint to measure the quality of its recommended lists. The caller's retrieve.keep_seen and
+ * retrieve.candidates override those in the checkpoint's settings. */
 enum status export_open_for_tests(const struct export_opening *spec, struct mtps_model **out, struct error *err)
 {
     const struct retrieve_cfg *r = spec->settings->retrieve;

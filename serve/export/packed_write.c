@@ -338,12 +338,13 @@ static enum status write_group(void *output, const struct coded_group *g, struct
     return o->groups.n < WRITTEN_BYTES ? ST_OK : flush(o, err);
 }
 
-/* A block of encoded counter groups that a thread has read. Unless a delta is written, blocks are copied as they
- * are, and their groups are only needed to build the hash directory. */
+/* A block of encoded counter states that a thread has read, ready to be written. Unless a delta is written, its
+ * bytes are copied unchanged, and the thread walks through its groups only to find the offsets for the hash
+ * directory. */
 struct read_block {
     struct buffer groups;
     uint64_t first_entry;
-    struct buffer starts; /* the offsets in the block at which the directory entries after first_entry begin */
+    struct buffer starts; /* where each further entry of the hash directory, after first_entry, begins in the block */
 };
 
 struct wave {

@@ -1,6 +1,6 @@
-/* Writes the states of counters into a bundle in the packed form (serve/infer/packed_states.h). They are encoded as
- * in a checkpoint, but without the fingerprints of rows, and their blocks are copied in the order of their groups'
- * hashes. One thread at a time uses them. */
+/* Writes the states of counters into a bundle in the packed form (serve/infer/packed_states.h). That is a
+ * checkpoint's encoding, without the fingerprints of the counted rows. The states arrive in encoded blocks, ordered
+ * by the hashes of their groups, so the blocks are simply copied. One thread at a time may use these functions. */
 #ifndef MTPS_SERVE_EXPORT_PACKED_WRITE_H
 #define MTPS_SERVE_EXPORT_PACKED_WRITE_H
 

@@ -134,7 +134,7 @@ struct subtraction {
     size_t counter, bin;
     const struct counter_states *base;
     struct sorted_bin sorted;
-    struct buffer kept; /* the states that stay in the current bin */
+    struct buffer kept; /* the current bin's states that differ from the base, and so go into the delta */
     struct state_size size;
 };
 
@@ -159,8 +159,8 @@ static size_t first_place(const struct subtraction *s, const struct counter_stat
     return low;
 }
 
-/* Adds an empty state, which marks a removal, for each counter group that this file of the base has and the current
- * bin lacks. */
+/* Records in the delta the counter groups that are gone. It adds an empty state for each group in the current bin (a
+ * hash range of keys) that this file of the base version has, and the new states lack. */
 static void keep_removals(struct subtraction *s, const struct counter_states *layer)
 {
     const struct sorted_bin *b = &s->sorted;

@@ -29,7 +29,8 @@ void state_lists_close(struct state_lists *l);
  * has none any more. */
 enum status state_lists_add(struct state_lists *l, size_t counter, uint64_t key, struct text state,
                             struct error *err) MUST_USE;
-/* Reduces a counter's list from the states of all its groups to those that differ from `base`, for a delta. */
+/* Turns one counter's list of states into a delta: it keeps only the groups whose states differ from those in
+ * `base`, the earlier version's, and marks the groups that are gone. */
 enum status state_lists_subtract(struct state_lists *l, size_t counter, const struct counter_states *base,
                                  struct error *err) MUST_USE;
 uint64_t state_lists_groups(const struct state_lists *l);

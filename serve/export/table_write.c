@@ -18,13 +18,13 @@
 enum {
     DIRECTORY_PIECE = 1 << 12,
     LARGE_BYTES = 4 << 20, /* a table with fewer bytes of keys and rows is read whole in no time */
-    INDEX_SHIFT = 6        /* an entry of the coarse index stands for 64 of the hash directory */
+    INDEX_SHIFT = 6        /* the coarse in-memory index has an entry for each 2^6 of the hash directory */
 };
 
 /* The coarse hash index of a large table, or of its frequent rows, while it is built. A zeroed struct means that
  * there is none. */
 struct index_output {
-    uint32_t *entries; /* [2^bits + 1] the number of rows with hash prefix i, in entry i + 1 */
+    uint32_t *entries; /* [2^bits + 1] entry i + 1 counts the rows whose key's hash begins with i */
     unsigned bits;
 };
 
@@ -35,8 +35,9 @@ struct table_output {
     size_t dim;
     uint64_t count;               /* the number of the table's rows */
     uint64_t n_rows, state_bytes; /* written so far */
-    /* The hash directory is written in pieces. The current piece begins at entry first_entry, has rows_before rows
-     * before it, and counts the rows of each of its entries. */
+    /* The hash directory, which locates a key's row by the top bits of its hash, is written DIRECTORY_PIECE entries
+     * at a time. The piece being built begins at entry first_entry, and rows_before rows precede it. entry_rows
+     * counts the rows of each of its entries. */
     uint64_t first_entry;
     uint32_t rows_before, entry_rows[DIRECTORY_PIECE];
     struct index_output index, frequent_index;
@@ -193,7 +194,7 @@ static enum status write_directory(struct table_output *t, size_t n, struct erro
     return put(t, "directory", starts, n * sizeof *starts, err);
 }
 
-/* Writes the pieces of the hash directory that end before this entry. */
+/* Writes out the finished pieces of the hash directory, until `entry` lies in the piece that is being built. */
 static inline enum status reach_entry(struct table_output *t, uint64_t entry, struct error *err)
 {
     while (entry >= t->first_entry + DIRECTORY_PIECE) TRY(write_directory(t, DIRECTORY_PIECE, err));

@@ -28,8 +28,9 @@ static bool is_surely_above(double share, double expected, double n)
     return n * divergence >= SURPRISE;
 }
 
-/* Whether a rate, such as that of missing values, is surely higher in requests than in training. One that was high
- * there cannot rise by the margin, but it can still reach all rows. A lower rate than in training is never a fault. */
+/* Whether a rate, such as that of missing values, exceeds that of training by `margin`, beyond chance. A rate that
+ * was high in training cannot rise by so much, so it also counts if it has reached almost all rows. A lower rate
+ * than in training is never a fault. */
 static bool share_has_risen(const struct skew_evidence *e, double margin)
 {
     double served = skew_mean(e->served), training = skew_mean(e->training);

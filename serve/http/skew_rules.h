@@ -9,8 +9,8 @@
 /* What training and requests show for one measure of one feature or task. */
 struct skew_evidence {
     struct skew_sums training, served;
-    /* The number of equally large requests that would be as precise as those in `served`. The rows of a request
-     * share a user, so each request counts as one observation. */
+    /* The effective sample size of `served`: the number of equally weighted requests that would be as precise.
+     * Requests are counted and not rows, because the rows of a request share a user and so are not independent. */
     double requests;
     uint64_t rows;       /* the rows that were sampled */
     bool is_probability; /* the measure is a score that is a probability */

@@ -82,9 +82,10 @@ static enum item_use use_of_feature(const struct mtps_model *m, size_t feature)
     return use;
 }
 
-/* Clears the sampled statistics of features that depend on recommended items. Such items may well be newer or dearer
- * than those in training, and the user has not had them yet. The only fault that they can show is a column that they
- * lack. */
+/* Clears the sampled statistics of the features that depend on recommended items, since they would give false
+ * alarms. The model has chosen these items, so they may well be newer or more expensive than those in training, and
+ * the user has not had them yet. Only the share of missing values is kept, which shows a column that the items lack;
+ * for counters not even that. */
 static void forget_items(struct skew_sampler *s)
 {
     for (size_t i = 0; i < s->model->schema->n_features; i++) {

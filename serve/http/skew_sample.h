@@ -13,8 +13,8 @@ struct scored_request {
     const struct mtps_value *rows;   /* the rows of a request to mtps_score */
     const struct mtps_request *rank; /* a request to mtps_rank, in place of `rows` */
     size_t n_rows;
-    /* The scores of all rows; those of the tasks come first in each. NULL for a recommended list, whose items the
-     * model has chosen, so that neither they nor their scores are like a log's. */
+    /* The scores of all rows; each row begins with those of the tasks. It is NULL for a request to recommend. The
+     * model has chosen those items for their high scores, so they cannot be compared with training rows. */
     const float *scores;
     size_t scores_per_row;
 };
@@ -29,7 +29,7 @@ struct skew_sampler {
     struct mtps_value *row;
     float *durations;
     double weight; /* the weight of the row that is being read */
-    bool is_list;  /* the last request was one to recommend */
+    bool is_list;  /* the last sampled request was a request to recommend */
     struct arena arena;
 };
 

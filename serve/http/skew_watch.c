@@ -17,7 +17,7 @@ enum {
     VALUES_PER_SECOND = 50000,
     SAVED_SECONDS = 5, /* the seconds of unused sampling budget that a quiet server may spend at once */
     MOST_NAMED = 8,    /* the most features or tasks in one warning */
-    /* The share of unknown users in requests to recommend is checked after every so many. */
+    /* After every so many requests to recommend, the share of them with an unknown user is checked. */
     BLOCK_USERS = 100,
     NEARLY_ALL_USERS = 95
 };
@@ -217,7 +217,8 @@ static void warn_of(struct skew_watch *w, const struct skew_sampler *version, en
 
 /* ---- requests ---- */
 
-/* Postpones the next sample of a request by the time that n_values parsed values take of the budget. */
+/* Charges the parsing of n_values values to the budget of VALUES_PER_SECOND, by moving the time of the next sampled
+ * request later. */
 static void pay(struct skew_watch *w, size_t n_values, int64_t now)
 {
     int64_t from = atomic_load(&w->next_sample);

@@ -11,7 +11,7 @@
 
 struct batch_reader {
     struct names all_names;
-    bool *is_vector;   /* [n_wide] the input's numbers are only rounded to float32 */
+    bool *is_vector;   /* [n_wide] the input is a vector, so its numbers are just rounded to float32 */
     uint64_t *lacking; /* [n_joins] rows of the caller's data that found no row in each side table */
     char warning[1024];
     struct arena arena;
@@ -47,8 +47,8 @@ static struct text text_of(const struct batch_reader *r, const struct datum *d)
     return t.s ? t : (struct text){"", 0};
 }
 
-/* Converts a time, a long integer or a decimal. A fraction that a double holds becomes one, unless it would print
- * differently. */
+/* Converts an Arrow time, long integer or decimal. A decimal becomes a number if a double holds it and prints it the
+ * same way. Everything else becomes a text. */
 static struct mtps_value of_other(const struct batch_reader *r, struct arrow_value v)
 {
     const struct datum d = read_datum(r, v);

@@ -60,9 +60,10 @@ static bool scores_read_slower(const struct mtps_model *m, const struct counter_
     return false;
 }
 
-/* Makes a counter's tally, with the age at which it is stale. The limit is strict for a feature, since a network
- * fails on inputs that it has never seen. It is laxer for a fading counter that only named scores read: all items
- * fade alike, and a slower counter takes over from a faster one. */
+/* Makes a counter's tally, and sets the age from which it counts as stale. The limit is strict if the counter is a
+ * feature, since a network fails on values that it has never seen. It is laxer for a decaying counter that only
+ * named scores read. All items decay alike, which keeps their order, and if the scores also read a counter with a
+ * longer half-life, that one takes over. */
 static struct age_tally tally_for(const struct mtps_model *m, const struct loaded_counter *c)
 {
     struct age_tally t = {.max_age = counter_max_age(c->cfg), .usual_end = NAN};
@@ -106,9 +107,9 @@ static size_t sample_latest(const struct loaded_counter *c, double times[SAMPLED
     return n;
 }
 
-/* Estimates when the counted log ends, from the counter's groups with the latest rows. The gaps between those show
- * how long a pause is usual, and the stored end `until` is believed only if it follows within such a pause. The
- * result is NaN if the groups are too few to outvote a wrong time. */
+/* Estimates when the counted log ends, in a way that one wrong timestamp cannot distort. It looks at the times of
+ * the latest rows of the counter's most recent groups, whose gaps show how long a usual pause is. The stored end
+ * `until` is accepted only if it follows them within such a pause. Returns NaN if there are too few groups to tell. */
 static double end_of_newest(const struct loaded_counter *c, double until)
 {
     enum { LEAST_GROUPS = 3, NEWEST_GROUPS = 64 };
@@ -136,7 +137,8 @@ double counter_ages_log_end(const struct mtps_model *m)
     return fmin(m->counters.until, isnan(of_all_rows) ? of_some_rows : of_all_rows);
 }
 
-/* The time at which the counted log ends, apart from a few groups whose rows lie far ahead. */
+/* Returns the time at which the counted log ends. That is the stored end `until`, unless it lies more than a day
+ * after the latest rows of nearly all sampled groups, as with a wrong timestamp. */
 static double find_usual_end(const struct loaded_counter *c, double until)
 {
     double times[SAMPLED_GROUPS];
@@ -146,8 +148,9 @@ static double find_usual_end(const struct loaded_counter *c, double until)
     return until - end > DAY_S ? end : until;
 }
 
-/* Returns the end of the counted log, from which the counter's age for a row is measured. The stored end `until` is
- * doubted only if the row comes well before it. */
+/* Returns the end of the counted log, from which the counter's age for a row is measured. That is the stored end
+ * `until`, unless the row's time is more than an hour before it. `until` may then come from a wrong timestamp, so
+ * find_usual_end() decides. */
 static double end_for_row(struct age_tally *t, const struct loaded_counter *c, double until, double row_time)
 {
     if (row_time > until - HOUR_S) return until;

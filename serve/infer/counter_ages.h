@@ -15,7 +15,8 @@ enum { COUNTER_WARNING_SIZE = 640 };
 struct counter_ages {
     const struct mtps_model *model;
     struct age_tally *tallies; /* [history.n_counters] */
-    /* Whether the caller keeps the user's counters fresh, and so need not send events each time. */
+    /* Whether the caller sends the user's latest events whenever there are any. The counters that those update then
+     * never count as stale, even for a request without events. */
     bool gets_events;
     char warning[COUNTER_WARNING_SIZE];
 };
@@ -37,8 +38,8 @@ void counter_ages_add(struct counter_ages *a, const struct counter_ages *other);
  * goes stale soonest, and is valid until the next call. */
 const char *counter_ages_warning(struct counter_ages *a);
 
-/* The finding of counter_ages_warning() as plain data, for rows that several threads and hosts share. A zeroed
- * struct is ready. */
+/* The result of counter_ages_warning() as plain data, so that the results of several threads and hosts can be sent
+ * and merged. A zeroed struct is ready. */
 struct stale_counter {
     uint64_t n_rows, n_stale;
     char warning[COUNTER_WARNING_SIZE];

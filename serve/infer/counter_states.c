@@ -31,7 +31,8 @@ static bool is_sound(const struct counter_states *layer, size_t place)
     return !state.n || (is_aligned && counter_state_is_valid(layer->cfg, layer->keys.keys[place], state));
 }
 
-/* The keys that were not found in the newer files of a chain, and where their results go. */
+/* The keys that are still being looked up, because the newer files of the bundle's chain lack them. `out` says where
+ * each one's counter state is to be stored. */
 struct open_keys {
     size_t n;
     uint64_t keys[BLOCK], mixed[BLOCK];
@@ -163,8 +164,8 @@ static enum status find_below(const struct mtps_model *m, const struct counter_c
     return error_set(err, ST_DATA, "%s: counter %s differs in this delta's base version", m->bundle->path, cfg->name);
 }
 
-/* Opens a counter's states in all files that have some. In a published version, these are the parts with embedding
- * rows, except those that hold only a slice of the keys. */
+/* Opens a counter's states in each file of the model that has some. In a published version, those are the parts with
+ * embedding rows, unless a part holds only one hash range of the keys. Otherwise it is the bundle's own file. */
 static enum status open_layers(struct mtps_model *m, size_t counter, bool check, struct error *err)
 {
     const struct counter_cfg *cfg = &m->settings->data.counters[counter];

@@ -36,8 +36,8 @@ struct counter_states {
     size_t n_bytes;
     bool is_checked;                   /* if false, each state is checked when it is found */
     const struct counter_states *base; /* the counter's states in the next older file, or NULL */
-    /* The packed form of the states (packed_states.h), if the newest file has it. The groups' states are then there,
-     * and this struct has only the counter's prior. */
+    /* The states in the packed form (packed_states.h), or NULL if the newest file does not use it. If it is set, all
+     * groups' states are there, and this struct holds only the counter's prior, with which it smooths its values. */
     const struct packed_family *packed;
     size_t slot; /* the counter's index among those in `packed` */
 };
@@ -48,8 +48,8 @@ struct loaded_counters {
     /* [data.n_counters] Each counter's states in the newest file, or NULL for one without states. A bundle with
      * counters has the states of all that scoring reads. */
     struct counter_states **states;
-    /* The time of the latest row that the states have taken in, in seconds; -INFINITY if there
-     * was none. A later row is in none of them, unless it lay far ahead of the log. */
+    /* The time of the latest row that the counters have counted, in seconds; -INFINITY if there was none. The states
+     * contain no later row, except for outliers whose times lay far ahead of the rest of the log. */
     double until;
     /* The columns that the expressions of the bundle's counters read, each with the side table that it comes from,
      * if any. A bundle with side tables has those that these columns come from. */

@@ -24,7 +24,7 @@ struct deferred_counter {
 };
 
 struct noted_clock {
-    double asked[CHUNK_ROWS]; /* each row's time, as in row_history.times */
+    double asked[CHUNK_ROWS]; /* each row's own time, before row_history_time() settles it */
     double times[CHUNK_ROWS]; /* the times at which the rows read counters */
 };
 
@@ -136,8 +136,8 @@ enum status deferred_counters_note(struct deferred_counters *l, struct row_parse
     return meter_add(&parser->meter, METER_VALUES, l->n * COUNTER_STEPS, err);
 }
 
-/* Computes the times at which the rows read the counters that use time expression k. The rows of a request mostly
- * have one time, so the counters' ages are noted for them together. */
+/* For time expression k, finds the time at which each row reads the counters that use it, and records how old these
+ * counters are then. Consecutive rows with the same time, as a request's mostly are, are handled together. */
 static void read_clock(struct deferred_counters *l, struct row_history *h, size_t k, const bool *is_noted, size_t n)
 {
     struct noted_clock *clock = &l->clocks[k];
@@ -178,14 +178,16 @@ static void compute_from_totals(const struct deferred_counters *l, struct deferr
     counter_totals_values(cfg, &rows, c->values);
 }
 
-/* Counters with the same `of` and `time`, and the cached totals of each row's group. */
+/* A family of counters (those with the same `of` and `time`), with the cached totals of the group that each row of
+ * the chunk belongs to. */
 struct family_rows {
     struct deferred_counter *first, *end;
     const struct group_totals *entries[CHUNK_ROWS];
 };
 
-/* Corrects the counter values of a row for which its group's cached totals are not enough: it has no group, is too
- * early for them, or the request has events for it. */
+/* Recomputes the counters of one row for which the cached totals do not give the right values. That is so if the row
+ * has no group, if its time is not after the one from which the totals hold (`settled`), or if the request has
+ * events for its group. */
 static enum status correct_row(const struct deferred_counters *l, const struct family_rows *f, struct row_history *h,
                                size_t row, struct error *err)
 {

@@ -1,7 +1,8 @@
-/* Computes numeric counters for all rows of a chunk at once. While a row is parsed, only the keys of its counter
- * groups and its times are noted. The values then follow from each group's cached totals by vector code, and have
- * the bits of row_history_count(). A row that is too early for those totals, or whose group has events in the
- * request, is computed from the group's full state. */
+/* Computes numeric counters for all rows of a chunk at once, which is faster than row by row. While a row is parsed,
+ * only its times and the keys of its counter groups are noted. Vector code then computes the values from each
+ * group's cached totals, with the same bits as row_history_count(). Totals hold only after a certain time
+ * (group_totals.settled). A row that is not later than that, or whose group has events in the request, is computed
+ * from the group's full state. */
 #ifndef MTPS_SERVE_INFER_DEFERRED_COUNTERS_H
 #define MTPS_SERVE_INFER_DEFERRED_COUNTERS_H
 
@@ -30,7 +31,8 @@ enum status deferred_counters_read_parts(const struct deferred_counters *l, stru
  * parser's times. */
 enum status deferred_counters_note(struct deferred_counters *l, struct row_parser *parser, const uint64_t *parts,
                                    size_t row, struct error *err) MUST_USE;
-/* Computes the counters of the chunk's first n rows. Only the rows with is_noted[n] need values. */
+/* Computes the counters' values for the chunk's first n rows. is_noted[n] marks the rows that were passed to
+ * deferred_counters_note(); the others need no values. */
 enum status deferred_counters_compute(struct deferred_counters *l, struct row_history *h, struct totals_cache *cache,
                                       const bool *is_noted, size_t n, struct error *err) MUST_USE;
 /* The values[CHUNK_ROWS] of a chosen column, with NaN for a missing one. */

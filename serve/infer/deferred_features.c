@@ -11,8 +11,8 @@ _Static_assert((int)CHUNK_ROWS <= (int)EXPR_BLOCK_ROWS, "a chunk is one block");
 struct deferred_features {
     const struct mtps_model *model;
     struct row_part whole;        /* all selected features and columns, for a row of which nothing is deferred */
-    struct row_part early;        /* what is parsed at once of a row whose other features are deferred */
-    struct row_part groups, rest; /* `early` in two halves: the deferred counters' `of`, and all else */
+    struct row_part early;        /* the features and columns that are still parsed row by row */
+    struct row_part groups, rest; /* `early`, split into the columns of the deferred counters' `of` and the rest */
     uint64_t *parts;              /* the current row's values of the counters' `of` */
     struct feature_column **features;
     size_t n_features;
@@ -65,8 +65,8 @@ static enum status open_feature(const struct deferred_features *l, size_t featur
     return feature_column_open(s, feature, l->is_counted, arena, out, err);
 }
 
-/* Stops deferring the counters of a feature that cannot be deferred itself. Sets *has_changed if there was such a
- * counter. */
+/* If this feature cannot be computed for a whole chunk at once, it needs its counters row by row, so they are no
+ * longer deferred either. Sets *has_changed if that affects any counter. */
 static enum status check_feature(struct deferred_features *l, const struct choice *c, size_t feature, bool *has_changed,
                                  struct error *err)
 {

@@ -1,9 +1,9 @@
-/* Adds rows to a chunk as row_parser_add() does, but *defers* some dense features until they can be
- * computed for all its rows at once: expressions of numbers (data/feature/feature_column.h), and counters
- * that nothing else reads (deferred_counters.h).
+/* Adds rows to a chunk as row_parser_add() does, but *defers* some dense features, which are then computed faster
+ * for all its rows at once. These are numeric expressions (data/feature/feature_column.h), and counters that only
+ * deferred features read (deferred_counters.h).
  *
- * Nothing that is left can make a row bad. A row with an unusual value, or with its own value for such a
- * counter, is computed at once. The bits are the same either way. */
+ * The deferred work can never make a row a bad one. A row with an unusual value, or one that sends its own value for
+ * such a counter, is computed at once instead. The bits are the same either way. */
 #ifndef MTPS_SERVE_INFER_DEFERRED_FEATURES_H
 #define MTPS_SERVE_INFER_DEFERRED_FEATURES_H
 
@@ -19,8 +19,8 @@ enum status deferred_features_create(const struct mtps_model *m, const struct ro
 void deferred_features_destroy(struct deferred_features *l);
 /* Whether a column is a counter that is computed for a whole chunk at once. `l` may be NULL. */
 bool deferred_features_count(const struct deferred_features *l, size_t column);
-/* Returns the features and columns that were selected at creation, with the columns that all their counters read in
- * `of`. */
+/* Returns what to parse for a row of which nothing is deferred: all features and columns that
+ * deferred_features_create() was given, and the columns in the `of` of their counters. */
 const struct row_part *deferred_features_whole_part(const struct deferred_features *l);
 
 /* Returns the counters that are computed for a whole chunk at once, or NULL if there are none. `l` may be NULL. */
@@ -30,8 +30,9 @@ const struct deferred_counters *deferred_features_counters(const struct deferred
 bool deferred_features_read_parts(const struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, uint64_t *parts) MUST_USE;
 
-/* Adds a row to the chunk, all of whose rows must come through here. `parts` are its values of the deferred
- * counters' `of`, or NULL to read them from the row. */
+/* Adds a row to the chunk, without its deferred features. All rows of the chunk must be added by this function.
+ * `parts` has the row's values of the expressions in the deferred counters' `of`, if the caller knows them; with
+ * NULL they are read from the row. */
 enum status deferred_features_add(struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, const uint64_t *parts, struct chunk *to,
                                   struct error *err) MUST_USE;

@@ -47,11 +47,13 @@ static bool make_room(struct embeddings *e)
     }
     for (size_t t = 0; t < kinds->n; t++)
         if (!grow_slots(e, t, e->n_slots[kinds->source[t]], kinds->dim[t])) return false;
-    /* A feature's keys may be looked up in two tables, and in those of the tasks' own embeddings. */
+    /* Reserve a result for each lookup. A key may be looked up in its embedding table, in the wide part's table, and
+     * in the tables of the tasks' own embeddings. */
     return ARRAY_RESERVE(e->places, e->max_places, 2 * occurrences + own) && grow_identity(e, occurrences);
 }
 
-/* Adds a request for the first n keys of id feature i to one of the model's tables. */
+/* Queues a lookup of the first n keys of id feature i in one of the model's tables. The row numbers found will go to
+ * *place, which is advanced past them. */
 static void request(struct embeddings *e, size_t i, size_t n, size_t table, size_t slot, size_t **place)
 {
     const struct chunk_ids *ids = &e->chunk->ids[i];
@@ -60,8 +62,8 @@ static void request(struct embeddings *e, size_t i, size_t n, size_t table, size
     *place += n;
 }
 
-/* Returns the number of keys after which they only repeat. So keys that all rows have, as a user's are among
- * candidates, are looked up once. */
+/* Returns how many of a feature's keys must be looked up. If every row of the chunk repeats the first row's keys, as
+ * with a user's features among candidates, only those are. Otherwise it is all keys. */
 static size_t period_of(const struct chunk_ids *ids, size_t n_rows)
 {
     size_t n = n_rows > 1 && ids->n > 0 && !ids->has_sent ? ids->off[1] : 0;
@@ -159,8 +161,8 @@ static void project_initial_row(struct embeddings *e, size_t feature, const stru
     loaded_project(e->model, feature, e->initial, to);
 }
 
-/* Points a feature's keys at their projected rows (multiplied by the first layer). *born is the free space for rows
- * that must be made now, as for unknown ids. */
+/* Sets the pointers from a feature's keys to their projected rows (embeddings multiplied by the first layer). A row
+ * that the bundle lacks, as for an unknown id, is computed into the free space at *born. */
 static void point_at_projected(struct embeddings *e, const struct lookup_request *r, const struct wanted_rows *w,
                                float **born)
 {
@@ -208,8 +210,9 @@ static size_t point_at_small(struct embeddings *e, const bool *is_small)
     return n_unknown;
 }
 
-/* Finds the precomputed first-layer products of the features with is_small, and computes those of unknown ids in
- * e->born. That buffer is unused otherwise: a bundle that stores projected rows has no such features. */
+/* Gives the features marked in is_small their embeddings multiplied by the first layer, from the precomputed small
+ * tables. Those of unknown ids are computed into e->born. That buffer is free here, since its other use is for
+ * bundles exported with --project, which have no small tables. */
 static bool find_small(struct embeddings *e, const bool *is_small)
 {
     const struct schema *schema = e->model->schema;

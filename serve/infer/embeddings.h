@@ -12,7 +12,7 @@
 /* Which feature a lookup request serves, and where its rows go. */
 struct wanted_rows {
     size_t id, table;    /* the index among the id features, and the model's table */
-    size_t slot;         /* where its keys begin in embeddings.at[table]; SIZE_MAX: it gets projected rows */
+    size_t slot;         /* its first index in embeddings.at[table]; SIZE_MAX if its rows are premultiplied */
     const bool *is_sent; /* for each key: the request has sent a vector in place of its row; NULL: for none */
 };
 
@@ -26,12 +26,12 @@ struct embeddings {
     size_t n_requests;
     size_t *places; /* [max_places] the row number found for each key of all lookup requests */
     size_t max_places;
-    /* The embedding rows of the tables begin here. */
+    /* The next members hold the plain embedding rows that were looked up, for each table. */
     float **rows;       /* [kinds->n][max_slots, dim] copies of rows that cannot be read in place */
     const float ***at;  /* [kinds->n][max_slots] a pointer to each embedding row */
-    size_t *n_slots;    /* [n_tables of the schema] occurrences of ids, numbered alike in all model tables for it */
+    size_t *n_slots;    /* [n_tables of the schema] keys looked up; a key has one slot in its deep and wide tables */
     size_t *max_slots;  /* [kinds->n] */
-    uint32_t *identity; /* [max_identity] the indices 0, 1, 2 ..., which map each slot to itself */
+    uint32_t *identity; /* [max_identity] 0, 1, 2 ...: a batch's map from ids to rows, which is trivial here */
     size_t max_identity;
     struct batch_id *batch_ids;
     /* The members for projected embedding rows begin here. */

@@ -21,8 +21,8 @@ static int owner_of(const struct mtps_model *m, const char *name)
     return -1;
 }
 
-/* Adds a column to the schema. Those of event logs count as the main rows', since an event of a request has them
- * itself. */
+/* Adds a column to the schema, and records which side table it comes from. A column of an event log is treated as
+ * one of the main rows, since the events in a request carry it themselves. */
 static enum status add_column(struct mtps_model *m, const char *name, size_t *out, struct error *err)
 {
     int owner = owner_of(m, name);
@@ -185,8 +185,9 @@ static bool is_log_read(const struct loaded_history *h, size_t join)
     return false;
 }
 
-/* Lists the columns of an event log that counters read. The time of a late event has the name FLAG_time, because the
- * event log's own name for it is usually that of the row's time too. */
+/* Lists the columns of an event log that counters read. If the join has a `flag`, such as `bought`, a request sends
+ * the time of that late event as `bought_time`. The event log's own name for it cannot be used, since the row's time
+ * usually has the same one. */
 static enum status describe_log(struct mtps_model *m, struct loaded_event_log *log, struct error *err)
 {
     const struct loaded_history *h = &m->history;

@@ -22,12 +22,12 @@ struct loaded_counter {
     const struct counter_cfg *cfg;
     const struct counter_states *states;
     size_t clock;        /* the index of its time expression in `clocks`; SIZE_MAX for a list without times */
-    size_t *of, n_of;    /* the columns that `of` reads */
+    size_t *of, n_of;    /* the columns that the counter groups rows by (its `of`) */
     enum column_use use; /* how the columns that it fills are read */
     bool takes_events;   /* the events that a request sends update it */
-    bool is_feature;     /* it is a feature, or the input of one */
+    bool is_feature;     /* the counter is a feature of the model, or the input of one */
     bool reads_event_log;
-    double wait; /* the shortest `wait` of the event logs that it reads */
+    double wait; /* the shortest `wait` for late events, among the event logs that the counter reads */
     /* Whether nothing in a request changes the counter's value, as long as the row's time (by the model's first time
      * expression) is later than the latest row of the counter's group. */
     bool is_steady;
@@ -43,9 +43,9 @@ struct loaded_event_log {
 /* Describes the events that a request may send to update counters. They are rows with inputs of their own. */
 struct loaded_events {
     struct mtps_input *inputs; /* [n] */
-    size_t *places;            /* [n] each input's index in a row of inputs.n_places values */
+    size_t *places;            /* [n] each event input's index in a full row of inputs.n_places values */
     size_t n;
-    bool *columns; /* [columns of the schema] whether events are read for it */
+    bool *columns; /* [columns of the schema] whether counters read the column from an event */
     struct loaded_event_log *logs;
     size_t n_logs;
 };

@@ -1,11 +1,10 @@
-/* What a request gives to an open model, and how the columns that its features read are filled: by
- * an input of the request, by a side table of the bundle, or by a counter whose states it has
- * (loaded_history.h). Each column of a side table's key is an input or a column of an earlier side
- * table. The arrays are in the model's arena.
+/* The inputs that a request gives to an open model, and how the columns that its features read are filled: by such
+ * an input, by a side table of the bundle, or by a counter whose states it has (loaded_history.h). Each column of a
+ * side table's key is an input or a column of an earlier side table. The arrays are in the model's arena.
  *
- * A column that the bundle fills is an *optional input*: a request may send a value for it, which
- * then wins. Optional inputs have the places after the inputs, and only *wide* rows hold them.
- * The columns that only a request's events have come last, after the optional inputs. */
+ * A column that the bundle fills is an *optional input*: a request may send a value for it, which overrides the
+ * bundle's. A request's row has the inputs first. A *wide* row also has the optional inputs, after them. The columns
+ * that only a request's events have come last. */
 #ifndef MTPS_SERVE_INFER_LOADED_INPUTS_H
 #define MTPS_SERVE_INFER_LOADED_INPUTS_H
 
@@ -25,14 +24,15 @@ struct loaded_column {
     const char *side;                     /* the name of the side table's column */
     size_t cell;                          /* that column's index in a row of the side table */
     struct field_form read;               /* how a request's value is converted for the features */
-    /* The column's kind for refusing a sent text that is an ambiguous number, such as 2.375. It is zero, and nothing
-     * is refused, where a reader of files has settled the spelling. */
+    /* How the column is read, for refusing a sent text that is an ambiguous number, such as 2.375 (decimals or
+     * thousands). It is zeroed, so that nothing is refused, if the texts come from a reader of files, which has
+     * settled their decimal sign. */
     struct column_kind doubted;
     bool trim;
     bool trims_sent;   /* a request's text is trimmed even without `trim`, unlike a side table's cell */
-    bool list;         /* the column is from slot data, and may have any number of texts */
-    bool is_counted;   /* its values are a counter's numbers, even if they are sent */
-    bool vector;       /* only vectors read it */
+    bool list;         /* the column is from the `slot` file format, and may have any number of texts */
+    bool is_counted;   /* the column is a counter, so its values are plain numbers even if they are sent */
+    bool vector;       /* the column is read only as a vector of numbers */
     bool is_only_sent; /* an optional input that the bundle does not fill (sent_vectors.h) */
 };
 
@@ -51,8 +51,8 @@ struct loaded_join {
 };
 
 struct loaded_inputs {
-    /* The cache of loaded_unwraps(): 1 or -1 for each value of a request's row, once it is known. Any thread may
-     * fill it. */
+    /* Caches the results of loaded_unwraps() for each input: 1 if a list of one value stands for that value, -1 if
+     * not, and 0 until it is known. Any thread may fill it. */
     _Atomic signed char *unwraps;
     struct mtps_input *v; /* [n_places] the inputs, in the order of a request's values */
     size_t n, n_wide;     /* the number of inputs, without and with the optional ones */
@@ -64,8 +64,8 @@ struct loaded_inputs {
     struct loaded_join *joins; /* [data.n_joins] the side tables; NULL: requests carry their columns */
 };
 
-/* Add to the columns marked in `columns` those that the marked counters read in `of`, or those that give a row's
- * times. */
+/* These two mark further columns of the schema in `columns`. The first adds those in the `of` of the counters that
+ * are marked there. The second adds those that give a row's times. */
 struct mtps_model;
 void loaded_choose_groups(const struct mtps_model *m, bool *columns);
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
@@ -76,7 +76,7 @@ void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *i
 /* Where the values of one input come from, if the rows are read from files. */
 struct loaded_origin {
     const struct source_cfg *source; /* the source whose reader has delivered the values, or NULL */
-    bool is_counted;                 /* the values are a counter that was computed from the files */
+    bool is_counted;                 /* the input is a counter, whose values were computed from the files */
 };
 /* Makes the model parse all further rows with the settings of these data sources, as a run does. Without this call,
  * the settings of the training files apply. origins[n] is for the first n inputs. No thread may be scoring. */
@@ -89,7 +89,8 @@ void loaded_trust_spelling(struct mtps_model *m);
  * the bundle's side tables, and to the elements of lists of numbers. No thread may be scoring. */
 enum status loaded_set_missing(struct mtps_model *m, const struct data_cfg *data, struct error *err) MUST_USE;
 
-/* Whether a list of at most one value stands for that value, in the input with index `place`. */
+/* Whether the input with the index `place` takes a list of at most one value as that single value, such as [12.7]
+ * for 12.7. */
 bool loaded_unwraps(const struct mtps_model *m, size_t place);
 
 #endif

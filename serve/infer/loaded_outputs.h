@@ -18,18 +18,19 @@ struct loaded_outputs {
 struct loaded_named {
     struct ranking *ranking;         /* all scores, compiled */
     struct mtps_named_score *scores; /* [n] the named scores that callers get */
-    size_t *index;                   /* [n] each score's index among all scores */
+    size_t *index; /* [n] the index of each of `scores` among all named scores, withheld ones included */
     size_t n;
     struct mtps_param *params; /* [ranking.n_params] */
-    /* The following members say what the scores read of a row. */
+    /* The following members describe the columns of a row that the named scores read. */
     size_t *columns;        /* [ranking.n_columns] the scores' columns, among the schema's */
     bool *is_column;        /* [columns of the schema] read by scores, or a key to such a column */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
     size_t first_own_column;        /* no feature reads the schema's columns from this one on */
     struct schema_expr *term_exprs; /* [ranking.n_terms] */
-    /* The named scores compiled for numbers alone (ranking_create_numeric()), with the columns of `ranking`. It is
-     * NULL unless each column is a numeric counter whose states the bundle has. */
+    /* A faster form of the named scores, compiled to take their columns as numbers (ranking_create_numeric()), in
+     * the same order as `ranking`. It is NULL unless every such column is a numeric counter whose states the bundle
+     * has. */
     struct ranking *of_counters;
 };
 

@@ -15,10 +15,11 @@ struct loaded_tables {
     /* [n_features] For a feature whose rows are stored multiplied by the first layer, a lookup that reads and checks
      * those rows instead of the plain ones. */
     struct lookup *of_projected;
-    const float **missing; /* [n_features] the initial row of a missing value, multiplied by the first layer */
+    const float **missing; /* [n_features] a missing value's initial embedding, multiplied by the first layer */
     uint64_t missing_key;
-    /* Whether the network of an older release had tiny weights (common/math/tiny.h). Stored rows that were
-     * multiplied by its first layer then have tiny values too, and scoring reads copies with those set to 0. */
+    /* Whether the bundle is from an older release that kept weights so close to 0 that they slow down arithmetic
+     * (common/math/tiny.h). Its embedding rows that were multiplied by the first layer then have such values too, so
+     * scoring reads copies in which they are 0. */
     bool had_tiny_weights;
 };
 

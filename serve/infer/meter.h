@@ -17,7 +17,7 @@ enum meter_part { METER_VALUES, METER_MODEL, METER_SEARCH, METER_FILTER, METER_P
 /* The work for one key of an id feature, in steps of about a nanosecond. */
 struct key_steps {
     uint64_t in_row;        /* the work of hashing and pooling a key */
-    uint64_t per_candidate; /* the work of one candidate's attention to a key */
+    uint64_t per_candidate; /* the work of attending to one list item, for each candidate */
     uint64_t if_unknown;    /* the work of making an embedding row that the bundle lacks */
 };
 
@@ -25,7 +25,7 @@ struct key_steps {
 struct column_steps {
     uint32_t per_byte;
     uint32_t n_splits; /* the number of features and expressions that split the column */
-    char separator;    /* the first byte of the separator at which they split it */
+    char separator;    /* the first byte of the separator at which the column's lists are split */
 };
 
 struct meter {

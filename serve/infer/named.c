@@ -55,8 +55,9 @@ const struct text *named_texts(struct mtps_scorer *s)
 
 /* ---- scores ---- */
 
-/* Spreads the task scores of at most CHUNK_ROWS rows from the order of the outputs to that of the settings, which
- * also has the withheld tasks. */
+/* Copies the task scores of at most CHUNK_ROWS rows into the layout that the named scores' expressions index, and
+ * points `rows` at the copy. That layout has a column for every configured task, including those withheld from
+ * callers. */
 static void place_tasks(struct mtps_scorer *s, struct ranking_rows *rows)
 {
     const struct mtps_model *m = s->model;

@@ -36,11 +36,12 @@ enum status named_check_params(const struct mtps_model *m, const double *params,
 /* Returns the texts of the columns that named scores read (ranking.columns), on the row that is in s->parser.fields. */
 const struct text *named_texts(struct mtps_scorer *s);
 
-/* Computes the named scores[n, n_named] of at most CHUNK_ROWS rows as doubles, which stay in s->named.exact until
- * the next call. rows->tasks begins with the n_outputs tasks that callers get. */
+/* Computes the named scores of at most CHUNK_ROWS rows as doubles, and returns them as [n, n_named]. They stay in
+ * s->named.exact until the next call. Each row of rows->tasks begins with the scores of the n_outputs tasks that
+ * callers get. */
 const double *named_compute_exact(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params);
-/* Runs named_compute_exact(), and writes the scores of row i as floats from out[i * out_stride] on. The tasks may
- * lie between the results. */
+/* Runs named_compute_exact(), and writes the named scores of row i as floats from out[i * out_stride] on. `out` may
+ * point into the array of the tasks' scores, so that each row has both side by side. */
 void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params, float *out,
                    size_t out_stride);
 
@@ -48,8 +49,9 @@ void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows, const
  * a named score is taken before it was rounded to a float. */
 void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores, size_t n, double *keys);
 
-/* For a model whose named scores read no columns but counters (named.of_counters). The first returns the counter of
- * one of these columns. The second tells whether a row, which may be NULL, sends its own value for any of them. */
+/* Two functions for a model whose named scores read only counters (named.of_counters). named_counter() returns the
+ * counter behind one of the scores' columns. named_has_sent_counter() tells whether a request's row, which may be
+ * NULL, sends its own value for any of these counters. */
 const struct loaded_counter *named_counter(const struct mtps_model *m, size_t column);
 bool named_has_sent_counter(const struct mtps_scorer *s, const struct mtps_value *row);
 /* Computes named scores as named_compute() does, but from the counters' values in s->named.counts[n_columns,

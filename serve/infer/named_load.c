@@ -6,8 +6,9 @@
 
 #include "serve/infer/loaded_impl.h"
 
-/* Finds the side table of a named score's column in the header's `score_columns`, which has [name, side table]. Such
- * columns are not in `columns`, where a pattern of features could match them. */
+/* Finds which side table provides a column that a named score reads. The bundle's header lists such columns in
+ * `score_columns`, as [name, side table]. They are kept out of the header's `columns`, where a feature's name
+ * pattern could match them. */
 static enum status find_owner(const struct mtps_model *m, struct schema_column *column, struct error *err)
 {
     static const char expected[] = "header: score_columns: expected a list of names with "
@@ -90,8 +91,8 @@ static enum status compile_for_counters(struct mtps_model *m, struct error *err)
     if (!reads_only_counts(m)) return ST_OK;
     enum status st = ranking_create_numeric(m->settings, &r, &ignored);
     if (st != ST_OK) return st == ST_NOMEM ? loaded_no_memory(err) : ST_OK;
-    /* The scores were compiled twice, in general and for numbers alone. Both list the columns in the order in which
-     * the scores name them. */
+    /* The named scores have been compiled twice: in the general form, and for numeric columns alone. Callers index
+     * both by the same column numbers, so check that both list their columns in the same order. */
     for (size_t i = 0; i < r->n_columns; i++) assert(!strcmp(r->columns[i], m->named.ranking->columns[i]));
     if (ranking_is_plain_arithmetic(r))
         m->named.of_counters = r;

@@ -44,7 +44,7 @@ static enum status add_input(struct names *n, struct text_set *set, const char *
 static enum status add_times(struct names *n, const struct text_cfg *time, struct error *err)
 {
     struct expr *e;
-    if (!time->text) return ST_OK; /* a list counter has no time */
+    if (!time->text) return ST_OK; /* a list counter may have no time */
     TRY(add(&n->ignored, time->text, err));
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;

@@ -163,8 +163,8 @@ void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys,
     }
 }
 
-/* The keys that are still looked for in one file, each with the encoded counter groups that it has yet to be
- * compared with. */
+/* The unfinished lookups of counter keys in one file. For each, `index` is the key's position in the caller's array,
+ * and `rest` has the encoded groups that remain to be compared with it. */
 struct open_searches {
     size_t n, index[FINDER_MOST_KEYS];
     struct text rest[FINDER_MOST_KEYS];

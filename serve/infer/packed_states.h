@@ -1,11 +1,12 @@
-/* The states of counters in the *packed* form of a bundle (docs/spec/bundle-format.md). It has the order
- * and the codes of a checkpoint, so an export sorts nothing, and the counters of a family share one lookup.
+/* Reads the states of counters in a bundle's *packed* form (docs/spec/bundle-format.md). That form has the order and
+ * the encoding of a checkpoint, so an export sorts nothing. A *family* of counters (those with the same `of` and
+ * `time`) is stored together, so one lookup finds a group's states of all of them.
  *
- * The key of a group of such a counter is its group_hash() with the seed 0. Its prior stays in the counter's
- * own sections (counter_states.h). No function trusts the bytes, which a mapped file may change.
+ * A group's key is its group_hash() with the seed 0. A counter's prior stays in the counter's own sections
+ * (counter_states.h). No function trusts the bytes, since a mapped file may change.
  *
- * A large family of a mapped file is checked as it is used (pieces.h). Call packed_family_check() before reading its
- * `groups` directly. */
+ * The checksums of a large family in a mapped file are verified as its bytes are used (pieces.h). Call
+ * packed_family_check() before reading its `groups` directly. */
 #ifndef MTPS_SERVE_INFER_PACKED_STATES_H
 #define MTPS_SERVE_INFER_PACKED_STATES_H
 

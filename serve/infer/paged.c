@@ -82,7 +82,7 @@ struct probe {
     const struct lookup *layer;
     const struct paged_rows *rows; /* those of the file that is being searched */
     size_t rows_above;             /* the number of the table's rows in newer files */
-    uint32_t first, end;           /* the rows of the key's entry in the index */
+    uint32_t first, end;           /* the range of rows that the index gives for the key's hash */
     uint32_t at;                   /* where the key should be, and then where it is */
     enum probe_state state;
 };
@@ -101,8 +101,9 @@ static bool is_among_frequent(const struct probe *p)
     return p->rows == &p->layer->paged.frequent;
 }
 
-/* Prefetches, in one section, the row at which a key's search stands. Frequent rows stay in memory if any do, so
- * they are not worth a system call. */
+/* Prefetches the row that the search for a key will read next, from one section of the file, such as its keys or its
+ * rows. For the copy of frequent rows it never asks the kernel to read from disk: those are the last to leave
+ * memory, so the system call would be wasted. */
 static void ask(const struct batch_search *s, const struct probe *p, const struct bundle_pieces *section)
 {
     if (section) pieces_ask(section, p->at, s->may_be_evicted && !is_among_frequent(p));
@@ -137,8 +138,8 @@ static void leave_rows(struct probe *p)
     enter_layer(p, p->layer->base);
 }
 
-/* Guesses the row of a key. Hashed keys are spread evenly, so their bits after those of the index give it to within
- * a few neighbours. Returns false if the index has no rows there. */
+/* Guesses the number of a key's row. The index gives a range of rows for the top bits of the key's hash. Hashes are
+ * spread evenly, so interpolating by their next bits comes within a few rows. Returns false if that range is empty. */
 static bool guess_place(struct probe *p)
 {
     const struct paged_rows *r = p->rows;

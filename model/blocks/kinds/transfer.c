@@ -1,7 +1,7 @@
-/* The kind transfer: AITM's attention along a funnel (KDD'21, sec. 3.2). With g_k the input of step
- * k, each step after the first is one op:
+/* The kind transfer: AITM's attention along a funnel (KDD'21, sec. 3.2). It passes information from each
+ * task of the funnel to the next. With g_k the input vector of step k and g'_k its output, each step after the first is one op:
  *
- *   u = relu(g'_{k-1} info_k + b_k)                         handed on
+ *   u = relu(g'_{k-1} info_k + b_k)                         what the previous step hands on
  *   g'_k = sum of a_v (v value_k) over v in {u, g_k},
  *   a = softmax of <v query_k, v key_k> / sqrt(dim)
  *

@@ -38,8 +38,9 @@ static const char *mean_logit(struct onnx_graph *g, const char *const *z, size_t
     return binary(g, "Sub", unary(g, "Log", yes), unary(g, "Log", no));
 }
 
-/* Returns the index of the calibration map for value i of the feature calibration.by, as onnx_key_place() numbers
- * its n values. i = n stands for all other rows. */
+/* Returns the index of the calibration map for one value of the feature calibration.by. The graph knows n of its
+ * values, which onnx_key_place() numbers from 0, and `i` is such a number. i = n stands for any other value, or a
+ * missing one. */
 static size_t map_of_place(const struct mtps_model *m, size_t i, size_t n)
 {
     const struct calibration *c = m->calibration;

@@ -194,7 +194,7 @@ static void put_score(struct arithmetic *a, size_t score)
     const char *most = constant(a, (double)FLT_MAX), *least = constant(a, -(double)FLT_MAX);
     const char *value = NODE("Where", NODE("Less", most, stack[0]), most, stack[0]);
     value = cast(a, NODE("Where", NODE("Less", value, least), least, value), ONNX_FLOAT);
-    /* A score of parameters alone is one number. */
+    /* Broadcast the score to the whole batch, since one that reads only parameters is a single number. */
     onnx_node(a->o, "Expand", name, NULL, value, a->batch, NULL);
     onnx_output(a->o, name, "the named score", name, "batch", 0);
 }

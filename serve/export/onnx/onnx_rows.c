@@ -14,7 +14,7 @@ struct drawn {
     size_t *input;
     const char **keys, **places, **table; /* graph values of each input: keys, row numbers (-1: unknown), table */
     int64_t *key_a, *key_c, *stream;      /* the keys and the stream of each table's random generator */
-    double *normal, *uniform; /* the scale of each table's initial distribution; 0 in the array that does not apply */
+    double *normal, *uniform; /* the scale of each table's normal or uniform initialisation; the other is 0 */
 };
 
 static const char *real(struct onnx_graph *g, double v)
@@ -48,14 +48,15 @@ static struct words multiply(struct onnx_graph *g, const char *x, uint32_t facto
     return product;
 }
 
-/* The low word of a ^ b ^ key. */
+/* Adds graph nodes that compute the low 32 bits of a ^ b ^ key, a step of the random generator. */
 static const char *mix(struct onnx_graph *g, const char *a, const char *b, const char *key)
 {
     return low_word(g, ONNX_NODE(g, "BitwiseXor", ONNX_NODE(g, "BitwiseXor", a, b), key));
 }
 
-/* Draws random doubles [n, all->widest] strictly between 0 and 1, for keys [n, 1]. `owners` has the index in `all`
- * of each key's input. */
+/* Adds graph nodes that draw uniform doubles [n, all->widest], strictly between 0 and 1, with a row for each of the
+ * keys [n, 1]. `owners` says which feature each key belongs to, as an index in `all`, and so selects the generator's
+ * seed. */
 static const char *uniforms(struct onnx_graph *g, const struct drawn *all, const char *keys, const char *owners)
 {
     const struct words index = split(g, keys);
@@ -163,7 +164,8 @@ static void look_up_or_draw(struct onnx_graph *g, const struct drawn *all, const
 static void put_branches(struct onnx_graph *g, const struct drawn *all, const char **rows)
 {
     const char *places = concat(g, all->places, all->n);
-    /* The padding gives a batch without keys a minimum. */
+    /* Some key is unknown if the least row number is negative. A 0 is appended first, so that the minimum exists
+     * even for a batch without keys. */
     const char *least = ONNX_NODE(g, "ReduceMin", ONNX_NODE(g, "Pad", places, ONNX_INTS(g, 0, 1)));
     const char *has_unknown = ONNX_NODE(g, "Less", least, onnx_int(g, 0));
     struct buffer branches = {0};

@@ -11,7 +11,8 @@ const char *onnx_sequence(struct onnx_graph *g, const struct onnx_lists *l, stru
     const char *n = ONNX_NODE(g, "Sub", ends, starts), *ages = onnx_range(g, items.max_len);
     const char *places = items.newest_first ? ONNX_NODE(g, "Add", starts, ages)
                                             : ONNX_NODE(g, "Sub", ONNX_NODE(g, "Sub", ends, onnx_int(g, 1)), ages);
-    /* An item that the row lacks gets the index -1, which selects a row of zeros after all items. */
+    /* Positions beyond the end of an example's list get the index -1. That selects a row of zeros, which is appended
+     * to the items' embeddings. */
     places = ONNX_NODE(g, "Where", ONNX_NODE(g, "Less", ages, n), places, onnx_int(g, -1));
     const char *zeros = ONNX_NODE(g, "Pad", l->rows, ONNX_INTS(g, 0, 0, 1, 0));
     const char *x = ONNX_NODE(g, "Flatten", ONNX_NODE(g, "Gather", zeros, places));

@@ -116,7 +116,8 @@ static enum status look_at_tokens(struct secrets *s, bool is_finished, struct er
 {
     if (!secrets_need_token(s)) return ST_OK;
     const enum status st = read_files(&s->token_file, is_finished, err);
-    /* A file that cannot be read has no text, and so counts as empty. */
+    /* Update the tokens even if reading has failed. An unreadable file counts as empty, so its tokens are withdrawn
+     * after the grace period. */
     const enum status taken = has_news(&s->token_file) ? take_tokens(s, st == ST_OK ? err : NULL) : ST_OK;
     return st == ST_OK ? taken : error_hint(err, st, "--token-file takes a readable file with one token on each line");
 }

@@ -180,7 +180,8 @@ static enum status make_own_key(struct list_columns *c, const struct mtps_model 
 static enum status add_own(struct list_columns *c, const struct names *names, struct error *err)
 {
     const struct mtps_model *m = names->model;
-    /* A model that learns from the log may take its time from served_at. */
+    /* A model that was trained on this log may read the server's column served_at as its time. It is then logged
+     * once, as that model's time column, in milliseconds. */
     const char *served_at = log_json_own_columns[OWN_SERVED_AT];
     const uint32_t time = text_set_find(&c->names, raw_text_of(served_at));
     if (time != SET_NONE && !c->v[time].is_derived) c->v[time].ticks = THOUSAND;

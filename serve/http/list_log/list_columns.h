@@ -1,11 +1,11 @@
-/* The columns that one version of a model writes into the log of lists.
+/* The columns that one version of a model writes into the log of served lists, from which later runs train.
  *
- * Training must find the model's inputs under their own names. It must not find the columns of
- * side tables and counters, because a column of the log would take their place. For the same two
- * reasons, a column of the server gives way if the model uses its name.
+ * The model's inputs keep their own names, so that training finds them. Values of side tables and counters must not
+ * appear under their names, because training would read them from the log instead of joining or computing them. For
+ * the same reasons, a column that the server adds is renamed if the model uses its name.
  *
- * A *key* is what precedes a value in a row: a comma, the name in quotes, and a colon. The struct
- * is read-only once it is open. */
+ * A *key* is what precedes a value in a JSON row: a comma, the name in quotes, and a colon. The struct is read-only
+ * once it is open. */
 #ifndef MTPS_SERVE_HTTP_LIST_LOG_LIST_COLUMNS_H
 #define MTPS_SERVE_HTTP_LIST_LOG_LIST_COLUMNS_H
 
@@ -28,13 +28,13 @@ struct list_columns {
      * The catalogue's columns and the times follow, unless they are inputs too. */
     struct list_column *v;
     struct text_set names;          /* the columns' names, numbered like v */
-    struct text own[N_OWN_COLUMNS]; /* JSON keys of the server's columns; served_at's is empty if v has it */
+    struct text own[N_OWN_COLUMNS]; /* JSON keys of the columns that the server adds; empty for a served_at in v */
     size_t *cells;                  /* [catalogue.cells.n_cells] the index in v of each catalogue column */
-    struct logged_form text;        /* how values are written that have no column in v */
+    struct logged_form text;        /* the form for logging a value as a string, if it has no column in v */
     struct text *scores;            /* [names_n_outputs()] the JSON key of each score */
-    /* Two findings for warnings, each NULL if there is none. */
+    /* The next two members name problems to warn of. Each is NULL if there is none. */
     const char *clash;         /* a column of the server that was renamed, since the model uses its name */
-    const char *unfilled_time; /* a time expression of the model for which the server cannot log its own time */
+    const char *unfilled_time; /* a time expression that the server cannot make yield the time of serving */
     struct arena arena;
 };
 

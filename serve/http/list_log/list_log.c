@@ -31,7 +31,8 @@ struct list_chain {
 enum count { WRITTEN, LOST, WAITING, FAILING, N_COUNTS };
 
 struct model_log {
-    /* The served lists that wait to be written, guarded by the lock. Queueing the first one also sets files.model. */
+    /* The served lists that wait to be written, guarded by the lock. The request that queues the model's first list
+     * also stores the model's name in files.model. */
     struct list_chain queue;
     uint64_t counts[N_COUNTS];
     const char *why_lost;
@@ -274,7 +275,8 @@ static enum outcome write_next_file(struct list_log *log, struct model_log *m)
     return leaves_some ? MORE_IS_READY : ALL_WRITTEN;
 }
 
-/* Writes the next file of each model. Of their outcomes, it returns the one that asks to be called again soonest. */
+/* Writes the next log file of each model. Returns the most urgent of their outcomes, which tells the caller how soon
+ * to call again. */
 static enum outcome write_round(struct list_log *log)
 {
     enum outcome outcome = ALL_WRITTEN;

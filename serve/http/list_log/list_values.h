@@ -14,7 +14,7 @@
 enum logged_type {
     LOGGED_TEXT,   /* a string */
     LOGGED_NUMBER, /* a number with a point or an exponent */
-    LOGGED_TIME,   /* a whole number */
+    LOGGED_TIME,   /* a time, as a whole number of its unit */
     LOGGED_LIST,   /* an array of strings */
     LOGGED_VECTOR  /* an array of numbers */
 };

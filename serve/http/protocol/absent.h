@@ -1,5 +1,6 @@
-/* Finds the inputs that a row of a request does not name. A null counts as given. The request is refused if the export
- * has left out the input's side table or states. Otherwise the input is scored as missing, and the answer names it. */
+/* Finds the model's inputs that a row of a request omits; an explicit null counts as given. An omitted input is
+ * scored as missing, and the answer names it. But if it would come from a side table or a counter that the export
+ * has left out of the bundle, the request is refused. */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_ABSENT_H
 #define MTPS_SERVE_HTTP_PROTOCOL_ABSENT_H
 

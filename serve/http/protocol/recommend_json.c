@@ -34,7 +34,7 @@ enum member {
     EXPLORE
 };
 
-/* The members of a request for a list. Only `:similar` has the first. */
+/* The JSON members of a `:recommend` or `:similar` request. Only `:similar` takes the first one, "items". */
 static const struct member_spelling list_members[] = {{"items", ITEMS},
                                                       {"user", USER},
                                                       {"context", CONTEXT},

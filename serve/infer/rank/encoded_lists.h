@@ -1,5 +1,5 @@
-/* Finds the models whose work on a user's list grows with the candidates, beyond the attention that
- * the meter counts (serve/infer/meter.h). */
+/* Detects models that run a transformer over a user's list again for each candidate. That work counts against a
+ * request's limit, but the meter (serve/infer/meter.h) only charges each candidate for attention. */
 #ifndef MTPS_SERVE_INFER_RANK_ENCODED_LISTS_H
 #define MTPS_SERVE_INFER_RANK_ENCODED_LISTS_H
 

@@ -1,6 +1,7 @@
-/* The partials (infer_split.h) of recently ranked items, by the raw value of their id. It
- * belongs to one scorer, unless it is frozen. When it is full, an item that was not found lately makes room (CLOCK).
- * An item has one partial, with the span of times at which that holds. */
+/* Caches the *partials* of recently ranked items: the results of the forward pass that depend only on the item
+ * (infer_split.h). Items are found by their id as it was sent. A cache belongs to one scorer, unless it is frozen,
+ * which makes it read-only. When it is full, an item that was not looked up lately is evicted (CLOCK). Each item has
+ * one partial, with the span of request times for which it is valid. */
 #ifndef MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
 #define MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
 

@@ -18,8 +18,8 @@ struct item_groups {
     bool *is_users;               /* [n_parts] this expression of the counters' `of` reads only the user */
     size_t *optional, n_optional; /* the optional inputs that may override what is looked up by an item's id */
     bool *reads_user;             /* [n_places] the user's expressions in `of` read this input */
-    bool suits_user, knows_user;  /* this request's user suits the cache; `user` is set */
-    uint64_t *user;               /* [n_parts] the values of `of` for any one candidate of this request */
+    bool suits_user, knows_user;  /* the user's values are short enough to use the cache; `user` is filled */
+    uint64_t *user;               /* [n_parts] some candidate's values of `of`, from which all take the user's */
     uint64_t *parts;              /* [CHUNK_ROWS, n_parts] the values of `of` for the current candidates */
     bool is_cached[CHUNK_ROWS];
     struct arena arena;

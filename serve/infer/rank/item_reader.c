@@ -11,7 +11,7 @@ enum { PAUSE = 16 };
 struct read_feature {
     size_t feature;
     size_t *columns, n_columns; /* the columns that the feature reads */
-    size_t pause;               /* chunks until repeated texts are looked for again */
+    size_t pause;               /* the chunks left for which the search for repeated texts is skipped */
 };
 
 struct item_reader {
@@ -208,7 +208,8 @@ enum { SLOT_BITS = 8, SHORT_TEXT = 15 };
 _Static_assert(CHUNK_ROWS <= UINT8_MAX, "a byte holds any item");
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "masks keep the first bytes");
 
-/* The bytes of a short text, zeros, and last their number. */
+/* A short text in 16 bytes, so that two compare as two integers: its bytes, then zeros, and its length in the last
+ * byte. */
 struct packed_text {
     uint64_t low, high;
 };
@@ -225,8 +226,9 @@ static inline struct packed_text pack_text(struct text t)
     return p;
 }
 
-/* Sets same[i] to the index of an item before i that has the same cell of this side table, or else to i. It may
- * overlook a repeat, as each slot of its hash table remembers only the latest cell. */
+/* Finds items whose cell in a column of this side table repeats an earlier item's, so that it is parsed only once.
+ * same[i] becomes the index of that earlier item, or else i. It may overlook a repeat, as each slot of its hash
+ * table remembers only the latest cell. */
 static void find_repeats(const struct side_table *table, const struct text *cells, size_t n, uint8_t *same)
 {
     /* pack_text() reads beyond a cell's end, so it is safe only within the table's own bytes, short of their end. */

@@ -1,9 +1,9 @@
-/* Reads the features of many items whose ids alone describe them, a column at a time.
+/* Reads the features of many candidates that are sent as bare ids, one column at a time for all of them.
  *
- * It gives what the row parser gives, by the same functions, in less than half the time. The side
- * tables' rows of all items wait for memory together, and a text that several items have, such as
- * a category, is parsed once. It leaves whatever is unusual to the row parser: counters, ids that
- * are neither integers nor plain texts, and all faults. */
+ * It gives the same results as the row parser, by the same functions, in less than half the time. The cache misses
+ * of the items' side table rows overlap, and a text that several items have, such as a category, is parsed once. It
+ * leaves whatever is unusual to the row parser: counters, ids that are neither integers nor plain texts, and all
+ * errors. */
 #ifndef MTPS_SERVE_INFER_RANK_ITEM_READER_H
 #define MTPS_SERVE_INFER_RANK_ITEM_READER_H
 

@@ -21,7 +21,7 @@ struct fresh_item {
 
 struct ranker {
     struct arena arena;
-    struct roles roles;         /* the last request's user, item and pair features; split is NULL without any */
+    struct roles roles; /* how the last request's features divide into user, item and pair; .split is NULL if unset */
     struct item_reader *reader; /* reads the features of many items at once, for `roles`; or NULL */
     struct item_groups groups;  /* the items' cached counter keys, for `roles` */
     /* The items' partial results of the forward pass. They do not depend on which other inputs vary between
@@ -218,7 +218,8 @@ static bool is_usual_item(const struct job *j, size_t candidate)
     return true;
 }
 
-/* Computes the named scores' subexpressions that read columns (their terms), on the row that was added last. */
+/* For the row that was added last, computes the *terms* of the named scores: their subexpressions that read only the
+ * row's columns, and no task's score. */
 static enum status add_terms(const struct job *j)
 {
     struct mtps_scorer *s = j->s;
@@ -291,7 +292,7 @@ static enum status compute_items(const struct job *j)
 {
     struct meter *meter = &j->s->parser.meter;
     uint64_t limit = meter->limit;
-    meter->limit = 0; /* no metering: the items' keys have been counted */
+    meter->limit = 0; /* pause the count of work: these items' lookups were charged when they were parsed */
     enum status st = compute_partials(j, ROLE_ITEM, j->r->fresh);
     meter->limit = limit;
     return st;
@@ -362,7 +363,7 @@ static enum status add_pair(struct job *j, size_t i)
     enum status st = deferred ? deferred_features_add(deferred, &s->parser, j->r->row, parts, &s->chunk, j->err)
                               : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* the states found in advance lack deferred counters */
+    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* so blame() looks all counters up anew */
     st = blame(j, deferred ? deferred_features_whole_part(deferred) : &j->r->roles.parts[ROLE_PAIR], st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;
@@ -464,8 +465,8 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
 
 /* ---- warming up ---- */
 
-/* Caches the request's items until the cache is full. A chunk has at most as many items as the cache has room, so
- * none is evicted. */
+/* Computes the partial results of the request's items and caches them, until the cache is full. A chunk is limited
+ * to the cache's free room, so that no item is evicted. */
 static enum status cache_all(struct job *j)
 {
     const struct item_cache *cache = &j->r->cache;

@@ -6,7 +6,7 @@
 
 #include "serve/infer/loaded.h"
 
-/* The part of a scorer that requests with candidates use. It begins with only cache_bytes set. */
+/* A scorer's state for ranking candidates. To begin, set cache_bytes and zero the rest. */
 struct rank_work {
     struct ranker *ranker; /* NULL before the first request */
     size_t cache_bytes;    /* the most memory for cached items */

@@ -33,7 +33,7 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
 struct sources {
     const struct roles *roles;
     bool any_varies;
-    size_t first; /* the first input that is not optional; SIZE_MAX: none */
+    size_t first; /* the first such input found, apart from optional ones; SIZE_MAX: none */
     bool several;
     bool reads_time;
     bool is_unsteady; /* some counter changes with the time or with a request's events */
@@ -88,8 +88,8 @@ static struct sources sources_of_columns(const struct roles *r, const struct mtp
     return s;
 }
 
-/* Returns the only input in `s`; SIZE_MAX if there are several, or if a counter makes the value change with time or
- * events. */
+/* Returns the one input of a request that alone decides a feature's value, given all that the feature depends on.
+ * SIZE_MAX if there are several, or if a counter makes the value change with time or events. */
 static size_t deciding_input(const struct sources *s)
 {
     return s->several || s->is_unsteady ? SIZE_MAX : s->first;
@@ -209,8 +209,9 @@ static void choose_last_steps(const struct roles *r, const struct mtps_model *m,
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
 }
 
-/* Fills r->score_counters if the named scores can be computed for all candidates at once. That needs one time for
- * all candidates, and counter values that all come from the bundle. */
+/* Decides whether the named scores can be computed for all candidates at once, and if so lists their counters in
+ * r->score_counters. The scores must read only counters, all candidates must have the same time, and the request
+ * must not send its own value for any of these counters. */
 static void choose_score_counters(struct roles *r, const struct mtps_model *m, struct choice *groups)
 {
     size_t n = m->named.ranking->n_columns;
@@ -243,8 +244,8 @@ static enum status make_part(struct roles *r, const struct mtps_model *m, enum i
     return ST_OK;
 }
 
-/* Chooses the counters among the columns that are read for each user-item pair, and marks the columns of their `of`
- * in `groups`. */
+/* Lists in r->pair_counters the counters that are computed row by row for each user-item pair: those whose columns
+ * of_pairs marks, unless they are deferred. It marks the columns in their `of` in `groups`. */
 static void choose_groups(struct roles *r, const struct mtps_model *m, const bool *of_pairs, struct choice *groups)
 {
     for (size_t i = 0; i < m->history.n_counters; i++) {
@@ -266,8 +267,8 @@ static bool has_pairs(const struct roles *r, const struct mtps_model *m)
     return any;
 }
 
-/* Lists the inputs beside its id that an item's features read. Not all of them are optional: a bundle without side
- * tables lists a vector as an input. */
+/* Lists the inputs besides the id that an item's features read, with which a request can override the bundle's item.
+ * Most are optional inputs, but not all: in a bundle without side tables, an item's vector is an ordinary input. */
 static void find_overrides(struct roles *r, const struct mtps_model *m, const bool *item_columns)
 {
     loaded_find_places(m, item_columns, r->reads[ROLE_ITEM]);
@@ -299,8 +300,8 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m, const
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies || !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
-    /* This comes before make_part() adds the time's columns to the item's, since a time does not override an item's
-     * features. */
+    /* Find the overriding inputs before make_part() adds the time's columns to the item's. Otherwise a request that
+     * sends a time would seem to override its items' features, and they would not be cached. */
     find_overrides(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));

@@ -1,18 +1,18 @@
-/* Divides a model's features among the roles of infer_split.h, by the inputs that a request
- * gives for each candidate.
+/* Decides whether each feature of a model belongs to the user, the item or the pair (its *role*, infer_split.h).
+ * That depends on which inputs a request gives for each candidate.
  *
  *   user   The feature reads none of these inputs.
- *   item   It reads one of them, the item's id, and no other input. Side tables count as their key,
- *          and steady counters (loaded_history.h) as their `of`.
+ *   item   It reads one of them, the item's id, and no other input. A side table's column counts as
+ *          its key, and a counter that no request changes (is_steady, loaded_history.h) as its `of`.
  *   pair   All others: crosses of user and item, attention, further inputs of the candidates, and
  *          the item's counters that change with time or with a request's events.
  *
- * The time of counters and dated side tables is no input in this sense, since the cache knows at
- * which times an item's partial holds.
+ * The time at which counters and dated side tables are read does not count as an input here, since the
+ * cache of items records for which times each result is valid.
  *
- * The item's id is the input that alone decides the most columns of x. Optional inputs do not
- * change what the item's features are, so that one new item among the candidates leaves the cache
- * to the others. */
+ * The item's id is taken to be the input that alone decides the most input columns of the network. Optional
+ * inputs (loaded_inputs.h) do not change the roles. So if one candidate is a new item that brings its own
+ * values, the others can still use the cache. */
 #ifndef MTPS_SERVE_INFER_RANK_ROLES_H
 #define MTPS_SERVE_INFER_RANK_ROLES_H
 
@@ -33,12 +33,13 @@ struct roles {
     bool *reads[N_ROLES];               /* [n_wide] the inputs that are read for the user, an item or a pair */
     bool has_pairs;                     /* something must be parsed for each pair of the user and a candidate */
     struct deferred_features *deferred; /* user-item features computed for a whole chunk; or NULL */
-    /* The counters that are read row by row for each user-item pair. `groups` selects the columns of their `of`,
-     * which are parsed first. */
+    /* The counters that are computed row by row, for each user-item pair. `groups` selects the columns in their
+     * `of`. Those are parsed first, to find the counters' states. */
     struct counter_choice pair_counters;
     struct row_part groups;
-    /* The counters of the named scores, if these are computed for all candidates at once. The scores' columns are
-     * then not parsed for each pair, and `groups` has the `of` of these counters too. */
+    /* The counters that named scores read, if these scores are computed for all candidates at once; otherwise empty.
+     * The scores' columns then need no parsing for each pair, and `groups` also selects the columns in these
+     * counters' `of`. */
     struct counter_choice score_counters;
     bool has_sent_counter; /* the user's row has a value for a counter of the named scores */
     /* The inputs beside its id that an item's features read. An item that is sent with a value for one of them
@@ -55,7 +56,8 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
                        struct error *err) MUST_USE;
 void roles_close(struct roles *r);
 
-/* Returns whether a value that follows from the chosen columns[n_columns] depends on the user, the item or the pair. */
+/* Returns whether a value that is computed from the columns marked in columns[n_columns] depends on the user, the
+ * item or the pair. */
 enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model *m, const bool *columns);
 
 /* Adds a feature to features[n_features], and what it reads to columns[n_columns]. */

@@ -92,7 +92,7 @@ enum status shared_forward(struct mtps_scorer *s, const struct chunk_batch *b, s
             is_new[row] ? (struct infer_partials){.user = s->shared.users + row * width} : partials[row - 1];
         if (!is_new[row]) in.first = row + 1;
         if (!is_new[row] || is_new[row + 1]) continue;
-        /* Consecutive rows that each have another user are computed together. */
+        /* Compute the users' partial results. Rows [in.first, row] each begin a new user, so one call does them all. */
         in.n = row + 1 - in.first;
         infer_split_partials(split, ROLE_USER, &in, s->work, s->shared.users + in.first * width);
     }

@@ -3,8 +3,8 @@
 #include "model/assemble/tables.h"
 #include "serve/infer/loaded_impl.h"
 
-/* An embedding table is multiplied by the first layer in advance if it has at most this many rows for each
- * dimension. The products then take at most as many times the memory of the weights that they replace. */
+/* An embedding table is multiplied by the first layer in advance if it has at most ROWS_PER_DIMENSION * dim rows.
+ * The products then take at most that many times the memory of the feature's weights in the first layer. */
 enum { ROWS_PER_DIMENSION = 4 };
 
 static enum status find_place(const struct lookup *table, uint64_t key, size_t *place, struct error *err)

@@ -1,8 +1,8 @@
-/* Prepares a new version for the requests to rank that an earlier one has had.
+/* Warms up a new version of a model, by precomputing the items that the previous version has ranked lately.
  *
- * Only ids pass from one version to the next. Their partials are computed by the new version, once
- * for all its scorers, which look there after their own caches. So warming up takes no longer with
- * more threads, and no score can come from the earlier weights. */
+ * Only the items' ids pass from one version to the next, so no score can come from the old weights. The new version
+ * computes their partial results of the forward pass once, into a cache that all its scorers search after their own.
+ * So warming up takes no longer with more threads. */
 #ifndef MTPS_SERVE_INFER_RANK_WARM_UP_H
 #define MTPS_SERVE_INFER_RANK_WARM_UP_H
 
@@ -12,7 +12,7 @@
  * share. Read-only once the model has a scorer. */
 struct warm_items {
     struct item_cache cache;
-    size_t item_input; /* the input whose ids the cache has */
+    size_t item_input; /* the index of the input that has the item id, by which the cache is keyed */
     size_t n_inputs;
     size_t inputs[]; /* the inputs that the candidates had in the previous version's last request */
 };
@@ -24,8 +24,8 @@ struct warm_up_limits {
     size_t bytes; /* the most bytes of the items' partial results */
     double seconds;
 };
-/* The default time for warming up. A version is ready a little later, and has the items of the last few hundred
- * requests. */
+/* The default time limit for warming up. It delays a new version only a little, and is enough for the items of the
+ * last few hundred requests. */
 #define WARM_UP_SECONDS 0.005
 
 /* mtps_warm_up() with other limits. ST_USAGE if the model has a scorer. */

@@ -24,8 +24,9 @@ static bool is_blended_feed(const struct mtps_model *m)
     return s->retrieve->candidates.n && !s->n_ranking_tasks && shows_all_tasks && m->named.of_counters;
 }
 
-/* Sets b->counts if candidates can be scored from vectors and counters alone. The index has one vector for an item,
- * so that vector must not depend on the request's time. */
+/* Sets b->counts if candidates can be scored from vectors and counters alone. The search index has one fixed vector
+ * for each item, so this rules out models whose item vector may change with the request's time, through a counter or
+ * a dated side table. */
 static enum status plan(struct blend *b, const struct blend_round *round, struct error *err)
 {
     const struct mtps_model *m = round->scorer->model;

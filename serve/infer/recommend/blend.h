@@ -1,11 +1,11 @@
-/* Scores the candidates of a *blended feed*: a model that has retrieve.candidates and only
- * retrieval tasks, and whose named scores read no column but counters.
+/* Scores the candidates of a *blended feed*: a model that has retrieve.candidates and only retrieval tasks, and
+ * whose named scores read no column but counters.
  *
- * Such a model needs no ranker. Its tasks are products of vectors that the request and the index
- * have already, and its counters come from item_counts.h. The tasks differ from the ranker's by
- * rounding.
+ * Such a model needs no forward pass for each candidate. A task's score is the dot product of the user's and the
+ * item's vector, which retrieval has computed already, and the counters come from item_counts.h. The scores differ
+ * from those of a full forward pass only by rounding.
  *
- * It is a part of a scorer, whose parser's rows must be wide. */
+ * Each scorer has its own state for this. Its parser must take rows with the optional inputs (loaded_inputs.h). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_BLEND_H
 #define MTPS_SERVE_INFER_RECOMMEND_BLEND_H
 
@@ -17,7 +17,7 @@
  * zeroed struct is ready. The members are private. */
 struct blend {
     bool is_planned;
-    struct item_counts *counts; /* gives the items' counters; NULL: the model needs a full ranking pass */
+    struct item_counts *counts; /* computes the items' counters; NULL if this shortcut does not suit the model */
     struct arena arena;
 };
 void blend_close(struct blend *b);

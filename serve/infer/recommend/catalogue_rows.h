@@ -9,7 +9,8 @@
 #include "serve/infer/recommend/loaded_catalogue.h"
 
 #define CATALOGUE_CHANGED CATALOGUE_MEMBER "/changed"
-/* The sections that identify, among a version's files, the one with the catalogue and the one with its changed rows. */
+/* The names of two sections. A version's file that has the first holds the catalogue, and one that has the second
+ * holds its changed rows. */
 #define CATALOGUE_COUNTS CATALOGUE_MEMBER "/counts"
 #define CATALOGUE_PLACES CATALOGUE_CHANGED "/places"
 

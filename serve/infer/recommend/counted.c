@@ -35,10 +35,11 @@ struct ordering {
     struct counter_reading *reading;
     struct counter_walk walk;
     struct state_finder finder;
-    struct raw_field *fields; /* [n_reader_columns] the counter's inputs; each holds `id`, which is all that is read */
-    struct text id;           /* the id of the current item */
+    struct raw_field
+        *fields;    /* [n_reader_columns] the counter's input columns; all hold `id`, as only the id is read */
+    struct text id; /* the id of the current item */
     struct valued_item *valued; /* [items->n] */
-    bool *was_queued;           /* [n_trained] only those that the previous version listed can qualify; NULL: all */
+    bool *was_queued; /* [n_trained] the items that the previous version listed; others are skipped; or NULL */
     size_t n_valued;
     struct arena arena;
 };

@@ -16,7 +16,8 @@ struct key_part {
     struct counter_part_place place;
     const char *text;
     bool is_of_item;
-    /* The expression's value for the current user. This and the values below are 0 where it is missing. */
+    /* The value of this expression of `of` for the current user. Here and in the arrays below, 0 stands for a
+     * missing value. */
     uint64_t of_user;
     uint64_t *of_slots;            /* [n_slots] the expression's value for the item in each cache slot */
     uint64_t of_items[CHUNK_ROWS]; /* the expression's value for each current item */
@@ -26,7 +27,7 @@ struct counted_column {
     const struct loaded_counter *counter;
     uint64_t seed;
     struct key_part **parts; /* [of.n] */
-    size_t total;            /* the counter's index among an item's cached totals; SIZE_MAX: it is not cached */
+    size_t total;            /* its index among the totals that are cached for each item; SIZE_MAX: not cached */
     struct fading_total totals[CHUNK_ROWS]; /* the counter's totals for the current items */
 };
 
@@ -162,8 +163,9 @@ enum status item_counts_create(struct mtps_scorer *s, const struct item_index *i
 
 /* ---- keys ---- */
 
-/* Mixes the value of expression k in `of` into a counter's key, and gives 0 if a value is missing. Only the initial
- * seed may be 0 without standing for a missing value. */
+/* Mixes `part`, the value of expression k in a counter's `of`, into the key computed so far. Returns 0 if this or an
+ * earlier value is missing, which 0 stands for. For k = 0, `key` is the hash seed, which may be 0 without meaning
+ * that. */
 ALWAYS_INLINE uint64_t add_part(uint64_t key, size_t k, uint64_t part)
 {
     uint64_t longer = counter_key_add_part(key, part);
@@ -219,8 +221,8 @@ static enum status fill_slot(struct item_counts *x, const uint32_t *items, size_
     return ST_OK;
 }
 
-/* Puts an item into its cache slot. This work is not metered, so that a request's count does not depend on what is
- * cached. */
+/* Computes an item's values for the counters, and stores them in its cache slot. This does not count against the
+ * request's limit of work, so that a request is accepted or refused alike whatever is cached. */
 static enum status cache_item(struct item_counts *x, const uint32_t *items, size_t index, struct error *err)
 {
     uint32_t item = items[index];
@@ -233,7 +235,8 @@ static enum status cache_item(struct item_counts *x, const uint32_t *items, size
     return st;
 }
 
-/* Copies the cache slots of the current items [first, end), even those that hold another item. */
+/* Copies the cached key values and totals of items[first, end) into the arrays for the current items. It does not
+ * check that a slot really holds the item; the caller redoes those that do not. */
 static void copy_slots(struct item_counts *x, const uint32_t *items, size_t first, size_t end)
 {
     for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)

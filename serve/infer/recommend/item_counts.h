@@ -1,11 +1,12 @@
 /* Computes the counters that named scores read, for one user and many items of the catalogue.
  *
- * It gives the values of the row parser, but parses no row for a candidate. Each part of a
- * counter's key (key.h) belongs to the user or to the item. The user's parts are read once for a
- * request. An item's parts are cached, and so are the totals of the fading counters that the item
- * alone decides.
+ * It gives the same values as the row parser, but parses no row for a candidate. A counter's key (key.h) is made of
+ * the expressions in its `of`, each of which reads either the user or the item. The user's are evaluated once for a
+ * request. An item's values are cached, and so are the totals of the decaying counters that are keyed by the item
+ * alone.
  *
- * It is a part of a scorer, whose parser it uses. That parser's rows must be wide. */
+ * It belongs to a scorer, whose parser it uses. That parser must take rows with the optional inputs
+ * (loaded_inputs.h). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_ITEM_COUNTS_H
 #define MTPS_SERVE_INFER_RECOMMEND_ITEM_COUNTS_H
 
@@ -19,11 +20,13 @@ struct item_counts;
 enum status item_counts_create(struct mtps_scorer *s, const struct item_index *items, struct arena *arena,
                                struct item_counts **out, struct error *err) MUST_USE;
 
-/* Reads the user's row[n_wide], and leaves its times in the parser. */
+/* Parses the user's row[n_wide], for the user's values in the counters' keys. The row's times stay in the parser,
+ * and item_counts_fill() reads the counters at those times. */
 enum status item_counts_read_user(struct item_counts *x, const struct mtps_value *row, struct error *err) MUST_USE;
 
-/* Computes the counters that named scores read into columns[n_columns of named.of_counters, n], for the user who was
- * read last and at most CHUNK_ROWS items. ST_DATA names an item whose value does not fit. */
+/* Computes the counters that named scores read, for the user of the last item_counts_read_user() and n <= CHUNK_ROWS
+ * items. The values go to columns[n_columns of named.of_counters, n]. ST_DATA names an item that has an invalid
+ * value. */
 enum status item_counts_fill(struct item_counts *x, const uint32_t *items, size_t n, double *columns,
                              struct error *err) MUST_USE;
 

@@ -234,9 +234,9 @@ static enum status evaluate(struct item_filter *f, struct row_history *history, 
     return values_condition(&f->items->model->settings->data.values, &result, passes, err);
 }
 
-/* Returns the work that the filter took on an item, from its remembered result. That is a byte: 0 if it is not
- * known, or else the coded work above the bit that says whether the item passes. The work is rounded up to 4, 5, 6
- * or 7 times a power of two. */
+/* Decodes from a cached result the work that the filter took on an item, so that a request is charged the same with
+ * or without the cache. A result is a byte, and 0 if it is unknown. Bit 0 says whether the item passes. The other
+ * bits hold the work, rounded up to 4, 5, 6 or 7 (bits 1 and 2) times a power of two (bits 3 to 7). */
 static uint64_t steps_of_result(uint8_t result)
 {
     return (uint64_t)(4 + (result >> 1 & 3)) << (result >> 3);

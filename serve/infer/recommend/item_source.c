@@ -5,7 +5,7 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-enum { NUMBER_STEPS = 6 }; /* metered work of reading or drawing one number of a vector */
+enum { NUMBER_STEPS = 6 }; /* work counted against a request's limit for each float of a vector */
 
 void item_source_close(struct item_source *s)
 {

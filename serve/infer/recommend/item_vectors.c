@@ -1,5 +1,6 @@
-/* Threads take blocks of items. If vectors can be kept, a block is read twice: first to find the
- * items that have changed, and then to compute these in full chunks. */
+/* Computes the items' vectors (item_vectors.h), with threads that each take blocks of items. If the previous
+ * version's vectors may be reused, a block is read twice: first to find the items that have changed, and then to
+ * compute only those, in full chunks. */
 #include "serve/infer/recommend/item_vectors.h"
 
 #include <assert.h>
@@ -19,13 +20,13 @@
 
 enum { BLOCK_ITEMS = 32 * CHUNK_ROWS, SAMPLED_ITEMS = 1024, ALWAYS_KEPT_BYTES = 128 << 20 };
 
-/* Items whose vectors are computed together. Item i of them is due[i], or else first + i * step. */
+/* A set of items whose vectors are to be computed. Its i-th item is due[i], or first + i * step if `due` is NULL. */
 struct pass {
     const uint32_t *due;
     size_t n, first, step;
     /* The number of leading items whose unchanged vectors carry_vectors() takes from the previous version. */
     size_t n_carried;
-    float *vectors;           /* gets the vector of each item at item / step; or NULL */
+    float *vectors;           /* receives each item's vector, in row item / step; or NULL */
     struct scan_index *index; /* gets each item's vector too; or NULL */
 };
 
@@ -38,7 +39,7 @@ struct embedder {
     struct mtps_scorer *scorer;
     struct mtps_value *row;        /* [n_wide] */
     float *vectors;                /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] */
-    uint32_t in_chunk[CHUNK_ROWS]; /* the item of each row */
+    uint32_t in_chunk[CHUNK_ROWS]; /* the item that each row of the current chunk belongs to */
     uint32_t wanted[BLOCK_ITEMS];  /* the items whose vectors are to be computed */
     size_t n_wanted, n_kept;
     size_t first_unfit; /* the first item with a value that does not fit; SIZE_MAX: none */
@@ -170,8 +171,8 @@ static void compute(struct embedder *e, const struct chunk_batch *b)
     }
 }
 
-/* Reads the items in e->wanted into chunks, and hands each chunk to `use`. That may refill e->wanted from its start,
- * because the list is read ahead of where it is written. */
+/* Parses the items in e->wanted into chunks, and passes each chunk to `use`. `use` may write a new list into
+ * e->wanted from its start. That is safe, because it writes no more entries than have been read. */
 static enum status read_wanted(struct embedder *e, void (*use)(struct embedder *, const struct chunk_batch *),
                                struct error *err)
 {
@@ -212,8 +213,9 @@ static enum status embed_block(void *embedders, size_t thread, size_t block, str
 
 /* ---- the whole ---- */
 
-/* Keeps the items' vectors if they are at most a quarter as wide as the input vectors from side tables, since they
- * and their index then add less than a third to those. */
+/* Decides whether to store the items' vectors. They are stored if they take little memory, or if the item tower
+ * reads no vectors from side tables. Otherwise they must be at most a quarter as wide as those input vectors, so
+ * that they and their search index add less than a third to that memory. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width)
 {
     size_t content = 0;
@@ -249,7 +251,8 @@ static enum status make_room(struct item_index *items, const struct items_work *
     if (keeps && !own->vectors) return mem_error(err, "the vectors of items", items->n * d * sizeof(float));
     ARENA_ARRAY(&items->arena, items->biases, sides_n_tasks(m) * items->n);
     items->vectors = (struct scan_items){items->n, d, own->vectors, .biases = items->biases};
-    /* A version published with publish.project shares no files with the next, which computes all vectors anew. */
+    /* Prepare the hashes by which the next version can reuse these vectors. That is pointless with publish.project,
+     * since the next version then shares no files with this one, and computes all vectors anew. */
     if (work->has_successors && !m->tables.projected_width) {
         ARENA_ARRAY(&items->arena, items->inputs, items->n + 1);
         ARENA_ARRAY(&items->arena, items->lacks_row, items->n + 1);
@@ -271,8 +274,8 @@ static bool has_changed(const struct item_index *items, const struct item_index 
     return items->inputs[i] != earlier->inputs[i] || !isnan(items->biases[i]) != !isnan(earlier->biases[i]);
 }
 
-/* Shares the previous version's vectors of the trained items. If one of these items has changed, it copies the
- * vectors of the unchanged ones instead. */
+/* Reuses the previous version's vectors of the items from the training catalogue. If none of these items has
+ * changed, both versions share the array. Otherwise the vectors of the unchanged items are copied. */
 static void carry_vectors(struct item_index *items, const struct item_extension *x)
 {
     const struct item_index *earlier = x->earlier;
@@ -355,8 +358,9 @@ static enum status begin_index(struct item_index *items, const struct items_work
     return scan_index_begin(NULL, &sample, &items->vectors, index, err);
 }
 
-/* Computes the items' vectors into the search index. A version that only adds side table keys to the previous one
- * first finds out whether a trained item has changed. That pass also reads all trained items with invalid values. */
+/* Computes the items' vectors, and adds them to the search index. If the version only adds side table keys to the
+ * previous one, a first pass checks whether any item of the training catalogue has changed; if none has, their index
+ * is shared. That pass also reads those of them that have invalid values, for the warning. */
 static enum status compute_index(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct arena *arena, struct error *err)
 {

@@ -13,7 +13,8 @@
 
 #include "serve/infer/recommend/items.h"
 
-/* Whether a model with this schema keeps the vectors of n items, unless MTPS_ITEM_VECTORS says otherwise. */
+/* Whether a model with this schema stores the vectors of its n items, or else recomputes those that a request needs.
+ * The environment variable MTPS_ITEM_VECTORS may override the answer. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width);
 
 /* Computes the vectors of all items, and fills in their index, biases, hashes and `unfit`. If the version only adds

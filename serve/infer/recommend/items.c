@@ -162,7 +162,8 @@ static enum status note_if_new(const struct item_index *items, struct text id, s
     return ST_OK;
 }
 
-/* Counts the leading rows of one of the items' tables that lie in a file which this version shares with `earlier`. */
+/* Returns how many of the first rows of one of the items' side tables are unchanged from the version `earlier`,
+ * because they lie in files that both versions share. */
 static size_t shared_rows(const struct item_index *items, const struct item_index *earlier, size_t table)
 {
     if (!earlier) return 0;
@@ -234,8 +235,8 @@ static enum status list_items(struct item_index *items, const struct item_index 
     TRY(arena_status(&items->arena, "items", err));
     TRY(earlier ? copy_trained(items, earlier, err) : add_trained(items, err));
     items->n_trained = items->n;
-    /* The side table that lists the items is renewed first, since it has their ids. The key of any other table is a
-     * column of one before it. */
+    /* Update the items' row numbers in each side table. The table that lists the items goes first, since it has
+     * their ids. The others follow in order, since a table's key may be a column of an earlier one. */
     if (earlier && listing) renew_rows(items, earlier, listing);
     for (size_t t = 1; earlier && t < c->n_tables; t++)
         if (t != listing) renew_rows(items, earlier, t);
@@ -258,9 +259,10 @@ static const char *extended_id(const struct mtps_model *m)
     return id && id->kind == NODE_SCALAR ? id->text : m->bundle->id;
 }
 
-/* Whether the model only adds side table keys to the version `earlier`, so that its items can be reused. The shapes
- * are compared too, because a header may claim anything. It is false if the earlier side table lacked an item of the
- * catalogue, which might return and shift all later ones. */
+/* Whether the model only adds side table keys to the version `earlier`, so that its items can be reused. The
+ * bundle's header says so, but cannot be trusted, so the sizes are compared too. It is false if an item of the
+ * catalogue was missing from the earlier side table. That item might return now, which would shift the numbers of
+ * all later ones. */
 static bool extends(const struct mtps_model *m, const struct item_index *earlier)
 {
     if (!earlier || !earlier->inputs || m->tables.projected_width) return false;
@@ -273,8 +275,9 @@ static bool extends(const struct mtps_model *m, const struct item_index *earlier
            earlier->n_trained == b->cells.n_rows;
 }
 
-/* Lists the items that may differ from the previous version. A new side table key can only change an item that had
- * found no row there. Items with invalid values are read again for their warning. */
+/* Lists in x->due the items whose vectors may differ from the previous version's: new items, and those that had no
+ * row in a side table, since only these can be affected by a new key. Items with invalid values are listed too, so
+ * that their warning is produced again. */
 static enum status list_due(const struct item_index *items, struct item_extension *x, struct error *err)
 {
     const struct item_index *earlier = x->earlier;
@@ -352,7 +355,8 @@ static enum status extend_popular(struct item_index *items, const struct item_in
 
 /* ---- the whole ---- */
 
-/* Announces the memory that the items' vectors and their index will take. */
+/* Tells the memory check (memory_use_expect()) how much the items' vectors and their search index will take, before
+ * they are allocated. */
 static void expect_vectors(const struct item_index *items)
 {
     enum { ITEM_BYTES = 64 }; /* an item's memory beside its vector */

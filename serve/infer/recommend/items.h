@@ -28,7 +28,7 @@ struct item_numbers {
  * them. */
 struct item_store {
     _Atomic size_t holders;
-    float *vectors; /* [n, width], or NULL; the pages of shared items are never touched */
+    float *vectors; /* [n, width], or NULL; rows that an older store holds stay untouched, and take no memory */
     struct scan_index *index;
 };
 
@@ -47,11 +47,11 @@ struct item_index {
     struct item_numbers *demand; /* [n_demand] the items, sorted by each counter in retrieve.candidates */
     size_t n_demand;
     /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
-    uint64_t network, *inputs; /* inputs: [n], or NULL */
+    uint64_t network, *inputs; /* of the item tower; and [n] of each item's inputs, or NULL */
     bool *lacks_row;           /* [n] if `inputs` is set: a table of vectors lacks the item's row */
-    size_t n_kept;             /* vectors that were kept from the version before */
+    size_t n_kept;             /* the number of vectors that were reused from the previous version */
     const struct scan_index *index;
-    struct item_store *own, *shared; /* `shared`, or NULL, has the trained items' arrays, from a previous version */
+    struct item_store *own, *shared; /* `shared`: a previous version's store that has the trained items, or NULL */
     struct arena arena;
 };
 
@@ -76,7 +76,7 @@ struct items_work {
     struct mtps_scorer *const *scorers; /* idle scorers: one for each thread, and at least one */
     struct lent_threads threads;
     const struct item_index *earlier; /* the items of another version, or NULL */
-    bool has_successors;              /* a later version may reuse the result, as its `earlier` */
+    bool has_successors;              /* a later version may reuse these items, so keep the hashes that it needs */
 };
 enum status items_make(const struct items_work *work, const struct item_index **out, struct error *err) MUST_USE;
 void items_destroy(struct item_index *items);
@@ -90,8 +90,9 @@ struct text items_id(const struct item_index *items, size_t item);
 struct text items_value(const struct item_index *items, size_t item, size_t column);
 /* The item's positive training rows of the first retrieval task. */
 uint32_t items_count(const struct item_index *items, size_t item);
-/* The distance for prefetching items' cells. items_value() waits for memory three times in a row, so a loop over
- * many items names three that come later: each of struct items_ahead is ITEMS_AHEAD positions after the one before. */
+/* The distance for prefetching items' cells. items_value() needs three dependent loads from memory. So a loop over
+ * many items prefetches one of these loads for each of three later items (struct items_ahead), which are ITEMS_AHEAD
+ * positions apart. */
 enum { ITEMS_AHEAD = 6 };
 struct items_ahead {
     uint32_t near, middle, far;

@@ -60,7 +60,8 @@ static enum status open_cells(struct mtps_model *m, struct error *err)
 
 /* ---- side tables ---- */
 
-/* Finds the columns of a table's key among the item's. False if one of them does not belong to the item. */
+/* Finds each column of a side table's key among the columns that describe an item. Returns false if one is not among
+ * them, since the table's row then does not follow from the item alone. */
 static bool find_keys(const struct loaded_catalogue *c, const struct list_cfg *names, struct item_table *table)
 {
     for (; table->n_keys < names->n; table->n_keys++) {

@@ -26,7 +26,7 @@
 /* A table that describes items: the catalogue, or a side table whose key follows from the item. */
 struct item_table {
     const struct side_table *table;
-    size_t join;                /* its index in data.joins; SIZE_MAX: it is the catalogue */
+    size_t join;                /* the side table's index in data.joins; SIZE_MAX for the catalogue itself */
     size_t keys[JOIN_MAX_KEYS]; /* [n_keys] the indexes of the table's key columns among the item's columns */
     size_t n_keys;
 };
@@ -40,8 +40,9 @@ struct item_cell {
 /* A list of the user's items, which a request sends or gets from the bundle. */
 struct user_list {
     size_t column; /* the list's index among the schema's columns */
-    /* Whether the items in this list count as seen. That holds for the list of retrieve.seen, and for the longest
-     * list beside the stored seen items, which a request may send with newer items than the bundle has. */
+    /* Whether the items in this list count as seen, and so are left out of recommendations. That holds for the list
+     * that retrieve.seen names. If the bundle stores seen items, it also holds for the user's longest list counter,
+     * since a request may send that with newer items than the bundle has. */
     bool is_seen;
     bool adds_candidates;
     bool is_unscored; /* only recommending reads it */
@@ -90,7 +91,8 @@ void loaded_catalogue_close(struct loaded_catalogue *c);
 
 /* Checks that the model can recommend. ST_USAGE says why it cannot. */
 enum status loaded_catalogue_check(const struct mtps_model *m, struct error *err) MUST_USE;
-/* Whether only recommending reads this column of the schema. */
+/* Whether this column of the schema is read only to recommend items, as a list of seen items may be, and not to
+ * score rows. */
 bool loaded_catalogue_is_unscored(const struct loaded_catalogue *c, size_t column);
 /* The item's column of this name, or SIZE_MAX. */
 size_t loaded_catalogue_find(const struct loaded_catalogue *c, const char *name);
