@@ -52,8 +52,7 @@ size_t infer_split_width(const struct infer_split *s, enum infer_role role);
 struct infer_split_rows {
     const struct batch *batch;
     const struct model_rows *rows;
-    const struct infer_projected
-        *projected; /* embedding rows already multiplied by the first layer (infer_forward_projected()) */
+    const struct infer_projected *projected; /* embedding rows already multiplied by the first layer */
     size_t first, n;
 };
 

@@ -201,9 +201,8 @@ struct reduction {
     uint64_t own[METRIC_MOST_PARTS + 1]; /* where each part (bucket of the sort) begins in share->order */
     struct team_sizes all;
     struct reducing_thread *threads;
-    struct buffer
-        *out;     /* [members] a message for each worker: the sizes of its buckets in this round, then their examples */
-    size_t first; /* the first part of the examples that this round of messages sends */
+    struct buffer *out; /* [members] a message for each worker: its buckets' sizes, then their examples */
+    size_t first;       /* the first part of the examples that this round of messages sends */
     struct buffer parts[MOST_AT_ONCE], summaries;
 };
 

@@ -9,7 +9,7 @@
 #include "data/raw/raw.h"
 
 enum replace_rule {
-    REPLACE_NEVER_HIDES, /* a row that fails `where` leaves its key's older rows valid; also if `where` or `replace` is unset */
+    REPLACE_NEVER_HIDES, /* a row that fails `where` leaves older rows valid; also if `where` or `replace` is unset */
     REPLACE_ALWAYS_HIDES,
     REPLACE_SKIPS_SNAPSHOTS
 };

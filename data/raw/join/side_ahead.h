@@ -10,9 +10,8 @@
 
 /* The keys that are being prefetched, for one table and one thread. A zeroed struct is ready. */
 struct side_ahead {
-    uint64_t at_directory,
-        at_keys;       /* hashes of the keys whose directory entry, and whose stored key, is prefetched next */
-    size_t at_offsets; /* the row whose cell offsets are prefetched next */
+    uint64_t at_directory, at_keys; /* key hashes: to prefetch the directory for, and the stored key for */
+    size_t at_offsets;              /* the row whose cell offsets are prefetched next */
 };
 
 /* Whether the table is large enough for prefetching. A smaller one stays in the processor's cache. */

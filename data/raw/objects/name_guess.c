@@ -14,8 +14,7 @@ enum { MOST_SERIES = 32, GUESSED_SERIES = 4, LONGEST_NUMBER = 18, TIME_DIGITS = 
 
 struct series {
     uint64_t shape;
-    const struct object_node *last,
-        *before; /* the series' two highest-numbered objects, whose names differ only in digits */
+    const struct object_node *last, *before; /* the highest two of the names that differ only in digits */
 };
 
 static bool is_digit(char c)

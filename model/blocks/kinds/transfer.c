@@ -1,5 +1,6 @@
 /* The kind transfer: AITM's attention along a funnel (KDD'21, sec. 3.2). It passes information from each
- * task of the funnel to the next. With g_k the input vector of step k and g'_k its output, each step after the first is one op:
+ * task of the funnel to the next. With g_k the input vector of step k and g'_k its output, each step after the first
+ * is one op:
  *
  *   u = relu(g'_{k-1} info_k + b_k)                         what the previous step hands on
  *   g'_k = sum of a_v (v value_k) over v in {u, g_k},

@@ -35,9 +35,8 @@ struct ordering {
     struct counter_reading *reading;
     struct counter_walk walk;
     struct state_finder finder;
-    struct raw_field
-        *fields;    /* [n_reader_columns] the counter's input columns; all hold `id`, as only the id is read */
-    struct text id; /* the id of the current item */
+    struct raw_field *fields;   /* [n_reader_columns] the counter's inputs; all hold `id`, as only that is read */
+    struct text id;             /* the id of the current item */
     struct valued_item *valued; /* [items->n] */
     bool *was_queued; /* [n_trained] the items that the previous version listed; others are skipped; or NULL */
     size_t n_valued;
