@@ -14,7 +14,8 @@
 #include "data/counters/arithmetic/prior.h"
 #include "data/feature/values/values.h"
 
-/* The latest value of a counter. The rows of a request often have one user and one time. */
+/* The value that was last computed for a counter. It is cached because the rows of a request often share one user
+ * and one time. */
 struct remembered_value {
     uint64_t key; /* the key of the counter's group; 0: no value is remembered */
     double time;
@@ -54,8 +55,8 @@ void row_history_narrow(struct row_history *h, struct valid_times span)
     if (span.until < h->span.until) h->span.until = span.until;
 }
 
-/* Returns the row's time by the counter's time expression. A list counter without times always includes all events,
- * so it is read at a fixed time after them. */
+/* Returns the time at which the current row reads a counter: the value of the counter's time expression. A list
+ * counter without one must always include all events, so it is read at a fixed time after theirs. */
 static double asked_time(const struct row_history *h, const struct loaded_counter *c)
 {
     return c->clock == SIZE_MAX ? COUNTER_UNTIMED + 1 : h->times[c->clock];
@@ -77,17 +78,17 @@ static double time_of(const struct row_history *h, const struct loaded_counter *
 
 /* ---- values ---- */
 
-/* Returns the times at which the value of a counter that changes only with new rows (is_steady) holds. It has one
- * value at all times after its group's latest row and after the last change of its prior. Before that, a value is
- * only known to hold for its own time. */
+/* Returns the range of times for which a counter's value stays valid, for a counter that changes only with new rows
+ * (is_steady). After the group's latest row and the last change of the counter's prior, the value is constant.
+ * Before that, it is only known to be valid at the row's own time. */
 static struct valid_times span_of(const struct row_history *h, const struct loaded_counter *c, struct text state,
                                   struct text prior, double time)
 {
     double settled = fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
     double asked = h->times[c->clock];
     if (time > settled && settled <= h->model->counters.until) return (struct valid_times){settled, INFINITY};
-    /* The range is empty for a row without a time, since that is read at a time which depends on the request's
-     * events. */
+    /* A row without a time gets an empty range: the time at which it reads counters depends on the request's events,
+     * so its value must not be reused. */
     return (struct valid_times){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
 }
 
@@ -193,7 +194,7 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
 
 void row_history_find_states(struct row_history *h, struct counter_choice counters, size_t n_rows)
 {
-    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* prefetches enough of a state for a window's steps */
+    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* at most so many bytes of a counter's state are prefetched */
     const struct packed_family *asked = NULL;
     for (const size_t *i = counters.v; i < counters.v + counters.n; i++) {
         struct text *states = h->batch_states + *i * HISTORY_BATCH;
@@ -266,8 +267,9 @@ static void note_groups(struct row_history *h, const struct loaded_counter *c, s
     counter_ages_note(&h->ages, c, h->times);
 }
 
-/* The groups of a counter whose values must be computed. The first stands for all that have no state and no events,
- * as most pairs of a user and an item do. */
+/* The counter groups of a batch of rows whose values must be computed. Entry 0 stands for all groups that have
+ * neither a stored state nor events, so their common value is computed once. Most pairs of a user and an item are of
+ * that kind. */
 struct walked_groups {
     size_t n;
     uint64_t keys[HISTORY_BATCH + 1];
@@ -292,7 +294,8 @@ static void choose_groups(const struct row_history *h, const struct loaded_count
             g->of_row[i] = g->of_row[i - 1];
         } else {
             if (may_have_events) request_events_of(&h->events, index_of(h, c), keys[i], &n_events);
-            /* Computed without a branch, which would often be mispredicted. */
+            /* A group without a state or events maps to entry 0. This avoids a branch, which would often be
+             * mispredicted. */
             size_t is_walked = states[i].n + n_events > 0;
             g->keys[next] = keys[i];
             g->states[next] = states[i];
@@ -397,8 +400,9 @@ static enum status has_late_event(const struct row_history *h, const struct load
     return st == ST_OK ? st : error_wrap(err, st, "%s", name_of(h, log->flag));
 }
 
-/* Finds when the late label that a row reports happened: at FLAG_time, or else at the time of the row. *happened is
- * INFINITY if the row has none. As in training, one outside the row's window does not belong to it. */
+/* Finds when the late label in a row happened: at the time in the event log's column FLAG_time, or else at the row's
+ * own time. *happened is INFINITY if the row has no such label. As in training, a label outside the join's time
+ * window after the row does not count. */
 static enum status find_late_event(const struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, double *happened, struct error *err)
 {
@@ -431,8 +435,9 @@ static void set_joined_fields(struct row_history *h, const struct loaded_event_l
     }
 }
 
-/* Reads the late label that a row reports for an event log. Counters that read such a log use data.time, which is
- * `row_time`. A request without a time comes after the late labels that it reports. */
+/* Reads a row's late label of one event log, and sets the fields that the join of training would give. `row_time` is
+ * the row's data.time, which all counters on such a log use. The label's time is noted, so that a request without a
+ * time is read as later than the labels that it reports. */
 static enum status read_late_event(struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, struct error *err)
 {

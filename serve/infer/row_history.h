@@ -26,8 +26,8 @@ enum { HISTORY_BATCH = FINDER_MOST_KEYS };
 struct row_history {
     const struct mtps_model *model;
     double *times; /* [n_clocks] the current row's times, in seconds; INFINITY: it has none */
-    /* The times at which the current row would get the same values from dated side tables, and from the counters
-     * that change only with new rows. */
+    /* The range of times within which the current row's time could move without changing its values from dated side
+     * tables, or from the counters that change only with new rows. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
     /* Whether a row that is earlier than the bundle's latest gets missing values for its counters, whose states may
@@ -38,11 +38,11 @@ struct row_history {
     /* The request's events that some counter has left out, because they lack a value of its `of`. */
     size_t n_incomplete_events;
     char events_warning[512]; /* a warning about the first event that lacks a value of a counter's `of` */
-    size_t batch_row;         /* which row of row_history_find_states() the next parsed row is; SIZE_MAX: none */
+    size_t batch_row;         /* the next parsed row's index in batch_keys and batch_states; SIZE_MAX: none */
     /* This member and those after it are private. */
     struct meter *meter;
     uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
-    struct text *batch_states; /* [n_counters, HISTORY_BATCH] the counter states that were found for batch_keys */
+    struct text *batch_states; /* [n_counters, HISTORY_BATCH] each counter's stored state for each row of a batch */
     struct state_finder finder;
     struct counter_reading *reading;
     struct raw_field *reader_fields;
@@ -61,11 +61,11 @@ void row_history_close(struct row_history *h);
 
 /* ---- a row ---- */
 
-/* Reads a row's time by the time expression `clock`. Here and below, `fields` are those of the schema's columns, and
- * ST_DATA says what does not fit. */
+/* Computes a row's time by the model's time expression number `clock`. In this function and those below, `fields`
+ * are the row's values by the schema's columns, and ST_DATA reports a value that cannot be used. */
 enum status row_history_read_clock(struct row_history *h, size_t clock, const struct raw_field *fields,
                                    struct error *err) MUST_USE;
-/* Narrows h->span to its overlap with `span`. */
+/* Narrows h->span, the range of times for which the current row's values hold, to its overlap with `span`. */
 void row_history_narrow(struct row_history *h, struct valid_times span);
 /* Prepares for the counters of a row, once its other fields and its times are there. */
 void row_history_begin_counters(struct row_history *h, const struct raw_field *fields);
@@ -94,7 +94,8 @@ const uint64_t *row_history_noted_keys(const struct row_history *h, const struct
 
 /* ---- for those who note rows, and compute their counters later (deferred_counters.h) ---- */
 
-/* Begins a row, whose values of the counters' `of` may then be read. */
+/* Starts on a new row. Afterwards the values by which its counters are grouped (their `of`) can be read from its
+ * fields. */
 struct counter_reading *row_history_begin_reading(struct row_history *h, const struct raw_field *fields);
 /* Returns the time at which a row reads a counter, given the row's own time `asked`, which is INFINITY if it has
  * none. */
@@ -116,12 +117,12 @@ enum status row_history_read_part(struct row_history *h, struct counter_part_pla
                                   const struct raw_field *fields, uint64_t *part, struct error *err) MUST_USE;
 enum status row_history_count_groups(struct row_history *h, const struct loaded_counter *c, const uint64_t *keys,
                                      size_t n, double *values, struct error *err) MUST_USE;
-/* Gives the stored total for one group of a fading counter that a request's events do not update. The caller may
- * keep it for the model's life. */
+/* Gives one group's total as the bundle stores it, for a counter that decays with time and that a request's events
+ * do not update. It never changes, so the caller may cache it as long as the model lives. */
 enum status row_history_stored_total(struct row_history *h, const struct loaded_counter *c, uint64_t key,
                                      struct fading_total *out, struct error *err) MUST_USE;
-/* Fills values[n] by fading totals of row_history_stored_total() to the current row's time. It returns false if the
- * row is too early for one of them. */
+/* Decays n totals from row_history_stored_total() to the current row's time, into values[n]. Returns false if the
+ * row's time is too early for one of the totals to apply. */
 bool row_history_fade_totals(struct row_history *h, const struct loaded_counter *c, const struct fading_total *totals,
                              size_t n, double *values) MUST_USE;
 

@@ -11,7 +11,7 @@
 #include "serve/infer/meter.h"
 #include "serve/infer/row_history.h"
 
-/* What the field of a column points to. */
+/* The buffers that hold one column's parsed value for the current row. The column's raw_field points into them. */
 struct row_cell {
     struct field_room room;
     struct datum *items; /* a list's items, and then the ids and weights of its pairs */
@@ -28,14 +28,14 @@ struct row_parser {
     struct feature_scratch *scratch; /* names the column at fault, and collects warnings */
     struct row_history history;
     struct meter meter; /* counts the work of the scorer's current request */
-    size_t *chosen;     /* [n_columns] room for a choice of columns as a list */
-    size_t *unsent;     /* [n_columns] room for the columns that the bundle must fill */
+    size_t *chosen;     /* [n_columns] scratch for the indexes of the columns to parse */
+    size_t *unsent;     /* [n_columns] scratch: the columns to fill from side tables and counters */
     /* The cells that the parsed fields point to. */
     struct row_cell *cells;      /* [n_columns] */
     struct counter_cell *counts; /* [n_columns] the numbers that are sent for counters */
     struct arena row_arena;      /* texts that were composed or escaped */
     struct mtps_value *event;    /* [inputs.n_places] the current event as a row */
-    /* The keys of the current feature. */
+    /* Scratch for the embedding keys of the feature that is being computed. */
     struct feature_keys list;
     float *numbers;
     struct arena arena;
@@ -59,7 +59,7 @@ struct row_part {
     const bool *features; /* [n_features] the features to parse; the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
     bool keeps_times;     /* the row has the times of the one before, so they are not read again */
-    bool is_timeless;     /* the row is not a request's own, and tells nothing about the age of counters */
+    bool is_timeless;     /* the row is an item or a made-up user, so its time is not compared with the counters' age */
 };
 /* Reads a row like row_parser_read(), but only the columns that `part` lists. */
 enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
@@ -74,9 +74,9 @@ enum status row_parser_add(struct row_parser *s, const struct mtps_value *values
 enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
                                   struct error *err) MUST_USE;
 
-/* What a feature is made of on a row: keys of ids and levels (n 0: none), with numbers[n] when
- * they have weights; or, of MTPS_FEATURE_NUMBERS, numbers[width] before transforms (NaN =
- * missing). */
+/* A callback that gets one parsed feature of a row. An id or one-hot feature has keys[n], where n is 0 if it is
+ * missing, and numbers[n] if its ids have weights. A feature of the kind MTPS_FEATURE_NUMBERS has numbers[width]
+ * before transforms, with NaN for a missing one. */
 typedef void row_see(void *arg, size_t feature, const uint64_t *keys, size_t n, const float *numbers);
 /* Parses a row, passes each of its features to `see`, and fills durations[n_tasks]. ST_DATA says what does not fit.
  * The fields of counters that only named scores read are stale afterwards. */

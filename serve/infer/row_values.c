@@ -4,7 +4,10 @@
 #include "data/feature/cell_parts.h"
 #include "serve/infer/row_parser.h"
 
-enum { VALUE_STEPS = 50, COMPOSED_BYTE_STEPS = 25 }; /* metered work of a value, and of a byte of built text */
+enum {
+    VALUE_STEPS = 50,
+    COMPOSED_BYTE_STEPS = 25
+}; /* the cost of a value, and of a byte of built text, against a request's limit on work */
 
 static enum status misfit(const struct loaded_column *c, const struct mtps_value *v, struct error *err)
 {
@@ -13,7 +16,7 @@ static enum status misfit(const struct loaded_column *c, const struct mtps_value
                                           : "the value has an unknown kind");
 }
 
-/* Whether a text points into the cells of the catalogue, which have the model's spelling. */
+/* Whether a text lies in the memory of the catalogue's item values. These are already spelt as the model expects. */
 static bool is_of_catalogue(const struct mtps_model *m, struct text t)
 {
     return (uintptr_t)t.s - (uintptr_t)m->catalogue.cells.bytes < m->catalogue.cells.n_bytes;
@@ -29,8 +32,8 @@ static enum status refuse_thousands(const struct loaded_column *c, struct error 
 
 /* ---- typed values ---- */
 
-/* Converts a sent floating-point number. With data.typed_values, one beyond 2^53 becomes the integer of its shortest
- * digits, also under `as_written`. */
+/* Converts a floating-point number of a request. Beyond 2^53 doubles skip integers, so with data.typed_values such a
+ * number is read as the integer that its shortest decimal form spells, even if values are read `as_written`. */
 static struct datum of_real(struct row_parser *s, const struct values_cfg *values, double x)
 {
     static const struct values_cfg typed = {.reading = READ_NORMALIZED, .typed = true};
@@ -114,7 +117,8 @@ static struct text trimmed(const struct loaded_column *c, struct text t)
     return (c->trim || c->trims_sent) && t.s ? raw_text_trim(t) : t;
 }
 
-/* Makes the field of a column of slot data, or of a list counter, which has a text for each item. */
+/* Converts a sent list into a field with a separate text for each item. That is the form of a list counter's column,
+ * and of slot data, whose columns may have several values in a row. */
 static bool fill_slot(const struct loaded_column *c, const struct datum *list, struct row_cell *cell,
                       struct raw_field *out)
 {
@@ -145,8 +149,8 @@ static bool fill_slot(const struct loaded_column *c, const struct datum *list, s
     return !all->failed;
 }
 
-/* With a decimal comma, a fraction that is sent for a counter gets the field that the counter itself would have, whose
- * text has a point. */
+/* With a decimal comma in the data's settings, rewrites a fraction that a request sends for a counter. A computed
+ * counter's text always has a decimal point, and a sent value must give the same field. */
 static enum status respell_count(struct row_parser *s, size_t column, const struct datum *d, struct error *err)
 {
     const struct field_form *form = &s->model->inputs.columns[column].read;

@@ -44,7 +44,8 @@ struct mtps_scorer {
 enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row, struct chunk *to,
                            struct error *err) MUST_USE;
 enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to, struct error *err) MUST_USE;
-/* Makes the parser keep the fields of these columns[n] after each later scorer_add_row(). SIZE_MAX is none. */
+/* Makes each later scorer_add_row() fill the parser's fields of these columns[n] at once, so that the caller can
+ * read them. Entries of SIZE_MAX are ignored. */
 enum status scorer_keep_fields(struct mtps_scorer *s, const size_t *columns, size_t n, struct error *err) MUST_USE;
 
 /* Writes the chunk's scores[n_rows, n_tasks], leaves their logits in s->logits, and empties it. */

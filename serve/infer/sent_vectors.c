@@ -28,8 +28,8 @@ enum status sent_vectors_add_columns(struct mtps_model *m, struct error *err)
         if (!reads_key_of_vectors(m, f)) continue;
         column[f] = schema_column_add(s, s->tables[s->features[f].table]->vectors.text, NULL, err);
         if (column[f] == SIZE_MAX) return ST_NOMEM;
-        /* The vector's column comes from the request: the bundle's side table lacks it, unless another feature reads
-         * it. */
+        /* A column that was added only for the vector is read from the request, not from a side table. The bundle's
+         * side table has that column only if another feature reads it. */
         if (column[f] >= n_before) s->plan->columns[column[f]].owner = -1;
     }
     return ST_OK;
@@ -184,8 +184,8 @@ enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t r
     const struct chunk_ids *ids = &to->ids[f->place];
     float *vector = ids->sent + row * f->width;
     size_t n_same = 0;
-    /* If the numbers are the vector that restore() gives for this key, the stored embedding row is used, bit for
-     * bit. */
+    /* If the sent numbers are exactly the raw vector that restore() derives from the key's stored embedding row,
+     * that row is used as it is, so that no rounding changes it. */
     TRY(restore(to->model, feature, ids->keys[row], vector, err));
     while (n_same < f->width && vector[n_same] == numbers[n_same]) n_same++;
     if (n_same == f->width) return ST_OK;

@@ -1,7 +1,7 @@
-/* A request may bring the vector of an item, for example of one that the bundle does not know
- * yet. The column of a table of vectors (data/feature/vector_tables.h) is therefore an optional
- * input. A sent vector replaces the table's row for the features that read the side table's key,
- * and only on its own row. */
+/* Lets a request send an item's content vector, for example for an item that the bundle does not know yet. The
+ * column that fills a table of vectors (data/feature/vector_tables.h) is therefore an optional input. The features
+ * that look that table up by the side table's key then use the sent vector instead of the stored one, in that row of
+ * the request only. */
 #ifndef MTPS_SERVE_INFER_SENT_VECTORS_H
 #define MTPS_SERVE_INFER_SENT_VECTORS_H
 
@@ -18,7 +18,7 @@ bool sent_vectors_is_stored(const struct mtps_model *m, size_t input);
  * ST_DATA for a bad vector. */
 enum status sent_vectors_take(struct chunk *to, size_t feature, size_t row, const struct raw_field *fields,
                               struct error *err) MUST_USE;
-/* Writes the mean[dim] of the feature's table. */
+/* Copies to mean[dim] the mean by which the feature's table of vectors was centred. */
 enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float *mean, struct error *err) MUST_USE;
 
 /* ---- prepared keys and ONNX ---- */
@@ -26,8 +26,9 @@ enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float 
 /* Whether mtps_make_keys() and ONNX graphs represent this feature by the vector itself, as a dense one, and not by a
  * key. */
 bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
-/* Returns the feature whose keys serve for this one too, in mtps_make_keys() and ONNX. A table of vectors needs no
- * keys of its own if a trained table is looked up by the same ones. Otherwise it is the feature itself. */
+/* Returns the feature whose keys this feature uses in mtps_make_keys() and in ONNX graphs. That is usually the
+ * feature itself. But a feature on a table of vectors shares the keys of a feature that looks up a trained table by
+ * the same ids. */
 size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature);
 
 /* Returns ST_DATA if a row sends a vector for a feature that mtps_make_keys() and ONNX represent only by its key. */
@@ -37,8 +38,8 @@ enum status sent_vectors_check_keys(const struct mtps_model *m, const struct raw
  * embedding row of `key`. */
 enum status sent_vectors_show(const struct mtps_model *m, size_t feature, const struct raw_field *fields, uint64_t key,
                               float *numbers, struct error *err) MUST_USE;
-/* Makes the vector `numbers`, as from sent_vectors_show(), the feature's embedding in a row of the chunk that has
- * its key already. */
+/* Sets the feature's embedding in one row of the chunk from the raw vector `numbers`, in the form that
+ * sent_vectors_show() gives. The row must already have the feature's key. */
 enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t row, const float *numbers,
                                       struct error *err) MUST_USE;
 

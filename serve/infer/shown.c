@@ -42,7 +42,8 @@ static enum status show_texts(const struct showing *s, size_t feature, struct mt
     return ST_OK;
 }
 
-/* Shows the value of a single id or a level: a text, or the list of the two parts of a cross. */
+/* Describes the value of a feature with a single id or one-hot value: as a text, or for a feature cross as a list of
+ * its two inputs' values. */
 static enum status show_single(const struct showing *s, size_t feature, struct mtps_shown *out)
 {
     const struct feature_plan *p = &s->model->schema->plan->features[feature];

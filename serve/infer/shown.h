@@ -5,7 +5,8 @@
 
 #include "serve/infer/row_parser.h"
 
-/* Fills shown[n_features]. It empties the arena first, which then holds what they point to. */
+/* Parses one row, and describes each feature's value readably in shown[n_features]. It empties the arena first, and
+ * the results point into it. */
 enum status shown_features(struct row_parser *parser, const struct mtps_value *row, struct arena *arena,
                            struct mtps_shown *shown, struct error *err) MUST_USE;
 

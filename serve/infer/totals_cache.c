@@ -18,7 +18,7 @@ enum {
 };
 
 struct totals_family {
-    size_t *counters, n; /* the counters that share one `of`, as indices among the model's */
+    size_t *counters, n; /* the indexes of the model's counters that are grouped by the same columns */
     char *entries;       /* [capacity] a ring of cached totals */
     size_t entry_bytes, capacity, hand;
     uint32_t *slots; /* [mask + 1] hash table: the latest entry whose key has this slot, plus 1 */
@@ -43,7 +43,8 @@ struct totals_place totals_cache_place(const struct mtps_model *m, size_t counte
     return place;
 }
 
-/* Counts the distinct `of` that have a single expression. The caches of their counters divide the memory. */
+/* Counts the caches for counters that are grouped by a single expression, such as the user; counters with the same
+ * `of` share one. The memory is divided among these caches. */
 static size_t count_single_families(const struct mtps_model *m)
 {
     size_t n = 0;
@@ -128,8 +129,8 @@ struct new_groups {
     struct group_totals *entries[BATCH];
 };
 
-/* Returns the cached totals for a key, or adds an empty entry. An entry so old that the rest of this batch could
- * overwrite it is added anew. */
+/* Returns the cached totals for a key, or adds an empty entry. New entries overwrite the oldest ones. So a hit that
+ * later keys of this batch could overwrite is treated as a miss, and added anew. */
 static const struct group_totals *find_or_add(struct totals_family *f, uint64_t key, size_t row,
                                               struct new_groups *added)
 {

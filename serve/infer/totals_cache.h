@@ -9,7 +9,7 @@
 #include "serve/infer/packed_states.h"
 
 struct group_totals {
-    uint64_t key;   /* the key of a counter group: group_hash() with the seed 0 */
+    uint64_t key;   /* identifies the counters' group, such as a user: group_hash() with the seed 0 */
     double settled; /* the cached totals are valid only for rows after this time */
     struct counter_totals of[];
 };
@@ -24,12 +24,13 @@ struct totals_cache {
 };
 /* Empties the cache, and keeps `bytes`. */
 void totals_cache_close(struct totals_cache *c);
-/* Returns how many of the bytes of a scorer's cache go to the counters' totals for this model. Even without any,
- * there is room for the groups of two chunks of rows. */
+/* Returns how many of a scorer's `bytes` of cache are used for the counters' totals of this model. Even if that is
+ * 0, the totals cache keeps room for the groups of two chunks of rows. */
 size_t totals_cache_share(const struct mtps_model *m, size_t bytes);
 
-/* Where a counter's totals are cached. `family` is the index of the first counter with the same `of`, and `slot` the
- * counter's index in group_totals.of. */
+/* Where a counter's totals are cached. Counters that are grouped by the same columns (`of`) share one cache:
+ * `family` is the index of the first of them, and `slot` is this counter's index within a cache entry
+ * (group_totals.of). */
 struct totals_place {
     size_t family, slot;
 };

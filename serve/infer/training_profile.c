@@ -6,7 +6,7 @@
 
 struct stored_arrays {
     const struct bundle *bundle;
-    struct named_array found[SKEW_ARRAYS]; /* the arrays that were looked up last */
+    struct named_array found[SKEW_ARRAYS]; /* a ring of the results that find_array() has returned */
     size_t n;
 };
 

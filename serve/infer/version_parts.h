@@ -17,7 +17,8 @@
 /* In the header of a version that only adds keys to the side tables of the version before it: the
  * id of the newest version that has changed anything else. */
 #define PARTS_EXTENDS "extends"
-/* The header's member in a *slice*, which is a part with only the embedding rows of one range of hash buckets. */
+/* The name of the header field that gives a file's range of hash buckets. Only a *slice* has it: a part that holds
+ * the embedding rows of just that range of keys. */
 #define PARTS_BUCKETS "buckets"
 
 enum {
@@ -41,7 +42,7 @@ static inline bool version_parts_is_slice(struct range buckets)
 
 struct version_parts {
     struct shared_part *v[PARTS_MAX]; /* the parts with embedding rows, newest first; then the others, oldest first */
-    bool is_new[PARTS_MAX];           /* no other model has checked the part */
+    bool is_new[PARTS_MAX];           /* the part is not shared with an open model, so it is not validated yet */
     size_t n, n_of_rows;
 };
 

@@ -1,5 +1,5 @@
-/* Plans and runs merges. They work on disjoint runs of the chain: a new one takes only parts that are newer than the
- * inputs of all others. */
+/* Plans and runs the background merges of the files (parts) that hold a published model's embedding rows. Concurrent
+ * merges never share an input: a new one takes only parts that are newer than the inputs of all running ones. */
 #include "serve/publish/compactor.h"
 
 #include <assert.h>

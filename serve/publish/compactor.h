@@ -34,8 +34,9 @@ struct compactor { /* begins zeroed, with the folder set */
     struct row_shape shape; /* may change only while the chain is empty */
     struct chain_part chain[PARTS_MAX_OF_ROWS];
     size_t n;
-    /* If this is not 0, a chain of at least so many bytes is not merged whole, because the parameter servers can
-     * write all rows anew in parallel. needs_all is set instead, until the chain is emptied. */
+    /* If this is not 0, a chain of at least so many bytes is never merged into one part, because the parameter
+     * servers can write all rows anew in parallel. needs_all is set instead, to ask for a version with all rows, and
+     * stays set until the chain is emptied. */
     uint64_t too_large;
     bool needs_all;
     struct compaction compactions[COMPACTOR_THREADS];
@@ -50,8 +51,9 @@ void compactor_collect(struct compactor *c);
 bool compactor_has_finished(const struct compactor *c);
 /* Adds the newest part, after compactor_collect(). */
 void compactor_add(struct compactor *c, const struct chain_part *part);
-/* Whether the chain of parts has grown so that a version with all rows should replace it. A writer that publishes
- * once and ends never finishes a merge, so the next one asks this before it adds to the chain. */
+/* Whether the chain of parts has grown so much that the next version should hold all rows instead of adding to it.
+ * This is for jobs that publish once and exit: their background merges never finish, so the chain would grow without
+ * end. */
 bool compactor_is_overdue(const struct compactor *c);
 /* Starts a merge if one is due. */
 void compactor_start(struct compactor *c);

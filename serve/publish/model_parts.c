@@ -92,8 +92,9 @@ static uint64_t tensor_bytes(const struct dense_arrays *dense)
     return floats * sizeof(float);
 }
 
-/* Whether the part with the catalogue or the dense parameters (`stack`) must be written. If those contents stay in
- * the version's own file, their parts are forgotten. */
+/* Whether a shared file (part) must be written for the catalogue or the dense parameters; `stack` says which. They
+ * are shared only if they are large and a side table can gain files. Otherwise they go into the version's own file,
+ * and their earlier parts are forgotten. */
 static bool is_due(struct side_parts *p, size_t stack, uint64_t bytes, bool is_same)
 {
     const bool is_shared = p->takes_uploads && bytes >= PART_STACK_LEAST_BYTES;

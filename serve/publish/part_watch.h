@@ -10,7 +10,7 @@ struct part_watch { /* begins zeroed, with the folder set */
     const struct version_folder *folder;
     struct watched_part {
         char id[BUNDLE_ID];
-        uint64_t stamp; /* the file's stamp when it was last sound; 0: it is suspect */
+        uint64_t stamp; /* the file's recheck_stamp() when it was last found intact; 0: it is suspect */
         uint64_t bytes;
     } v[PARTS_MAX];
     size_t n;

@@ -20,7 +20,7 @@ _Static_assert(PARTS_MAX_OF_ROWS <= (int)DROPPED, "a decision has one byte");
 /* The keys of one embedding table or counter in one of the files to merge. */
 struct keyed_input {
     struct lookup_keys keys;
-    const uint8_t *removed;              /* which keys of a table are removed, or NULL */
+    const uint8_t *removed;              /* for an embedding table, marks the keys whose rows were deleted; or NULL */
     const struct counter_states *states; /* the states if the input is a counter, or NULL */
 };
 
@@ -188,7 +188,7 @@ static size_t next_origins(struct decision_reader *r, size_t most, struct row_or
     return n;
 }
 
-/* Rows on their way to the output. */
+/* A buffer of embedding rows that are gathered from the merge's inputs before they are written to its output. */
 struct gathered {
     struct row_origin *origins;
     uint64_t *keys;
@@ -285,7 +285,8 @@ enum status row_merge_write(const struct row_merge *spec, const char *path, stru
     struct merging m = {.spec = spec};
     enum status st = merge(&m, path, out, err);
     for (size_t i = 0; i < spec->n_inputs; i++) {
-        /* The output would give valid checksums to rows that changed during the merge. */
+        /* The merge fails if an input file was damaged while it was being read. The output would otherwise hold the
+         * damaged rows under fresh, valid checksums. */
         if (m.files[i] && damage_confirm_file(m.files[i], err) != ST_OK) st = ST_DATA;
         bundle_close(m.files[i]);
     }

@@ -82,7 +82,7 @@ enum status row_slice_write(const struct listed_rows *rows, enum section_type ty
 struct layer_cursor {
     struct lookup table;
     size_t at, end;
-    uint64_t mixed; /* hash_mix() of the key at `at` */
+    uint64_t mixed; /* the hash of the cursor's current key, by which the file is sorted */
 };
 
 struct published_rows {
@@ -133,7 +133,7 @@ struct subtraction {
     _Atomic uint64_t found;
 };
 
-/* The comparison of one table's rows with the published ones. */
+/* The state of comparing a server's rows of one embedding table with the published ones. */
 struct table_subtraction {
     struct published_rows published;
     struct copied_rows own;
@@ -248,9 +248,9 @@ static enum status verify_part(void *arg, UNUSED size_t thread, size_t i, struct
     return version_folder_check(s->files[i]->path, part->file.id, err);
 }
 
-/* Compares the server's rows with the published parts, and then verifies their checksums. Comparing comes first,
- * because it gives up early on the rows of another model. It reads nothing outside a file's sections, even if they
- * are damaged. */
+/* Compares the server's rows with the published files, and only then verifies their checksums. If the files are of
+ * another model, the comparison gives up early, which saves verifying them. Comparing unverified files is safe,
+ * since it reads nothing outside their sections even if they are damaged. */
 static enum status subtract(struct subtraction *s, struct error *err)
 {
     const struct listed_rows *rows = s->rows;

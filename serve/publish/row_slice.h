@@ -21,12 +21,12 @@ struct row_chain {
     const struct chain_part *parts; /* [n] newest first */
     size_t n;                       /* at most PARTS_MAX_OF_ROWS */
 };
-/* Reduces a server's lists of all keys to those whose rows differ from the published ones in `chain`, are new, or
- * are gone. ST_STOPPED if these are more than half of all, since a full version is then the better one. After any
- * failure the lists are as they were.
+/* Reduces a server's lists of all its keys to those whose rows are changed, new or deleted, compared with the
+ * published files in `chain`. ST_STOPPED if that is more than half of the keys, since a full version is then better.
+ * After any failure the lists are unchanged.
  *
- * It also verifies the parts that begin in the server's hash buckets. The lists can therefore be trusted only if all
- * servers succeed. */
+ * It also verifies the checksums of the files whose key range begins in this server's. Other servers verify the
+ * rest, so the lists can be trusted only if all servers succeed. */
 enum status row_slice_subtract(const struct listed_rows *rows, const struct row_chain *chain,
                                struct error *err) MUST_USE;
 

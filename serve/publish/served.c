@@ -102,8 +102,9 @@ static bool retire(json_t **names, const char *name)
     return !json_array_append_new(*names, json_string(name));
 }
 
-/* Lists the removed inputs that the server goes on accepting. If there is also a new input (has_new), a removed one
- * may only have been renamed, and refusing its clients is then better than scoring them without it. */
+/* Lists the inputs that the next version no longer has, but that `mtps serve` will go on accepting and ignoring. If
+ * the next version also has a new input (has_new), newly removed inputs are not listed. They may only have been
+ * renamed, and refusing old clients is then better than scoring their rows without that value. */
 static bool retire_inputs(const struct mtps_model *served, const struct mtps_model *next, bool has_new, json_t **names)
 {
     bool ok = true;
@@ -178,7 +179,7 @@ enum { MOST_RETRIEVALS = 4096 };
 struct comparing {
     const struct served_comparison *spec;
     struct mtps_model *candidate, *served;
-    struct mtps_scorer *scorer; /* scores with the served model, to which the next members belong too */
+    struct mtps_scorer *scorer; /* scores with the served model; the members below are for that model too */
     const char **names;         /* [n_inputs] the columns that are kept for the served model */
     size_t n_kept;              /* the number of columns kept: those in `names`, and the item's for a retrieval task */
     ptrdiff_t *shared;          /* [n_wide] the index of each served input among the candidate model's, or -1 */
@@ -188,7 +189,7 @@ struct comparing {
     /* This member and the next are used only with a retrieval task. */
     struct mtps_scorer *recommender; /* recommends with the candidate model */
     struct mtps_value *user;         /* [n_wide of the candidate] */
-    /* The served model's items, with `catalogue: table`. */
+    /* The served model's catalogue; set only with `catalogue: table`. */
     const struct item_index *served_items;
     struct mtps_value *new_items; /* [n_new_items] the item ids that the candidate model has and the served one lacks */
     size_t n_new_items;
@@ -202,8 +203,8 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
         const struct text kept = b->kept[row * c->n_kept + i];
         c->request[i] = (struct mtps_value){kept.s ? MTPS_TEXT : MTPS_MISSING, kept.n, .u.text = kept.s};
         if (c->shared[i] < 0) continue;
-        /* An input of slot data is taken from the candidate model's values: it is a list, of which a kept column
-         * holds only the first value. */
+        /* An input that is a list, as in slot data, is copied from the candidate model's row. The raw column that
+         * was kept for the served model has only the list's first value. */
         const struct mtps_value *own = &b->values[row * b->n_values + (size_t)c->shared[i]];
         if (own->kind == MTPS_LIST) c->request[i] = *own;
     }
@@ -224,9 +225,9 @@ static bool is_listed(struct mtps_scorer *scorer, const struct mtps_query *query
     return false;
 }
 
-/* Whether a model recommends this item to the user in `row`, whose item columns are cleared. The two compared models
- * know of different seen items, and one may have learnt this very row. So an item also counts if it is left out only
- * because it is seen. */
+/* Whether a model recommends this item to the user in `row`; the item's columns in `row` are cleared first. The item
+ * also counts if it is missing from the list only because the model counts it as seen. The two compared models know
+ * different seen items, and one may have learnt this very row. */
 static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, struct mtps_value *row, struct text item,
                        struct mtps_query query)
 {
@@ -237,8 +238,9 @@ static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, s
     return is_listed(scorer, &query, item);
 }
 
-/* Scores whether the served and the candidate model recommend a row's item, after ask_served(). The last kept column
- * is the item's. The weight is 0 if the row has no item. */
+/* Returns, for the served and for the candidate model, whether it recommends the row's item to the row's user. Call
+ * it after ask_served() for that row. The item's id is the row's last kept column; if that is missing, the result
+ * has the weight 0. */
 static struct paired_row pair_lists(struct comparing *c, const struct scored_block *b, size_t row)
 {
     const struct settings *s = c->spec->settings;
@@ -313,15 +315,16 @@ static enum status match_names(struct comparing *c, struct error *err)
         c->names[i] = served->inputs.v[i].name;
         c->shared[i] = find_value(own, c->names[i]);
     }
-    /* Both models get the same counter values, since the served version's own would lack the rows that came after
-     * it. */
+    /* The served model is sent the counter values that the candidate gets. Its own stored counters lack the rows
+     * that came after it was published. */
     for (size_t i = served->inputs.n; i < served->inputs.n_wide; i++) {
         const char *name = served->inputs.v[i].name;
         bool is_counter = loaded_history_counter(&served->history, name) != NULL;
         c->shared[i] = is_counter ? find_value(own, name) : -1;
         if (!is_counter && c->spec->has_same_tables) c->shared[i] = find_place(own, name);
         const struct counter_cfg *counter = counter_named(&served->settings->data, name);
-        if (counter && counter_is_untimed(counter)) c->shared[i] = -1; /* no file has a counter without times */
+        if (counter && counter_is_untimed(counter))
+            c->shared[i] = -1; /* the files cannot give a counter without times */
     }
     mtps_scorer_set_wide_rows(c->scorer, true);
     for (size_t k = 0; k < own->outputs.n; k++) {

@@ -31,7 +31,7 @@ bool served_check_clients(const char *dir, const struct mtps_model *candidate, j
  * For a retrieval task a score is 1 if the row's item is in the list that mtps_recommend() gives its user by
  * default, and else 0. The lists have as many items as the first K of metrics.top_k. */
 struct paired_scores {
-    bool is_served; /* the served version has such a task, and the rows can compare the two */
+    bool is_served; /* the served model has this task too, and the rows are fit to compare the two */
     size_t n;
     struct paired_row {
         float label, weight, duration, candidate, served;

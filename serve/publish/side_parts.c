@@ -17,7 +17,7 @@
 #include "serve/publish/compactor.h"
 #include "serve/export/side_layers.h"
 
-enum { MODEL_PARTS = 3 }; /* the most parts of the dense parameters and the catalogue */
+enum { MODEL_PARTS = 3 }; /* the most shared files that the dense parameters and the catalogue take */
 
 enum status side_parts_open(struct side_parts *p, struct export *model, const struct version_folder *folder,
                             struct error *err)
@@ -224,8 +224,8 @@ static enum status write_table(struct side_job *job, bool has_grown, struct erro
     return put_part(job, 0, whole, err);
 }
 
-/* Writes a side table if its files have changed. A table without a part may still give vectors, so its files are
- * compared too. */
+/* Publishes a side table again if its files have changed. Even for a table that needs no published file, the files
+ * are compared to keep p->has_only_grown right, because it may fill a table of vectors. */
 static enum status update(struct side_parts *p, struct side_job *job, struct error *err)
 {
     const struct key_set *before = &p->files[job->join];

@@ -1,13 +1,12 @@
-/* The parts of a published model other than its embedding rows. Each join that has columns for the
- * features or statistics of lists has at least one. A side table is read again only when its files
- * change.
+/* Publishes a model's side tables as *parts*, files that its versions share. Each join that gives columns to
+ * features, or statistics of lists, has at least one part. A side table is read again only when its files change.
  *
- * In a followed job, the new and changed keys of a large table become a layer of their own, and layers
- * are merged by the rule of compactor.h. If the table has only gained files, only these are read. A
- * table that has lost a key is written whole, so a deleted row stays in no new version.
+ * In a followed job, the new and changed keys of a large table go into a further part, and such layers are merged by
+ * the rule of compactor.h. If the table has only gained files, only these are read. A table that has lost a key is
+ * written whole, so that no new version contains a deleted row.
  *
- * A job whose tables can gain files also keeps a large catalogue and large dense parameters in parts,
- * so that an upload does not publish them again. */
+ * If side tables can gain files, a large catalogue and large dense parameters become parts too. A version that only
+ * adds a file to a side table then need not write them again. */
 #ifndef MTPS_SERVE_PUBLISH_SIDE_PARTS_H
 #define MTPS_SERVE_PUBLISH_SIDE_PARTS_H
 
@@ -24,8 +23,8 @@ struct side_parts {
     const struct version_folder *folder;
     struct part_stack *stacks; /* [n_stacks] lists of parts; the next version rewrites an emptied one */
     size_t n_stacks;
-    struct key_set *files; /* [n_joins] hashes that tell the contents of the files last read */
-    /* What the last side_parts_update() has found: */
+    struct key_set *files; /* [n_joins] for each side table, hashes of the files that were read last */
+    /* Whether some side table can gain files while the job runs. side_parts_update() sets this and the next member. */
     bool takes_uploads;
     bool has_only_grown; /* the tables have at most gained keys */
 };
@@ -44,7 +43,7 @@ void side_parts_drop_tables(struct side_parts *p);
 
 struct side_source {
     const struct data_cfg *data;     /* the data settings, whose joins name the side tables' files */
-    const struct named_array *lists; /* statistics of lists; those missing are counted */
+    const struct named_array *lists; /* known statistics of the tables' list columns; the rest are computed */
     size_t n_lists;
     bool is_followed;    /* the files are a followed job's copies, which it has checked */
     bool takes_uploads;  /* a side table can gain files while the job runs */

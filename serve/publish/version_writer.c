@@ -25,7 +25,7 @@
 
 enum {
     SLICED_BYTES = 4 << 20, /* fewer bytes of embedding rows are not worth a file for each server */
-    MOST_SLICED_PARTS = 100 /* the most parts in a chain that servers have written; the rest is room for the leader's */
+    MOST_SLICED_PARTS = 100 /* servers add files only up to this chain length, to leave room for the leader's */
 };
 _Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
@@ -40,8 +40,9 @@ struct version_writer {
     struct staged_version staged; /* the version that awaits its commit; its folder is empty if there is none */
     struct compactor rows;
     struct part_watch watch;
-    bool has_adopted; /* the parts of rows were taken over from the served version, and may lack any change */
-    /* Whether version_writer_describe() has been called. The following members are from its last call. */
+    bool has_adopted; /* the row files are the served version's, so any row may differ from them */
+    /* Whether version_writer_describe() has been called. The members below, up to `own_name`, come from its last
+     * call. */
     bool described;
     uint64_t description; /* a hash of the model's configuration and columns */
     struct export_spec spec;
@@ -51,10 +52,11 @@ struct version_writer {
     struct side_parts sides;
     /* The last version, if this writer has published it and has begun no other since. */
     struct last_version {
-        char extended[BUNDLE_ID]; /* the version to which it only adds side table keys, or itself; "": none */
+        char extended[BUNDLE_ID]; /* id of the version to which it only adds side table keys; else its own, or "" */
         double counted_until;
-    } last, same_model; /* same_model is `last` if the next version has the same model */
-    /* A hash of the tasks that were withheld from clients when `interface` was made. */
+    } last, same_model; /* same_model: a copy of `last` if the model is unchanged since; else zeros */
+    /* A hash of the set of tasks that were hidden from clients when the model card's text in `interface` was
+     * written. */
     uint64_t withheld;
     struct buffer interface; /* the model card's text on inputs and outputs; empty until it is made */
 };
@@ -223,8 +225,8 @@ static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
     if (st != ST_OK) return;
     bool fits = bundle_whole(node_get(m->bundle->header, EXPORT_ERASURES), &theirs) && theirs == erasures &&
                 m->parts.n_of_rows < PARTS_MAX_OF_ROWS && has_same_tables(&w->rows.shape, m);
-    /* Packed counter states are in the version's own file, so unpacked ones in the served version's parts would only
-     * be a burden. */
+    /* This writer stores compressed counter states in each version's own file. It does not build on a version whose
+     * shared files hold uncompressed ones, since those would be carried along unused. */
     if (w->packs_states && !packed_states_exist(m)) fits = false;
     for (size_t i = fits ? m->parts.n_of_rows : 0; i-- > 0;) {
         const struct shared_part *p = m->parts.v[i];
@@ -280,7 +282,8 @@ enum status version_writer_prepare(struct version_writer *w, const struct side_s
         side_parts_drop_layers(&w->sides);
     }
     w->model.published.erasures = erasures;
-    /* With publish.project no parts are taken over, since every stored row changes with the dense parameters. */
+    /* With publish.project the served version's files cannot be reused: its embedding rows are multiplied by the
+     * first layer, so all of them change whenever the dense parameters do. */
     if (!c->n && !w->spec.project) adopt_served_parts(w, erasures);
     compactor_collect(c);
     drop_damaged_parts(w);
@@ -295,8 +298,8 @@ struct row_chain version_writer_chain(const struct version_writer *w)
     return (struct row_chain){w->folder, &w->rows.shape, w->rows.chain, w->rows.n};
 }
 
-/* Whether each parameter server may write its embedding rows as a part of its own. With publish.project a version is
- * one file, so they may not. */
+/* Whether each parameter server may write its embedding rows to a file of its own. That needs several servers and
+ * room in the chain of files. It is impossible with publish.project, where a version is a single file. */
 static bool may_slice(const struct version_writer *w, size_t n_servers, size_t n_parts)
 {
     return n_servers > 1 && n_parts + n_servers <= MOST_SLICED_PARTS && !w->spec.project;
@@ -410,8 +413,9 @@ static enum status write_rows(struct version_writer *w, const struct version_con
     w->has_adopted = false;
     w->rows.too_large = may_slice(w, v->n_servers, 0) ? SLICED_BYTES : 0;
     TRY(add_slices(w, v, err));
-    /* A full version needs the leader's part even without rows, unless the servers' parts have all sections. Those
-     * have the tables, but never the counters. */
+    /* A full version needs a section for every embedding table and counter, even an empty one. The servers' files
+     * have sections for the tables but never for counters. So the leader may have to write its file although it has
+     * no rows. */
     bool lacks_sections = v->has_all && (!v->n_slices || w->rows.shape.n_counters);
     if (!n_rows && !lacks_sections) return ST_OK;
     version_folder_temp(w->folder, temp);
@@ -468,9 +472,9 @@ static void discard_staged(struct version_writer *w)
     *w->staged.folder = '\0';
 }
 
-/* Publishes the version that has been written. With follow.publish, it also removes earlier versions that have
- * erased ids. `mtps retrain` has no follow.publish, and does that itself, because it can write such versions again
- * without those ids. */
+/* Publishes the version that has been written. With follow.publish, it then deletes the earlier versions that still
+ * contain erased ids. `mtps retrain`, which has no follow.publish, handles those itself, because it can rewrite them
+ * without the ids instead of deleting them. */
 static enum status commit_staged(struct version_writer *w, bool is_tried_again, struct error *err)
 {
     char bundle[PATH_MAX + 32];
@@ -541,8 +545,8 @@ static enum status write_version(struct version_writer *w, const struct version_
     w->withheld = withheld;
     if (!w->interface.n) {
         TRY(describe_interface(w, path, err));
-        /* The header lists the removed inputs that the server still accepts. They are known only once the bundle has
-         * been opened, so it is written a second time. */
+        /* The header must list the removed inputs that `mtps serve` still accepts. Finding them needs the written
+         * bundle to be opened, so if there are any, the bundle is written a second time. */
         if (published->retired) version_folder_discard(path);
         if (published->retired) TRY(write_bundle(w, v, path, &file, err));
     }
@@ -625,7 +629,7 @@ const struct served_version *version_writer_served(struct version_writer *w)
     const uint64_t newest = version_writer_newest(w);
     if (!*w->served.id || w->served.number != newest) {
         served_read(w->folder->dir, newest, &w->served);
-        buffer_close(&w->interface); /* another served version may have other clients */
+        buffer_close(&w->interface); /* the model card's inputs depend on the served version */
     }
     return &w->served;
 }
@@ -652,7 +656,7 @@ void version_writer_close(struct version_writer *w)
     bool has_written = w->rows.n > 0;
     discard_staged(w);
     forget_model(w);
-    /* The result of the last merge may be a part that no version uses. */
+    /* The last background merge may have left a file that no version uses, so unused files are removed. */
     if (has_written) remove_old(w, false, NULL);
     destination_close(&w->destination);
     erasures_close(&w->erased);

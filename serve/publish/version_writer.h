@@ -25,8 +25,8 @@ uint64_t version_writer_newest(const struct version_writer *w);
 /* What the folder serves now. It is read again only if its number has changed. */
 const struct served_version *version_writer_served(struct version_writer *w);
 
-/* Takes a copy of the model's configuration and of the columns of its training data. If
- * they have changed, the next version cannot rely on the changes since the last one. */
+/* Copies the model's configuration and the columns of its training data into the writer. If they differ from those
+ * of the last version, the next version cannot be written as just the rows that were updated since. */
 enum status version_writer_describe(struct version_writer *w, const struct settings *settings,
                                     const struct raw_columns *columns, struct error *err) MUST_USE;
 /* ST_USAGE if publish.project is set, but the described model does not allow it. */
@@ -64,7 +64,7 @@ enum status version_writer_take_catalogue(struct version_writer *w, const struct
 /* Where the states of counters come from. */
 struct counter_source {
     struct followed_counts *counts;     /* the states of a followed job, or NULL */
-    const struct data_cfg *data;        /* without `counts`, they are computed from its files */
+    const struct data_cfg *data;        /* without `counts`, the counters are computed from these files */
     struct histories *histories;        /* the states of the list counters that have no times */
     const struct packing_team *packers; /* the workers that help to encode the counters' states, or NULL */
 };
@@ -108,7 +108,7 @@ enum status version_writer_write(struct version_writer *w, const struct version_
 /* A version that a scorer can open, but that no server sees yet. Closing the writer discards it. */
 struct staged_version {
     char folder[PATH_MAX];
-    const char *served; /* the local folder that has the served version, if there is one */
+    const char *served; /* the local folder in which the version now served lies, if any */
     struct served_version version;
 };
 const struct staged_version *version_writer_staged(const struct version_writer *w);

@@ -157,8 +157,9 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
         (!is_continued && !shares_files(source, &data->train)))
         return ST_OK;
     TRY(carried_create(data, settings->arena, &c, err));
-    /* Counting the training files again is better if more late labels may have arrived. But not after a hot start,
-     * since those files may then lack whole days. */
+    /* If late labels may have arrived since the export, the bundle's counter states lack them, so counting the
+     * training files again is better. That does not hold after a hot start, whose training files may lack whole days
+     * that the states include. */
     const bool prefers_files = !is_hot && stand_in_may_lack_events(data) && !stand_in_are_gone(&data->train);
     if (is_continued && model->counters.n && !prefers_files && !counter_lists_same_files(source, &data->train))
         TRY(stand_in(model, c, err));

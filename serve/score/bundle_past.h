@@ -6,8 +6,9 @@
 #include "common/config/settings.h"
 #include "serve/infer/include/mtps.h"
 
-/* Makes the counters of `source` go on from the bundle's states, by setting data.counter_past. The settings' arena
- * owns that. The states are copied to a temporary file, one counter at a time. */
+/* Makes the counters on the rows of `source` start from the states in the bundle instead of from zero. It sets
+ * data.counter_past, which the settings' arena owns. The states are copied to a temporary file, one counter at a
+ * time. */
 enum status bundle_past_attach(const struct mtps_model *model, struct settings *settings,
                                const struct source_cfg *source, struct error *err) MUST_USE;
 /* Makes counters start from the bundle's states instead of counting data.train and data.valid, which are then not

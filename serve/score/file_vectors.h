@@ -1,6 +1,6 @@
-/* A bundle without its joins scores rows with the side table as it is now. Joining a column of
- * vectors would hold all of them as text, although the bundle has most. So the files are read as a
- * stream, and only the vectors that differ from the bundle's stay in memory. */
+/* Reads content vectors from a side table's current files, for scoring rows with a bundle that does not contain its
+ * joins. An ordinary join would hold all vectors in memory as text, although the bundle has most of them already. So
+ * the files are streamed, and only the vectors that differ from the bundle's are kept. */
 #ifndef MTPS_SERVE_SCORE_FILE_VECTORS_H
 #define MTPS_SERVE_SCORE_FILE_VECTORS_H
 
@@ -25,8 +25,8 @@ enum status file_vectors_read(const struct mtps_model *m, size_t feature, const 
                               struct file_vectors *out, struct error *err) MUST_USE;
 void file_vectors_close(struct file_vectors *v);
 
-/* Returns the vector to send for this id, as a list in room[dim]. It is missing if the bundle's own vector is still
- * valid. */
+/* Returns the files' vector for this id as an input value for the model, using room[dim] for its numbers. It returns
+ * a missing value if the files have no vector that differs from the bundle's, which is then used. */
 struct mtps_value file_vectors_find(const struct file_vectors *v, struct text id, struct mtps_value *room);
 
 #endif

@@ -185,8 +185,8 @@ enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void
     return ST_OK;
 }
 
-/* Leaves out times that are only positions in a sequence, and no timestamps, since those may start again with each
- * user. */
+/* Returns the share of the rows that are older than the end of the bundle's counters. Times that are too small to be
+ * timestamps never count, because they are positions in a sequence, which may start again with each user. */
 double list_queries_early_share(const struct list_queries *q)
 {
     const double end = q->spec->model->counters.until;

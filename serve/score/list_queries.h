@@ -12,7 +12,7 @@
 
 struct list_query {
     uint64_t user;                    /* a hash of the user */
-    const struct mtps_value *request; /* [n_wide] the `user` of a struct mtps_query */
+    const struct mtps_value *request; /* [n_wide] the user's input values, as mtps_query.user takes them */
     size_t n_targets;
     size_t first, end;             /* the range of the query's rows, in the order of their items */
     size_t first_event, end_event; /* the range of the user's earlier rows, which are sent as events */
@@ -55,7 +55,7 @@ double list_queries_early_share(const struct list_queries *q);
 struct list_turn {
     const struct list_query *query;
     size_t index, thread;       /* the query's index (below n), and the asking thread (below n_threads) */
-    struct mtps_scorer *scorer; /* takes rows with the optional inputs, and has the query's events */
+    struct mtps_scorer *scorer; /* already holds the user's earlier events; its rows include optional inputs */
 };
 typedef enum status list_asker(void *arg, const struct list_turn *turn, struct error *err);
 

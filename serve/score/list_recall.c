@@ -11,8 +11,9 @@
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/own_items.h"
 
-/* Indexes of the lists whose hits are counted for a query: these four, and then the served list for each task and
- * each K. */
+/* Indexes of the lists whose hits are counted for each query: the model's list with the user's past items allowed,
+ * the baseline of those past items, the model's list without them, and the baseline of other popular items. From
+ * FIRST_SERVED on come the served lists, one for each task and each K. */
 enum slot { BUY_AGAIN, OWN_ITEMS, DISCOVER, POPULAR_OTHERS, FIRST_SERVED };
 
 struct measuring {
@@ -21,7 +22,7 @@ struct measuring {
     size_t n_tasks, n_slots;
     struct user_pasts *pasts; /* the users' earlier items; NULL: repeats are not measured */
     bool knows_all_seen;      /* the bundle stores every item that a user has had */
-    enum slot served_as;      /* BUY_AGAIN or DISCOVER if the served list is the same as that kind of list */
+    enum slot served_as;      /* BUY_AGAIN or DISCOVER if that list equals the served one, and is reused */
     struct list_hits *hits;   /* [queries.n, n_slots] */
     bool *is_target;          /* [n_threads, items] whether each item of a list is one that the user went on to have */
     struct arena arena;
@@ -36,7 +37,7 @@ struct targets {
 
 struct target_count {
     size_t n;
-    bool is_reachable; /* the catalogue has at least one of the items to find */
+    bool is_reachable; /* the catalogue has at least one of the query's test items */
 };
 
 static bool counts(struct targets t, const struct logged_row *row)
@@ -87,8 +88,9 @@ static struct mtps_query query_for_new(const struct measuring *m, struct own_ite
     return (struct mtps_query){.top_k = m->top_k.v[0], .excluded = had.v, .n_excluded = had.n};
 }
 
-/* Counts the hits of the lists with and without the user's past items (buy again, discover), and of their baselines.
- * `list` is the served one at the first K. The next request overwrites it. */
+/* Counts one query's hits for the model's lists with the user's past items (buy again) and without them (discover),
+ * and for the baseline of each. `list` is the served list at the first K, which the scorer's next request
+ * overwrites. */
 static enum status compare(const struct measuring *m, const struct list_turn *turn, struct id_list list,
                            struct error *err)
 {

@@ -21,7 +21,8 @@ enum { LIST_MOST_TASKS = 64 };
  * retrieve.keep_seen, any repeat is enough. */
 #define LIST_LEAST_REPEATS 0.05
 
-/* Up to this share, test rows that are older than training rows may just have come late. */
+/* The largest share of test rows that may be older than the newest training rows without counting as an overlap. So
+ * few may simply have been logged late. */
 #define LIST_MOST_EARLY 0.1
 
 struct list_recall_spec {
@@ -31,11 +32,13 @@ struct list_recall_spec {
     size_t task; /* the task whose positive rows are the requests, among all tasks */
     const struct source_cfg *source;
     uint64_t one_in; /* only the users whose hash is divisible by this are measured */
-    /* The number of tasks after `task` whose positive rows are requests too, each for its own sample of the users. */
+    /* How many of the tasks after `task` are measured too. Their positive rows also become requests, for a sample of
+     * the users that later_one_in gives for each. */
     size_t n_later;
     uint64_t later_one_in[LIST_MOST_TASKS - 1];
-    /* The settings of the model's run, whose training files tell which items users have had. With NULL, lists with
-     * repeated items are not measured. Unless its counters go further, the model knows no row after trained_until. */
+    /* The settings of the run that trained the model. Its training files tell which items each user has had; with
+     * NULL, the recalls on repeated and on first-time items are not measured. The model knows no row after
+     * trained_until, unless its counters include later rows. */
     const struct settings *trained;
     double trained_until;
     size_t n_threads;
@@ -50,7 +53,7 @@ struct list_recall {
     struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
     double error; /* the standard error of the recall in served[0][0] */
     struct metric_repeats repeats;
-    double early; /* the share of rows from before the end of the bundle's counters */
+    double early; /* the share of the rows that are older than the end of the bundle's counters */
 };
 
 enum status list_recall_measure(const struct list_recall_spec *spec, struct list_recall *out,

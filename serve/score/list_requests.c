@@ -20,7 +20,8 @@
 struct reading {
     const struct list_recall_spec *spec;
     struct list_requests *out;
-    /* The columns that are kept: the item's, those of the time, those of `where`, and then any others. */
+    /* The names of the raw columns that are read with each row, in this order: the item's id, the inputs of the time
+     * expression, those of the `where` filter, and any others. */
     const char **kept;
     size_t n_kept, user;   /* user: its index in `kept`, or SIZE_MAX if there is none */
     size_t *event_columns; /* [mtps_n_event_inputs] each event input's index among the kept columns, or SIZE_MAX */
@@ -51,8 +52,8 @@ const char *list_user_column(const struct mtps_model *m)
     return m->schema->plan->columns[m->history.user].name;
 }
 
-/* Prefers the time of a user's list counters, which may be finer than data.time. That may be the time of a whole
- * session. */
+/* Returns the expression for the time of a user's events. The time of a list counter is preferred, because it may be
+ * finer than data.time, which may be the same for a whole session. */
 const struct text_cfg *list_clock(const struct mtps_model *m)
 {
     for (size_t i = 0; i < m->history.n_counters; i++) {
@@ -197,7 +198,8 @@ static uint64_t guest_of(const struct reading *r)
     return hash;
 }
 
-/* Returns a bit for each task whose sample of the users includes this one. */
+/* Returns a mask of the tasks that are measured on this user; bit 0 is spec->task. Each task is measured on its own
+ * sample of the users, chosen by their hashes. */
 static uint64_t tasks_of_user(const struct list_recall_spec *spec, uint64_t user)
 {
     uint64_t tasks = hash_mix(user) % spec->one_in == 0;

@@ -14,8 +14,8 @@ struct logged_row {
     const struct mtps_value *event; /* [mtps_n_event_inputs] the row as an event, or NULL if it is none */
     uint64_t item;                  /* list_item_key() of the item's id, or 0 */
     bool is_positive;               /* the row is positive for spec.task, whether it is measured or not */
-    /* A bit for each task for which the row is a positive one to find, from spec.task on. Of a query's rows with one
-     * item, the last has the bits of all, and the others have none. */
+    /* Bit i is set if the row's item is a positive that task spec.task + i should retrieve. If a query has several
+     * rows with the same item, the last row gets the bits of all and the others none, so that the item counts once. */
     uint64_t tasks;
     const struct mtps_value *request; /* [n_wide] the row as a request, or NULL if it is in no query */
     uint64_t request_hash;

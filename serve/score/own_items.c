@@ -18,8 +18,8 @@
 #define WHAT "the users' own items"
 
 static const double HALF_LIVES_OF_SPAN = 4;
-/* The weights of a past item that is only known from the bundle's lists for the user, and of one that the user had
- * without a positive label. */
+/* Special values for the log-weight of a user's past item, both below any real one: ONLY_LISTED for an item that is
+ * known only from the bundle's histories, and UNWANTED for one that the user had without a positive label. */
 static const double ONLY_LISTED = -DBL_MAX, UNWANTED = -(double)INFINITY;
 
 enum entry_kind { ENTRY_POSITIVE, ENTRY_OTHER, ENTRY_LISTED };
@@ -40,7 +40,7 @@ struct own_items {
     const struct user_pasts *pasts;
     struct weighed_item *v; /* [n] the user's past items by falling weight, and then those of the request's events */
     size_t n;
-    uint32_t *places; /* [items.n] each item's index in v, plus 1; 0 if the user has not had it */
+    uint32_t *places; /* [items.n] each item's index in `v`, plus 1; 0 if the user has not had it */
     struct weighed_item *best;
     struct mtps_value *ids;
 };
@@ -158,8 +158,8 @@ static int by_user_and_weight(const void *a, const void *b)
     return by_value(&y->weight, &x->weight);
 }
 
-/* Sets p->growth, the rate at which later rows weigh more, from the median time span of the users' rows. Each user
- * has one vote, so neither a bot nor a few wrong times decide. */
+/* Sets p->growth, the rate at which later rows weigh more, from the time between a user's first and last row. It
+ * takes the median over users, so that neither a bot nor a few wrong times decide. */
 static enum status choose_growth(struct user_pasts *p, struct error *err)
 {
     double *spans, first = INFINITY, last = -(double)INFINITY;
@@ -296,8 +296,8 @@ static int heaviest_first(const void *a, const void *b)
 struct id_list own_items_best(struct own_items *own, size_t k)
 {
     const struct user_pasts *p = own->pasts;
-    /* Only the items that weigh at least as much as the lightest of the first k are sorted. They are few, since the
-     * items are nearly in order. */
+    /* To save sorting, only the items that weigh at least as much as the lightest of the first k are kept. The best
+     * k are among them, and they are few, because own->v is nearly sorted by weight already. */
     double least = INFINITY;
     size_t n = 0;
     for (const struct weighed_item *w = own->v; w < own->v + own->n; w++) {

@@ -24,9 +24,10 @@ struct past_reader {
     struct raw_columns columns;
     struct schema *labels;
     struct feature_scratch *label_scratch;
-    struct expr *questions[N_QUESTIONS]; /* NULL if the configuration has no such expression */
+    struct expr *questions[N_QUESTIONS]; /* a row's time, and whether it is held out or shown; or NULL */
     struct expr_scratch *scratch;
-    /* The fields of a row: those of the labels, the user, the item, and those of each question. */
+    /* The names of the columns that are read from each row: those of the labels, the user, the item, and the inputs
+     * of each expression in `questions`. */
     const char **names;
     const struct list_cfg **missing;
     size_t n_names, user, item, first_field[N_QUESTIONS];

@@ -13,8 +13,8 @@
 /* An empty list of missing values, for the columns where the model decides what is missing. */
 static const struct list_cfg nothing;
 
-/* Adds a column to those that are read, unless it is there with the same texts for a missing value. Returns its
- * index in a row's fields. */
+/* Adds a column to those that are read, and returns its index in a row's fields. `missing` lists the texts that mean
+ * a missing value. An existing entry is reused only if it has the same name and the same such list. */
 static size_t need_column(struct row_scoring *s, const char *name, const struct list_cfg *missing)
 {
     for (size_t i = 0; i < s->n_names; i++)
@@ -96,9 +96,9 @@ static bool takes_states(const struct row_scoring *s, const char *name)
     return (s->spec->as_requests || is_untimed(s, name)) && is_counted(s, name);
 }
 
-/* Whether an input is read from the files and sent to the model. The columns of side tables come from the bundle,
- * unless the files are a table of users or items themselves. A column of the files wins over a counter's state in
- * the bundle. */
+/* Whether one of the model's inputs is read from the scored files, instead of being left to the bundle. Columns of
+ * side tables are left to the bundle, unless the scored files are themselves a table of users or items. A counter is
+ * read from the files if they have a column of its name. */
 static bool is_sent(const struct row_scoring *s, size_t place)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -150,8 +150,9 @@ static enum status keep_stored_vectors(struct row_scoring *s)
     return ST_OK;
 }
 
-/* Adds the column of one input to those that are read. A side table with a bad vector is joined as text, which
- * spoils only the rows that need that vector. */
+/* Adds the column of one of the model's inputs to those that are read. For a side table's vector column, it loads
+ * the vectors that differ from the bundle's. If one of these is malformed, the column is joined as text instead, so
+ * that only the rows with that vector fail. */
 static enum status need_input(struct row_scoring *s, size_t place, struct error *err)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -203,8 +204,8 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* Gives the columns that labels may read. For a file of users or items, those of event logs and counters are left
- * out: it has no such labels, and no time column to look them up by. */
+/* Gives the columns that label expressions may read. When a file of users or items is scored, the columns of event
+ * logs and counters are left out: such a file has no late labels, and no time column by which to look them up. */
 static enum status find_label_columns(struct row_scoring *s, struct raw_columns *out, struct error *err)
 {
     const struct raw_columns *all = &s->files.columns;

@@ -1,5 +1,5 @@
-/* The state of a scoring of rows. score_fields.c chooses its columns, and score_rows.c reads and
- * scores the rows. */
+/* The private state of scoring the rows of raw files with a bundle. score_fields.c chooses the columns to read, and
+ * score_rows.c reads and scores the rows. */
 #ifndef MTPS_SERVE_SCORE_SCORE_ROWS_IMPL_H
 #define MTPS_SERVE_SCORE_SCORE_ROWS_IMPL_H
 
@@ -13,7 +13,7 @@
 /* Consecutive rows of the block, which one thread scores. */
 struct chunk_share {
     struct mtps_scorer *scorer; /* the scorer whose chunk holds these rows */
-    size_t first;               /* its first row in the block */
+    size_t first;               /* the index of the first of these rows in the block */
     enum status status;
     struct error err;
 };
@@ -37,16 +37,16 @@ struct row_scoring {
     const char **names;
     const struct list_cfg **missing;
     size_t n_names;
-    size_t *keep, *inputs; /* indexes in `names`; SIZE_MAX for an optional input that is not read */
-    size_t *keep_states; /* [n_keep] the model's column for a kept counter that the bundle computes, and `keep` lacks */
-    size_t n_values;     /* values in a row of the model */
-    struct file_vectors *newer; /* [n_values] side files' vectors; if in use, `inputs` has the id's index */
+    size_t *keep, *inputs; /* the index in `names` of each kept column and model input; SIZE_MAX: not read */
+    size_t *keep_states; /* [n_keep] if a kept column is a counter from the bundle: its schema column; else SIZE_MAX */
+    size_t n_values;     /* the number of input values that the model gets for a row */
+    struct file_vectors *newer; /* [n_values] vectors from side files; such an input reads the id column */
     struct error bad_vector;    /* why a column of vectors is joined as text instead */
     struct raw_followed followed;
     struct raw *raw;
     struct threads *threads;
     struct chunk_share shares[MOST_SHARES];
-    size_t n_shares, filling; /* the chunks of rows in `shares`; those before `filling` wait to be scored */
+    size_t n_shares, filling; /* the number of `shares`, and the one being filled; earlier ones await scoring */
     /* The scorer that parses the rows of all threads, so that its warnings cover all rows. It is that of shares[0]. */
     struct mtps_scorer *reader;
     struct mtps_value *row;   /* [n_values] */
@@ -64,14 +64,14 @@ struct row_scoring {
     struct arena *texts; /* owns the texts of the current block */
     uint64_t rows;
     const struct row_slice *slice; /* the rows to score; NULL: all rows of the files */
-    uint64_t n_dealt;              /* the rows of the slice's range so far, including those that others score */
+    uint64_t n_dealt;              /* rows met so far in the range to score, including other processes' rows */
     uint64_t n_own, n_own_bad;     /* the rows that this process scores, and its bad ones */
     uint64_t n_read, *n_matched;   /* the rows that were read, and [n_joins] those with a match */
     struct score_warnings warnings;
 };
 
-/* Checks the files' columns against what the spec and the model need, and lists those to read. It
- * fills the members from `files` to `where`, and from `names` to `bad_vector`. */
+/* Checks that the files have the columns that the caller and the model need, and lists those to read. It fills the
+ * members of *s from `files` to `where`, and from `names` to `bad_vector`. */
 enum status score_fields_choose(struct row_scoring *s, struct error *err) MUST_USE;
 
 #endif

@@ -54,8 +54,9 @@ static enum status number_is_free(struct destination *d, struct new_version *v, 
 
 enum { EXPORT = 1 << WRITER_EXPORT, REISSUE = 1 << WRITER_REISSUE, JOB = 1 << WRITER_JOB };
 
-/* The checks of a new version, each with its stage and the writers that it applies to. None numbers a job's version:
- * its journal records each number before the version is written, so a job takes destination_newest() + 1 itself. */
+/* The checks of a new version, each with its stage and the kinds of writer that it applies to. No check chooses the
+ * number of a job's version. A job must put that number in its journal before writing, so it takes
+ * destination_newest() + 1 itself. */
 static const struct check {
     enum admission_stage stage;
     unsigned writers;
@@ -71,7 +72,7 @@ static const struct check {
     {ADMIT_PLAN, EXPORT | REISSUE, number_is_free},
     {ADMIT_FILES, EXPORT | REISSUE | JOB, destination_check_erasures},
     {ADMIT_FILES, EXPORT | REISSUE | JOB,
-     destination_record_erasures}, /* records the erased ids before a kill could lose them */
+     destination_record_erasures}, /* before the commit, so that a kill cannot lose the erased ids */
 };
 
 enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v, struct error *err)

@@ -9,7 +9,7 @@
 #include "serve/versions/destination.h"
 
 enum admission_stage {
-    ADMIT_WRITER, /* once, before any work; a job gets its folder here */
+    ADMIT_WRITER, /* once, before any version is made; a job locks its folder here */
     ADMIT_PLAN,   /* before each version is written; the checks may change its name and raise its number */
     ADMIT_FILES   /* when its files are written; destination_commit() calls this */
 };

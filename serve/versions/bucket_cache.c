@@ -87,8 +87,8 @@ static enum status check_presence(struct round *r, const struct bucket_version *
     return st;
 }
 
-/* Whether a local version may stay. Readers take the highest number, so a version that the store no longer offers
- * must not stay above those that it does. */
+/* Whether a local version may be kept: the store still has it, or its number is below those of the versions just
+ * fetched. Readers take the highest number, so a higher one that the store has dropped would hide them. */
 static bool is_not_in_the_way(void *round, uint64_t version)
 {
     const struct round *r = round;

@@ -13,7 +13,7 @@ struct bucket_cache {
     struct bucket_files files;
     uint64_t state;   /* the hash of the listing that the folder is up to date with, or 0 */
     uint64_t newest;  /* the highest version in the last listing, usable or not */
-    uint64_t warm_up; /* a stamp of the downloaded file of rows for warming up a server, or 0 */
+    uint64_t warm_up; /* identifies the fetched file of sample rows that warm up `mtps serve`; or 0 */
 };
 
 /* Opens `dir` as the cache of an address that bucket_index_find() takes. No request is made yet. ST_BUSY if another
@@ -27,7 +27,7 @@ struct bucket_reader {
     bool wants_erasures; /* also copies the erased ids (erasures.h), for a folder that others may write to */
     /* Judges a version that has arrived. If it gives false, an older one is fetched in its place. */
     bool (*can_use)(void *arg, uint64_t version);
-    /* Returns true to keep a version that would be removed. */
+    /* Is asked about a local version that the update would remove. If it returns true, the version is kept. */
     version_filter *is_in_use;
     /* Is told of a version that is damaged or incomplete in the store, so that an older one is fetched. Without this
      * function, the update fails instead. */

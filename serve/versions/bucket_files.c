@@ -87,8 +87,8 @@ static enum status fetch_parts(struct bucket_files *f, const char *model, const 
     *base = version_folder_base(b);
     enum status st = version_parts_list(b, &ids, err);
     if (st == ST_OK) st = file_mkdirs(version_folder_parts(&f->folder, parts), err);
-    /* The oldest part comes first. If the version is removed meanwhile, its successors are most
-     * likely to need that one. */
+    /* The oldest part is fetched first. If the store drops this version during the download, later versions most
+     * likely share that part, so the work is not wasted. */
     for (size_t i = ids.n; st == ST_OK && i-- > 0;) st = fetch_part(f, folder, ids.v[i], err);
     bundle_close(b);
     return st;
@@ -119,9 +119,9 @@ enum status bucket_files_note_source(const struct bucket_files *f, const struct 
     return file_write_atomic(path, &stamp, sizeof stamp, err);
 }
 
-/* Turns a temporary folder with a downloaded model file into the local version. If the store has replaced the
- * version, only that file is exchanged, so that the number never vanishes for readers. A job reads from the file's
- * time which rows the version may have learnt. */
+/* Turns a temporary folder with a downloaded model file into the local version. If that version exists because the
+ * store has replaced it, only the model file is exchanged, so readers never see the number vanish. The file gets the
+ * object's modification time, from which a job tells which rows the version may have learnt. */
 static enum status commit(const struct bucket_files *f, const struct bucket_version *v, const char *temp,
                           const char *model, struct error *err)
 {
@@ -138,7 +138,7 @@ static enum status commit(const struct bucket_files *f, const struct bucket_vers
 /* Where a version stands in a chain of deltas. */
 struct chain {
     size_t above;   /* the number of deltas that build on this version */
-    uint64_t limit; /* this version's base must have a lower number than this */
+    uint64_t limit; /* if this version is a delta, its base must have a number below this */
 };
 
 static enum status fetch_version(struct bucket_files *f, const struct bucket_version *v, struct chain chain,

@@ -13,7 +13,7 @@
 #include "serve/versions/bucket_index.h"
 #include "serve/versions/version_folder.h"
 
-/* The file by which a folder of fetched versions is known and locked. */
+/* The marker file of a local folder that caches versions from an object store. It also serves as the folder's lock. */
 #define BUCKET_FILES_MARK ".fetched"
 
 struct bucket_files {
@@ -30,9 +30,9 @@ void bucket_files_close(struct bucket_files *f);
 /* Creates and locks the folder again if somebody has removed it, as a cleaner of caches may. */
 enum status bucket_files_restore(struct bucket_files *f, struct error *err) MUST_USE;
 
-/* Downloads the files of this version that the folder lacks. ST_NOINPUT if one of its objects is missing, and
- * ST_DATA if one is damaged. With is_alone, no base of a delta may have a higher number than the version, since
- * readers would take that base instead. */
+/* Downloads the files of this version that the folder lacks, including the bases of a delta. ST_NOINPUT if one of
+ * its objects is missing, and ST_DATA if one is damaged. With is_alone, every base must have a lower number than the
+ * version, since readers take the folder's highest number. */
 enum status bucket_files_fetch(struct bucket_files *f, const struct bucket_version *v, bool is_alone,
                                struct error *err) MUST_USE;
 

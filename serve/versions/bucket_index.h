@@ -52,7 +52,7 @@ uint64_t bucket_version_stamp(const struct bucket_version *v);
 
 struct bucket_index {
     struct remote_listing objects;
-    struct bucket_version *versions; /* the versions that no later start of a job has replaced, newest first */
+    struct bucket_version *versions; /* newest first; without those that a restarted job has superseded */
     size_t n_versions, capacity;
     uint64_t generation; /* the latest job's subfolder that has any object, as in struct bucket_name; or 0 */
     uint64_t state;      /* a hash of the listing, apart from the leases that running jobs renew; never 0 */

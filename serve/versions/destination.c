@@ -33,7 +33,7 @@ static void *await_store(void *destination)
     work_stop_counting();
     remote_set_patience((struct remote_patience){INFINITY, &d->outage.stop});
     enum status ignored = bucket_index_read(d->address, &index, &why);
-    (void)ignored; /* a refusal also shows that the store is back, and the next upload reports it */
+    (void)ignored; /* even an error reply shows that the store is back; the next upload reports it */
     bucket_index_close(&index);
     atomic_store(&d->outage.is_over, true);
     return NULL;
@@ -42,7 +42,7 @@ static void *await_store(void *destination)
 static void begin_outage(struct destination *d, const struct error *why)
 {
     d->outage.why = *why;
-    *d->outage.why.hint = '\0'; /* the hint is about how long commands wait, and not for a job */
+    *d->outage.why.hint = '\0'; /* its hint, on how long commands wait, does not apply to a running job */
     atomic_store(&d->outage.is_over, false);
     atomic_store(&d->outage.stop, false);
     /* If the thread that waits for the store cannot start, the next upload tries the store itself. */
@@ -235,8 +235,8 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 
 /* ---- uploading ---- */
 
-/* Runs the checks on a version's finished files (ADMIT_FILES). At an address, this follows the listing, which shows
- * whether the erased ids have changed. */
+/* Runs the checks on a version's finished files (ADMIT_FILES). For an object store, call it after listing the store,
+ * because the listing shows whether the list of erased ids has changed. */
 static enum status admit_files(struct destination *d, const struct new_version *v, struct error *err)
 {
     struct new_version written = *v;
@@ -268,8 +268,8 @@ static enum status check_exports(struct destination *d, uint64_t number, struct 
                      v->number);
 }
 
-/* Whether somebody else has overwritten a part in the store. A job uploads a model file after its parts, so that
- * holds for a part that is newer than the job's last upload. */
+/* Whether somebody else has overwritten a part in the store. This job uploads each model file after its parts, so a
+ * part that is newer than its last model file was not written by it. */
 static bool was_overwritten(const struct destination *d, const struct remote_entry *part)
 {
     const struct bucket_version *last = bucket_index_version(&d->index, d->uploaded);
@@ -356,7 +356,8 @@ enum status destination_commit(struct destination *d, const struct new_version *
 {
     TRY(*d->address ? upload_unless_down(d, v, err) : admit_files(d, v, err));
     TRY(version_folder_commit(&d->folder, v->temp, v->number, err));
-    if (v->name == d->served.name) d->served.number = v->number; /* spares the next version reading the name */
+    if (v->name == d->served.name)
+        d->served.number = v->number; /* caches the served name, which the next version inherits */
     return ST_OK;
 }
 

@@ -97,10 +97,10 @@ struct new_version {
     const char *name;             /* the model's name in a bundle; NULL for an ONNX graph */
     const char *temp;             /* the temporary folder with the version's files, from version_folder_temp() */
     const struct part_ids *parts; /* the parts that it names, or NULL */
-    const char *beside;           /* a file beside the versions that this version needs, or NULL */
+    const char *beside;           /* a file next to the versions that this one needs, such as Triton's; or NULL */
     bool is_tried_again;          /* the caller retries a failure, so it is given up early */
     const char *bundle;           /* the bundle's file; for an ONNX graph, the one that it was made from */
-    struct added_erasures erased; /* the erased ids of its model */
+    struct added_erasures erased; /* the ids that have been erased from the version's model */
     bool is_followed;
 };
 /* Makes the version appear, whole or not at all. After a failure at an address, it may exist there
@@ -108,29 +108,31 @@ struct new_version {
  * address over. err must not be NULL. */
 enum status destination_commit(struct destination *d, const struct new_version *v, struct error *err) MUST_USE;
 
-/* Spares the next job with this local folder the download of the version that was just committed.
- * It costs a listing, and a failure only costs that download. */
+/* Records that the local copy of the version just committed equals the uploaded one, so that the next job with this
+ * local folder need not download it. It lists the store once. A failure only means that the version is downloaded
+ * again. */
 void destination_note_upload(struct destination *d);
 
-/* The `keep` of destination_trim() that removes no version, and leaves an address alone.
+/* destination_trim() removes all but the newest `keep` published versions, and then the parts that neither a
+ * remaining version nor in_use names; in_use may be NULL. Exported versions always stay.
  *
- * destination_trim() removes all but the newest `keep` published versions, and then the parts that neither a version
- * nor in_use names; in_use may be NULL. Exported versions stay. A job passes a real `keep` after each commit, and
- * this one at any other time. */
+ * With DESTINATION_KEEP_ALL as `keep`, it removes only unused local parts, and leaves an object store alone. A job
+ * passes a real `keep` after each commit, and this one at any other time. */
 #define DESTINATION_KEEP_ALL SIZE_MAX
 enum status destination_trim(struct destination *d, size_t keep, const struct part_ids *in_use,
                              struct error *err) MUST_USE;
 
-/* Removes a version at once. Its parts go with the next destination_trim() or, if an earlier start of a job has
- * uploaded them, with that start's last version. */
+/* Removes a version at once, but not the shared files (parts) that it uses. The next destination_trim() removes
+ * those. Parts that an earlier start of a job has uploaded stay until the last version of that start is removed. */
 enum status destination_remove(struct destination *d, uint64_t version, struct error *err) MUST_USE;
 
 /* ---- erased ids ---- */
 
 /* Brings d->erasures up to date; at an address, as of the last listing. */
 enum status destination_read_erasures(struct destination *d, struct error *err) MUST_USE;
-/* Two checks of admission.c. The first gives ST_MISMATCH if the version has ids that the folder has erased, and that
- * its run has not. The second adds the version's erased ids to the folder's. */
+/* Two checks that admission.c runs on a new version. The first gives ST_MISMATCH if the version still contains ids
+ * that the folder lists as erased, and that were not erased from its run. The second adds the version's erased ids
+ * to the folder's list. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 enum status destination_record_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 
@@ -141,9 +143,10 @@ struct version_renewer {
     void (*renew)(void *arg, uint64_t version, const struct mtps_model *old);
     void *arg;
 };
-/* Takes back the earlier versions that have newly erased ids, so that no rollback serves them. Published ones are
- * written again by `renewer`, which may be NULL, or else deleted. Exported ones get a warning. Call it once version
- * `clean`, which lacks those ids, has been committed. A failure is a warning, and the next call makes up for it. */
+/* Deals with the earlier versions that still contain newly erased ids, so that no rollback serves those ids. A
+ * published version is rewritten without them by `renewer`, or deleted if that is NULL. An exported one only gets a
+ * warning. Call it once version `clean`, which lacks the ids, has been committed. A failure is a warning, and the
+ * next call tries again. */
 void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
 
 /* Training waits for the store, so work that can be tried again later ends after this time. */

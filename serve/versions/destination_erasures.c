@@ -21,7 +21,8 @@ static const char *place_of(const struct destination *d)
 
 /* ---- the record ---- */
 
-/* A stamp that no file has, since theirs are odd. It makes the file of erased ids be read again. */
+/* A value of erasures_stamp that forces the file of erased ids to be read again. No file matches it, because
+ * stamp_of_record() gives an odd number or 0. */
 enum { UNKNOWN_STAMP = 2 };
 
 /* Returns a number that changes with the folder's file of erased ids, or 0 if there is no such file. */
@@ -72,8 +73,9 @@ static enum status refuse_if_held(const struct destination *d, const char *bundl
     return st;
 }
 
-/* For a followed job, only the erased ids are compared and not the times of their erasure, since its rollback erases
- * them again at an earlier time. */
+/* Refuses a version that still contains ids which the folder lists as erased. For a followed job, an id counts as
+ * erased whatever the time of its erasure, because after a rollback the job erases it again at an earlier time of
+ * the log. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err)
 {
     struct arena arena = {0};
@@ -186,7 +188,8 @@ static enum status list_versions(const struct destination *d, struct version_num
     return ST_OK;
 }
 
-/* Removes a local folder's unused parts, unless a job holds it, which removes them after its next version. */
+/* Removes the parts that no version of a local folder uses. It does nothing if a job holds the folder's lock,
+ * because that job removes them after its next version. */
 static enum status remove_unused_parts(struct destination *d, struct error *err)
 {
     char parts[PATH_MAX];
@@ -223,7 +226,8 @@ static enum status sweep(const struct sweep *s, uint64_t clean, struct error *er
     }
     mem_free(all.v);
     TRY(remove_unused_parts(d, err));
-    /* Somebody may have erased more ids meanwhile. */
+    /* The list of ids that earlier versions may still contain is cleared only if the file of erased ids is
+     * unchanged. Somebody may have erased more ids meanwhile. */
     if (!is_done || stamp_of_record(d) != stamp) return ST_OK;
     d->erasures.unswept.n = 0;
     return erasures_write(place_of(d), &d->erasures, err);

@@ -5,7 +5,8 @@
 #include "common/base/os/presence.h"
 #include "serve/versions/destination.h"
 
-/* The versions that were published before the latest upload and are not removed. */
+/* The earlier published versions that stay in the object store: their numbers, and the job subfolders (generations)
+ * that they lie in. */
 struct kept_versions {
     struct key_set numbers, generations;
 };
@@ -17,9 +18,9 @@ static bool is_in_local_folder(const struct destination *d, const char *object)
     return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || presence_may_exist(path);
 }
 
-/* Lists the earlier published versions that stay in the store. Only the parts that the local folder has are kept for
- * the running job, so a version of this job that the folder lacks must go. That is one whose upload has succeeded
- * after it was given up. */
+/* Lists the earlier published versions that stay in the store. A version of the running job stays only if the local
+ * folder has it too, because the store keeps only those parts of this job that the local folder has. The folder
+ * lacks a version if its upload succeeded after the job had given it up. */
 static bool list_kept(const struct destination *d, size_t keep, struct kept_versions *out)
 {
     for (size_t i = 0; i < d->index.n_versions && out->numbers.n + 1 < keep; i++) {

@@ -111,7 +111,8 @@ static double until_at(const struct erased_ids *ids, size_t i)
     return ids->until ? ids->until[i] : (double)INFINITY;
 }
 
-/* Merges the stored time up to which an id's rows are erased with an added one. `had` is NaN for a new id. */
+/* Returns the time up to which an id's rows are erased, from the stored time `had` (NaN for a new id) and an added
+ * one: the later of the finite ones. An infinite added time is first replaced by a finite learnt_until. */
 static double merge_until(double had, double added, double learnt_until)
 {
     if (isinf(added) && isfinite(learnt_until)) added = learnt_until;
@@ -148,8 +149,9 @@ static bool merge(const struct erasures *old, const struct added_erasures *added
 
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed, struct error *err)
 {
-    /* In a log without times, an erased id's old rows are listed. That list is void once the id is erased again, and
-     * an id without a list loses all its rows. */
+    /* In a log without times, the rows from before an id's erasure are listed one by one, and an id without such a
+     * list loses all its rows. A fresh erasure makes the stored list out of date, so the added list replaces it even
+     * if that is empty. */
     const struct erased_ids *listing = added->ids.n_rows || added->are_fresh ? &added->ids : &e->ids;
     const size_t most = e->ids.n + added->ids.n + 1;
     struct erasures all = {0};

@@ -10,7 +10,7 @@
 
 /* The erased ids of a folder. A zeroed struct has none. */
 struct erasures {
-    struct erased_ids ids;     /* all erased ids; `until` is never NULL if there are any */
+    struct erased_ids ids;     /* all erased ids; if there are any, ids.until has the time of each erasure */
     struct erased_ids unswept; /* the erased ids that earlier versions in the folder may still have */
     struct arena arena;
 };
@@ -25,7 +25,7 @@ enum status erasures_write(const char *folder, const struct erasures *e, struct 
 
 struct added_erasures {
     struct erased_ids ids;
-    double learnt_until; /* replaces an infinite time in ids.until, unless it is NaN */
+    double learnt_until; /* the end of the model's data, used for infinite times in ids.until; or NaN */
     bool are_fresh;      /* the ids have just been erased, perhaps for a second time */
 };
 /* Adds erased ids. An id that is there already keeps the later of its finite times in `until`. For a log without
@@ -33,8 +33,8 @@ struct added_erasures {
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed,
                          struct error *err) MUST_USE;
 
-/* Gives the erased ids of `wanted` that `had` lacks. With `by_time`, it also gives those for which the erasure in
- * `had` covers fewer of the id's rows. The result is in the arena. */
+/* Gives the erased ids of `wanted` that are not in `had`. With `by_time`, it also gives the ids whose erasure in
+ * `had` covers fewer of their rows than in `wanted`. The result is in the arena. */
 enum status erasures_lacking(const struct erased_ids *wanted, const struct erased_ids *had, bool by_time,
                              struct arena *arena, struct erased_ids *out, struct error *err) MUST_USE;
 

@@ -50,7 +50,8 @@ static uint64_t unmix(uint64_t x)
     return x ^ x >> 30 ^ x >> 60;
 }
 
-/* Inverts counter_key_add_part(): returns the hashed value of `of` that was mixed into `seed` to give this key. */
+/* Recovers the hashed id, such as a user's, from the key of a counter's group. It inverts counter_key_add_part(),
+ * which mixed that hash into `seed` to give the key. */
 static uint64_t part_of_key(uint64_t seed, uint64_t key)
 {
     const uint64_t rotated = unmix(key) - unmix(hash_pair(seed, 0));

@@ -131,7 +131,8 @@ enum status version_folder_add_part(const struct version_folder *f, const char *
     return st;
 }
 
-/* The names of the parts and of the version's files must be on the disk before its number is. */
+/* Renames the temporary folder to the version's number. It first syncs that folder and the folder of parts, so that
+ * a crash cannot leave a version whose files are missing. */
 enum status version_folder_commit(const struct version_folder *f, const char *temp, uint64_t version, struct error *err)
 {
     char path[PATH_MAX];

@@ -93,7 +93,7 @@ enum status bench_cluster(const struct bench_spec *spec, uint64_t steps, double 
                                        .lane_table = lane_table_even(spec->crew->n_workers),
                                        .end_step = TRAINER_NO_END,
                                        .sleep_s = compute_s};
-    /* A worker that sleeps is not stuck in a file system. */
+    /* This worker sleeps on purpose, so the transport must not take its idle time for a hung file system. */
     transport_patience(spec->crew->net, INFINITY, NULL);
     struct cluster_bench b = {.spec = spec};
     enum status st = trainer_create(&train, &b.trainer, err);

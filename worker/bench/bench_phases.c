@@ -1,4 +1,4 @@
-/* The processor time of a training step by phase (bench_phases.h). */
+/* Measures how much processor time each phase of a training step takes (bench_phases.h). */
 #include "worker/bench/bench_phases.h"
 
 #include <stdlib.h>

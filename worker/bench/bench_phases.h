@@ -15,7 +15,7 @@ struct step_phases {
     struct threads_account account; /* the threads' processor times, summed over `steps` steps */
     size_t steps;
     double total_s;    /* processor time of all threads, and the serial time */
-    double critical_s; /* the busiest thread of each phase, and the serial time */
+    double critical_s; /* the critical path: each phase's busiest thread, plus the serial time */
     double barriers;
 };
 

@@ -33,8 +33,8 @@ void amount_tally_add(struct amount_tally *t, float label, float prediction, flo
     add_total(&o->total, (struct amount_total){{weighted, (double)weight * (double)prediction}, label > 0});
 }
 
-/* Returns the first octave (power of 2) above a gap in the labels that has only the largest few beyond it, or
- * AMOUNT_OCTAVES. */
+/* Finds where outliers begin among the labels, which are counted by octave (power of 2). Returns the first octave
+ * that follows GAP_OCTAVES empty ones and has only a few labels from it on, or AMOUNT_OCTAVES if there is none. */
 static size_t find_gap(const struct amount_tally *t)
 {
     double n_above = 0;

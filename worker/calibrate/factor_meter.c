@@ -104,7 +104,8 @@ static void add_batch(struct meter *m, size_t place, const struct batch *b, cons
     }
 }
 
-/* Scores the blocks of rows at these positions in the order of sampling, and adds their labels and predictions. */
+/* Scores the next sampled blocks of training rows, and sums their labels and predictions. `places` counts blocks in
+ * the order of sampling, which a stride spreads over the whole data. */
 static enum status add_round(struct meter *m, struct range places, struct error *err)
 {
     const struct session *s = m->session;

@@ -15,7 +15,7 @@ enum { HISTOGRAM_BINS_PER_UNIT = 16, HISTOGRAM_BINS = 2 * CALIBRATION_REACH * HI
 
 /* Identifies a bin. Bins are sorted by these members, in this order. */
 struct bin_place {
-    uint64_t in_segment; /* 0: the bin is of all rows, and `segment` is 0 */
+    uint64_t in_segment; /* 1: the bin is of the rows of `segment`; 0: of all rows, and `segment` is 0 */
     uint64_t segment;
     uint32_t task, bin;
 };

@@ -125,8 +125,8 @@ static double improve(const struct problem *p, double *x, double *loss)
 
 /* ---- the whole ---- */
 
-/* Sets up the fit. Its centre is the points' mean logit. The bounds keep each slope of the map at MAP_LEAST_SLOPE or
- * more, or at the prior's if that is less. */
+/* Sets up the fit of a piecewise linear calibration map. Its offset is measured at the points' mean logit. Lower
+ * bounds keep each piece's slope at MAP_LEAST_SLOPE or more, or at the prior map's slope if that is less. */
 static struct problem problem_of(const struct map_point *points, size_t n, const struct map_prior *prior)
 {
     struct problem p = {.points = points, .n = n, .prior = prior};

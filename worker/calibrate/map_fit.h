@@ -22,7 +22,7 @@ struct map_point {
 struct map_prior {
     struct calibration_map map;
     double level; /* precision of the fitted map's difference from `map` at the rows' mean logit */
-    double slope; /* precision of that difference's slope in each linear piece */
+    double slope; /* precision of the fitted map's slope around that of `map`, in each piece */
     double bend;  /* precision of the change of slope from piece to piece */
 };
 

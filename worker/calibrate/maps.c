@@ -24,8 +24,8 @@ struct histogram {
     struct map_point points[HISTOGRAM_BINS];
 };
 
-/* Reads the histogram that begins at bin *at, and moves on; false at the end. The weights
- * are scaled to a mean of 1, so that their unit does not change the pull of a prior. */
+/* Reads the histogram that begins at bin *at, and advances *at past it; false at the end. Row weights are scaled to
+ * a mean of 1. Otherwise their unit would change how much the rows count against the fit's prior. */
 static bool next_histogram(const struct evidence *e, size_t *at, struct histogram *h)
 {
     if (*at == e->n) return false;
@@ -97,8 +97,9 @@ static struct expectation expectation_of(const struct histogram *h, const struct
     return sum;
 }
 
-/* Estimates the variance of the segments' true logit offsets, by the method of moments: what their squared errors
- * have beyond chance. A segment's share of all rows is already fitted by `overall`. */
+/* Estimates how much the segments' true logit offsets vary, by the method of moments: it takes the part of their
+ * squared errors under `overall`, the map of all rows, that exceeds sampling noise. `overall` was fitted on each
+ * segment's rows too, so the expected noise is lowered by the segment's share of all rows. */
 static double level_variance(const struct schema *schema, const struct evidence *e, size_t task,
                              const struct calibration_map *overall)
 {

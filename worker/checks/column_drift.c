@@ -11,12 +11,13 @@
 
 enum {
     FEWEST_ITEMS = 30, /* the fewest items with several rows that a verdict needs */
-    ITEMS_OF_LEVEL = 8 /* a value is ignored if it is the latest value of fewer items */
+    ITEMS_OF_LEVEL = 8 /* a category counts only if it is the latest value of so many items */
 };
 /* A numeric column drifts if rises outnumber falls, or the reverse, by LEAST_SHARE of the rows, and if its values
  * move by LEAST_SHIFT of their spread. */
 static const double LEAST_SHARE = 0.5, LEAST_SHIFT = 0.25;
-/* A categorical column drifts if this share of the rows has moved to the values that the items' latest rows have. */
+/* A categorical column drifts if, from the items' earlier rows to their latest ones, at least this share of the
+ * weight moves to other values. Moves in opposite directions cancel. */
 static const double LEAST_MOVED = 0.3;
 
 struct sampled_item {
@@ -25,12 +26,12 @@ struct sampled_item {
 };
 
 struct level {
-    double earlier, latest; /* the weights of the changes from this level, and to it */
+    double earlier, latest; /* this value's summed weight in the items' earlier rows, and in their latest */
 };
 
 struct change {
     struct sampled_value earlier, latest;
-    double weight; /* the weights of one item's changes add up to 1 */
+    double weight; /* 1 / the item's number of earlier rows, so that all items weigh the same */
 };
 
 struct comparison {
@@ -39,7 +40,7 @@ struct comparison {
     struct level *levels;       /* [values.n] */
     struct change *changes;     /* [n] one for each row that is not its item's latest */
     size_t n;
-    double weight; /* of all changes */
+    double weight; /* the summed weight of `changes` */
     struct arena arena;
 };
 

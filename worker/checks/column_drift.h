@@ -8,7 +8,7 @@
 
 /* Rows in the order of the log, which decides between equal times. */
 struct drift_sample {
-    const uint64_t *items; /* [n] as are times and values; 0: missing */
+    const uint64_t *items; /* [n] each row's item, 0 if missing; `times` and `values` have n too */
     const double *times;
     const struct sampled_value *values;
     size_t n;

@@ -16,20 +16,21 @@
 
 #define WHAT "the checks of the columns"
 
-/* A column depends on the item if two rows of one item differ in it at most this often, relative to
- * other pairs of rows. The limit for a leak is strict, because a user's previous item often resembles
- * the next. That for a property of the item is loose, because properties change now and then. */
+/* A column counts as determined by the item if two rows of one item differ in it at most this often, relative to
+ * other pairs of rows. LEAK_SHARE is for a column of the user tower, which would leak the target. It is strict,
+ * because an honest column such as the previous item often resembles the next item. PROPERTY_SHARE is for a property
+ * of the item, and is loose because properties change now and then. */
 static const double LEAK_SHARE = 0.05, PROPERTY_SHARE = 0.2;
 
 enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };
 
-/* A column under check. Its values come from its raw text if that is kept, or else from a feature that reads it
- * unchanged. */
+/* A column that is checked against the way the retrieval model uses it. Its values are read from the column's raw
+ * text if the parsed rows keep that, and otherwise from a feature that reads it unchanged. */
 struct checked_column {
     const char *name;
     enum role role;
     const char *reader; /* the feature through which the model reads the column, or NULL */
-    size_t feature;     /* SIZE_MAX: none */
+    size_t feature;     /* a feature that reads the column unchanged; SIZE_MAX: none */
     bool is_reported;
     struct sampled_value *values; /* [COLUMN_ROLES_ROWS] */
 };
@@ -62,8 +63,9 @@ static bool is_listed(const struct column_roles *c, const char *name)
     return false;
 }
 
-/* Whether a column's rows can contradict the way the model uses it (`role`). A column of a side table belongs to its
- * key, but a table that is keyed by the row itself may still leak the item to the user's side. */
+/* Whether a column must be checked against the way the model uses it (`role`). A column of a side table is
+ * determined by that table's key, and so needs no check, except in the user tower: a table that is keyed by the
+ * row's own id may still leak the target item. */
 static bool needs_check(const struct schema *s, const char *name, enum role role)
 {
     const char *user = s->settings->data.user.text;
@@ -96,7 +98,8 @@ static enum status add_item_columns(struct column_roles *c, struct error *err)
     return st;
 }
 
-/* Adds the columns that a feature is computed from, or with SIZE_MAX those of the named scores. */
+/* Adds to the checked columns those that a feature is computed from. If `feature` is SIZE_MAX, it adds those that
+ * the named scores read. */
 static enum status add_sources(struct column_roles *c, size_t feature, enum role role, struct error *err)
 {
     struct column_sources sources = {.schema = c->schema};

@@ -13,7 +13,7 @@
 struct list_pair {
     const char *block;
     size_t features[2];
-    size_t limit; /* of the lengths that are compared */
+    size_t limit; /* the two lists' lengths are capped at this before they are compared */
     uint64_t n_differing;
     bool is_reported;
 };
@@ -43,8 +43,8 @@ static const struct counter_cfg *counter_of(const struct schema *s, size_t featu
     return schema_computes(s, column) ? counter_named(&s->settings->data, column) : NULL;
 }
 
-/* Returns the length beyond which a list feature loses its oldest entries, or SIZE_MAX. A list cut in that way stays
- * aligned with a longer one. */
+/* Returns the length at which a list feature is truncated by dropping its oldest entries, or SIZE_MAX. Such a cut is
+ * harmless: the newest entries still line up with those of a longer parallel list. */
 static size_t harmless_limit(const struct schema *s, size_t feature, enum keep_side newest)
 {
     const struct feature_cfg *cfg = s->features[feature].cfg;
@@ -53,8 +53,8 @@ static size_t harmless_limit(const struct schema *s, size_t feature, enum keep_s
     return cfg->max_len && cfg->keep == newest ? smaller(limit, cfg->max_len) : limit;
 }
 
-/* Whether the lengths of two lists must be compared. The check of the configuration already reports the counters
- * that cannot be aligned. */
+/* Whether the lengths of two parallel list features must be compared in the rows. Most pairs of counters need not,
+ * because the check of the configuration already reports those that cannot line up. */
 static bool needs_check(const struct schema *s, const size_t features[2])
 {
     const struct counter_cfg *a = counter_of(s, features[0]);

@@ -8,7 +8,7 @@
 #include "common/base/os/recheck.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 
-enum { QUICK_BYTES = 64 << 20 }; /* so many bytes are read even while training waits */
+enum { QUICK_BYTES = 64 << 20 }; /* a chain of up to so many bytes is verified to its end, even if training waits */
 
 static void give_up(struct saver_base *base, const struct error *why)
 {

@@ -10,7 +10,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/smaller.h"
 
-enum { SCAN_ROWS = 4096, GROUP = 512 /* keys that are added to a set together */ };
+enum { SCAN_ROWS = 4096, GROUP = 512 /* GROUP: the keys that are inserted into a hash set in one call */ };
 
 struct tally {
     struct key_set set;

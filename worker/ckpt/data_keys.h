@@ -22,12 +22,12 @@ enum status data_keys_add_sample(struct data_keys *k, struct dataset *data, uint
 struct key_use {
     uint64_t key;
     uint32_t feature; /* an index in the schema */
-    uint32_t times;   /* look-ups of the key by the feature; it stops at UINT32_MAX */
+    uint32_t times;   /* how often the feature looks this key up; it saturates at UINT32_MAX */
 };
 
 /* The keys that the examples look up in one table. Both arrays are in (bucket, key) order. */
 struct table_keys {
-    struct key_use *uses; /* one for each key and feature */
+    struct key_use *uses; /* how often each feature looks up each key */
     uint64_t *keys;       /* the table's distinct keys */
     size_t n_uses, n_keys;
 };

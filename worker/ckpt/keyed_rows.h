@@ -26,7 +26,7 @@ struct keyed_rows {
     size_t n_places;
     bool has_count, has_last_step; /* whether the rows have a count and a last_step; if not, these are 0 */
     bool lacks_counts;             /* some row has a count of 0 */
-    bool has_hashes;               /* the keys are hashes of ids */
+    bool has_hashes;               /* the keys were made by hashing ids, and not given as numbers */
 
     /* The members from here on are private. */
     char **chunks;

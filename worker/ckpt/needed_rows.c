@@ -4,8 +4,8 @@
 #include "data/feature/vector_tables.h"
 #include "worker/ckpt/data_keys.h"
 
-/* Finding the keys pays only with so many stored rows for each look-up: one thread finds them, but all threads of
- * all servers would load the rows. */
+/* Loading only the needed embedding rows pays if the checkpoint has at least so many rows for each look-up in the
+ * data. The margin is needed because one thread finds the keys, while a full load uses all threads of all servers. */
 enum { LEAST_ROWS_PER_LOOKUP = 8 };
 
 static enum status list_keys(const struct data_keys *found, size_t source, struct arena *arena, struct wire_keys *out,

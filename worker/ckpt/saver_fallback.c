@@ -54,7 +54,8 @@ enum status saver_check_fallback(const struct ckpt *damaged, struct ckpt *older,
     TRY(count_differences(older, damaged, DIFF_BESIDE_FILES, &n, err));
     TRY(count_differences(older, damaged, DIFF_FILES, &n_moved, err));
     bool same_settings = n == 0;
-    /* The data's digest may differ if files have moved: a run accepts other paths only for the same contents. */
+    /* If the data's files have moved, the two checkpoints' digests of the data may differ. The data is still the
+     * same, because a resume accepts other paths only if their contents are unchanged. */
     bool same_data = !strcmp(a->data_digest, b->data_digest) || n_moved;
     if (same_settings && same_data && same_statistics(damaged, older)) return ST_OK;
     error_set(err, ST_MISMATCH,

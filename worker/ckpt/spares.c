@@ -105,8 +105,9 @@ static void *copy_own(void *spares)
     return NULL;
 }
 
-/* Leader. Packs a new folder and the ids of the files to copy, or nothing if there are none. The folder's name is new
- * each time, because other hosts may still remember the last one. */
+/* Leader. Creates a temporary folder for copies of counter files, and packs its name and the ids of the files to
+ * copy for the other workers; it packs nothing if there are none. The name is new each time, because other hosts may
+ * still have the last folder cached. */
 static void plan(struct spares *s, struct buffer *out)
 {
     snprintf(s->folder, sizeof s->folder, "%s/.tmp-spares-%08x", s->dir, unique_number());

@@ -1,6 +1,7 @@
-/* Two neighbouring checkpoints never share a file of counters, so a run needs a second copy of each. Where files cannot
- * be linked, each checkpoint needs one. The workers make these copies (common/store/ckpt/ckpt_spares.h) while training
- * goes on, each of its own files, and the next checkpoint only renames them.
+/* Copies the files of the counters' states in the background, ahead of the checkpoint that needs them. Checkpoints
+ * hard-link these files, but two consecutive ones never share a file, so a run needs a second copy of each. Without
+ * hard links, every checkpoint needs a copy. Each worker copies its share of the files
+ * (common/store/ckpt/ckpt_spares.h) while training goes on, and the next checkpoint only renames them.
  *
  * A failure here costs only time: the checkpoint then copies that file itself, and reports what is wrong. */
 #ifndef MTPS_WORKER_CKPT_SPARES_H
@@ -18,8 +19,8 @@ enum status spares_create(const struct session *session, const char *run_dir, st
 /* Stops the copying, and removes the copies of counter files that no checkpoint has used. */
 void spares_destroy(struct spares *s);
 
-/* Collective. Begins to copy the counter files that the next checkpoint will need. `unfinished` is as in struct
- * ckpt_spares. */
+/* Collective. Begins to copy the counter files that the next checkpoint will need. `unfinished` is the step of a
+ * checkpoint that may still be being saved, or CKPT_NO_STEP. */
 enum status spares_begin(struct spares *s, uint64_t unfinished, struct error *err) MUST_USE;
 /* Whether this worker is still copying counter files for the next checkpoint. */
 bool spares_are_on_their_way(const struct spares *s);

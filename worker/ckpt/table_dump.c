@@ -64,7 +64,7 @@ static enum status put_rows(void *dump, const struct ckpt_rows *rows, struct err
 struct chosen {
     struct table_dump *dump;
     struct keyed_rows rows; /* a key for each id, and with keeps_order also its embedding row */
-    bool *found;            /* [n ids] with keeps_order */
+    bool *found;            /* [n ids] with keeps_order: whether the checkpoint has a row for each id */
     size_t next;            /* the next index in rows.places */
 };
 
@@ -86,7 +86,8 @@ ALWAYS_INLINE void prefetch_id(const struct chosen *c)
     PREFETCH(keyed_ids_get(c->dump->ids, places[AHEAD].row).s);
 }
 
-/* Takes row i of the checkpoint's rows for the next id. */
+/* Handles row i of those just read from the checkpoint, which belongs to the next wanted id in key order. It writes
+ * the row at once, or with keeps_order stores it until all have been read. */
 static enum status take_row(struct chosen *c, const struct ckpt_rows *rows, size_t i, struct error *err)
 {
     const size_t dim = c->rows.dim;

@@ -57,8 +57,9 @@ static enum status read_list(struct comparison *c, struct ckpt *ckpt, struct err
     return arena_status(&c->arena, WHAT, err);
 }
 
-/* Fills in how a file of data.train relates to the checkpoint's list of counted files. The hash of a large file is
- * only of samples, so any write to that file counts as a change. */
+/* Compares a file of data.train with the checkpoint's list of counted files, and records in `f` whether it is new,
+ * changed or unchanged. A large file's hash covers only samples of it, so any write to such a file counts as a
+ * change. */
 static void describe(struct file_facts *c, const struct classified_file *found, struct present_file *f)
 {
     const struct file_match m = found->match;
@@ -174,8 +175,8 @@ static enum status glance_at_others(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* Tells whether all files that the checkpoint has learnt are still there, unchanged. Some runs, as those of `mtps
- * train`, keep no list of counted files, but their record of learnt files can replace it. */
+/* Tells whether all files that the checkpoint has learnt are still there, unchanged. It is for a checkpoint without
+ * a list of counted files, such as one from `mtps train`: its record of learnt files is used instead. */
 static enum status has_learnt_files(struct comparison *c, struct ckpt *hot, bool *out, struct error *err)
 {
     struct learnt *l;

@@ -1,6 +1,7 @@
-/* The files that incremental training with `mtps retrain` has counted. As long as data.train still has them all, a
- * run can do better than to compare rows with the stored states; file_changes.h decides how. All functions are for
- * the leader. */
+/* Keeps the list of the files whose rows are in the counters, for incremental training with `mtps retrain`. As long
+ * as data.train still has them all, the next run can read only its new files, or count all from zero. Otherwise it
+ * must merge its rows with the stored counter states. file_changes.h decides which. All functions are for the
+ * leader. */
 #ifndef MTPS_WORKER_COUNTERS_COUNTED_FILES_H
 #define MTPS_WORKER_COUNTERS_COUNTED_FILES_H
 

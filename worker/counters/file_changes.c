@@ -2,12 +2,12 @@
 
 #include <math.h>
 
-/* So few rows of a file may lie outside the span of time that it covers. */
+/* Up to one row in so many may lie outside the span of time that its file covers, as late rows do. */
 enum { STRAY_ONE_IN = 100 };
 /* Repairing a time zone shifts a file's times by at most this. The next day's export is shifted further. */
 enum { ZONE_S = 15 * 3600, DAY_S = 24 * 3600 };
-/* Removing duplicates may shrink the files of a span of time by this factor. If only the span's late rows remain,
- * they are fewer still. */
+/* Files that replace counted ones may be smaller by at most this factor, as after removing duplicates. If they are
+ * smaller still, they probably hold only the late rows of that span of time, whose own files are gone. */
 enum { MOST_SHRINKING = 4 };
 
 static bool has_only_old_rows(const struct present_file *f)
@@ -15,9 +15,9 @@ static bool has_only_old_rows(const struct present_file *f)
     return f->is_read_whole && f->rows.n_later <= f->rows.n / STRAY_ONE_IN;
 }
 
-/* Whether a changed file still covers the span of time that it did when it was counted. A rolling export, or today's
- * file under yesterday's name, begins later and has the new day's rows. A repaired day may begin with other rows
- * too, but it keeps its span among the other files. */
+/* Whether a changed file still covers the span of time that it did when it was counted, and so is a repaired version
+ * of itself. A rolling export, or today's file under yesterday's name, does not: it begins later and has the new
+ * day's rows. A repaired file may begin with other rows too, but keeps its place in time among the other files. */
 static bool keeps_period(const struct file_facts *c, const struct present_file *f)
 {
     const double latest_start = f->stored->head_last + ZONE_S;
@@ -25,7 +25,8 @@ static bool keeps_period(const struct file_facts *c, const struct present_file *
     if (c->n_unchanged && f->now.head_last <= c->latest &&
         f->rows.head_middle <= (c->n_new ? latest_start : f->stored->head_last))
         return true;
-    /* A file's first rows say little if its rows have been reordered. */
+    /* If the file's rows were reordered, its first rows say little. So all its rows decide: they must be old, and
+     * the earliest must not be much later than the old file's first rows. */
     return has_only_old_rows(f) && f->rows.first <= latest_start;
 }
 
@@ -44,15 +45,16 @@ static bool may_replace(const struct present_file *f)
     return !f->stored && has_only_old_rows(f);
 }
 
-/* Whether f is the vanished file `gone` with its times shifted. With its time zone repaired, the newest file may end
- * after the last counted row. But it still begins before that row. */
+/* Whether f is the vanished file `gone` under a new name, with its times shifted by a repair of the time zone. The
+ * shift may make the newest file end after the last counted row, but that file must still begin before that row. */
 static bool is_shifted(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     return !f->stored && f->is_read_whole && f->now.head_last <= c->latest && f->rows.last <= c->latest + ZONE_S &&
            fabs(f->rows.head_middle - gone->head_last) <= ZONE_S && gone->bytes <= MOST_SHRINKING * f->now.bytes;
 }
 
-/* Whether the replacing files, in any order, have most of the first rows of the oldest counted file. One row with the
+/* Whether the files that may replace old ones still have the start of the counted log: together, they must have more
+ * than half as many rows from that time as the sampled first rows of the oldest counted file. A single row with the
  * earliest time is no proof, because it may be a late row, have only a date, or come from a wrong clock. */
 static bool has_oldest_head(const struct file_facts *c)
 {
@@ -69,14 +71,15 @@ static bool begins_log(const struct file_facts *c, const struct present_file *f,
     return f->rows.first == c->origin && (f->rows.head_middle <= gone->head_last + ZONE_S || has_oldest_head(c));
 }
 
-/* Whether other files replace a counted file that is gone. The time of one row of that file is stored, and a
- * replacement must span it. */
+/* Whether the rows of a counted file that is gone are now in other files, as after compaction or renaming. The
+ * checkpoint stores the time of one of its first rows, and some replacing file must span that time. */
 static bool is_replaced(const struct file_facts *c, const struct counted_entry *gone, uint64_t *gone_bytes)
 {
     bool is_spanned = false, has_moved = false, has_start = false;
     uint32_t outcomes = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
-        /* Retention deletes the oldest days, whose late rows may remain in the files of later ones. */
+        /* A file that spans the vanished one's time may hold only its late rows, if retention has deleted the oldest
+         * days. So there must also be a sign that the log's start is still there, such as an older counted file. */
         has_start |= f->stored && f->stored->head_last < gone->head_last;
         has_moved |= is_shifted(c, f, gone) && !(gone->outcomes & ~f->rows.outcomes);
         if (!may_replace(f)) continue;
@@ -112,8 +115,8 @@ bool file_changes_only_add(const struct file_facts *c)
     return c->can_skip && c->was_complete && c->n_stored && c->n_unchanged == c->n_stored;
 }
 
-/* Whether the new files' rows come after the counted ones. If more than a few are late, training needs the rest of
- * their days. */
+/* Whether the new files' rows come after those already counted, but for a few late ones. With more late rows, the
+ * old files must be read too, because training learns those rows' days again as a whole. */
 static bool new_rows_come_last(const struct file_facts *c)
 {
     uint64_t n_rows = 0, n_late = 0;

@@ -15,12 +15,12 @@
 #include "data/counters/finished/glance.h"
 
 struct counted_entry {
-    uint64_t name, bytes, stamp; /* `name` is a hash of the path */
+    uint64_t name, bytes, stamp; /* a hash of the file's path, its size, and its learnt_stamp() */
     uint64_t hash;               /* identifies the file's contents, as in struct learnt_file */
     uint64_t head, n_head;       /* a hash of the file's first n_head rows, as in struct glance */
     double head_last;
     uint32_t is_left_out;
-    uint32_t outcomes; /* a bit for each counter, as in struct glance_rows; a stored one may be 0 */
+    uint32_t outcomes; /* a bit for each counter whose `where` and value the file has; a stored one may be 0 */
 };
 _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 
@@ -37,15 +37,16 @@ struct present_file {
 
 struct file_facts {
     struct counted_entry *stored_entries;
-    bool *is_named; /* [n_stored] whether each file of the last run still has a file of its name */
+    bool *is_named; /* [n_stored] whether each path of the last run is still in data.train */
     bool *is_kept;  /* [n_stored] whether each file of the last run was empty, or some file still has its bytes */
     size_t n_stored;
     struct present_file *files;
     size_t n, n_unchanged, n_new;
     bool was_complete;
-    double origin, latest, folded; /* the times of struct snapshot_times, over all counters */
-    double earliest_head_end;      /* the earliest head_last among the files of the last run */
-    bool can_skip, can_recount;    /* whether old files may stay unread, or be recounted (old_files.h) */
+    double origin, latest,
+        folded;                 /* the counters' earliest row, latest row and latest summed-up event (snapshot_times) */
+    double earliest_head_end;   /* the earliest time at which the first rows of a file of the last run end */
+    bool can_skip, can_recount; /* whether old files may stay unread, or be recounted (old_files.h) */
 };
 
 enum file_change {
@@ -56,13 +57,13 @@ enum file_change {
 };
 enum file_change file_changes_classify(const struct file_facts *c, const struct present_file *f);
 
-/* Whether the files of the last run may stay unread, as far as they themselves tell. The new files must then be read
- * whole, and allow it too. */
+/* Whether the files of the last run may stay unread, judging by those files alone. That is not yet enough: the new
+ * files must be read whole, to check that their rows come after the counted ones. */
 bool file_changes_only_add(const struct file_facts *c);
 
 enum file_reading {
     READ_NEW_FILES,     /* read only new files, and go on from the checkpoint's counters */
-    READ_ALL_FROM_ZERO, /* recount, which is exact whatever has changed */
+    READ_ALL_FROM_ZERO, /* count all files from zero, which is exact whatever has changed */
     READ_ALL_AND_MERGE  /* merge all rows with the checkpoint's counters (data/counters/overlap.h) */
 };
 struct file_decision {

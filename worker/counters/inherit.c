@@ -40,8 +40,8 @@ static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
     return false;
 }
 
-/* Whether the new run inherits this counter's states. It takes none from pretraining, whose data is no earlier part
- * of the same log. */
+/* Whether the new run of a hot start inherits this counter's states. It inherits none from a pretraining, because
+ * the pretraining's data is another log, and not the earlier part of this one. */
 static bool is_wanted(const struct inheriting *g, const struct counter_cfg *cfg)
 {
     const struct settings *now = g->now;
@@ -73,8 +73,9 @@ static enum status write_groups(struct inheriting *g, const struct counter_cfg *
     return g->after.failed ? mem_error(err, "the states of counters", g->after.n) : st;
 }
 
-/* Writes a followed job's counts of counter i as a snapshot. The job may itself have had a hot start, and may not
- * yet have read beyond the rows that it inherited. */
+/* Converts a followed job's states of counter i to a snapshot, the stored form that a hot start inherits. If that
+ * job was itself hot-started and has counted no rows of its own yet, the snapshot that it inherited is passed on
+ * instead. */
 static enum status add_counts(struct inheriting *g, const struct followed_counts *counts, size_t i, struct error *err)
 {
     const struct counter_cfg *cfg = &g->fates.then->data.counters[i];
@@ -127,8 +128,9 @@ static enum status find_last_states(struct inheriting *g, struct text *out, stru
     return ST_OK;
 }
 
-/* Hands a counter's last snapshot on to the new run. If that includes rows of its own run, a run that reads those
- * rows again also needs the snapshot from before them. */
+/* Passes a counter's last snapshot (its stored states) on to the new run. If that snapshot includes rows of the run
+ * that wrote it, the snapshot from before that run is passed on too. A new run that reads those rows again needs it,
+ * so as not to count them twice. */
 static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg, struct text after)
 {
     const struct counter_snapshots last = counter_past_find(after, cfg);
@@ -296,7 +298,8 @@ void describe_counters(const struct run_parts *state, struct state_notes *out)
     struct counter_fates fates = {0};
     struct error why;
     if (!c) return;
-    /* The start of the run has already read the same data, so only a lack of memory can make this fail. */
+    /* The same checkpoint was already read successfully when the run started, so this can fail only for lack of
+     * memory. */
     bool has_fates = counter_fates_open(plan->settings, plan->ckpt, &fates, &why) == ST_OK;
     if (!has_fates) log_line(LOG_WARN, "hot", "hot start: the plan lacks the counters: %s", why.text);
     for (size_t i = 0; has_fates && i < data->n_counters; i++) {

@@ -4,8 +4,9 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Leader. Gives `into` the erased ids of the run `run`. Their rows up to the time `known_until` at least count as
- * preceding the erasure. It is NaN if that is known only of the run's own rows. */
+/* Leader. Copies the erased ids of the run `run` to `into`. All their rows up to the time `known_until` count as
+ * preceding the erasure, and so stay out of training. With NaN, that is known only of the rows that `run` had
+ * itself. */
 enum status inherit_erased_ids(const struct settings *s, const char *run, double known_until, struct carried *into,
                                struct error *err) MUST_USE;
 

@@ -8,7 +8,8 @@
 #include "data/raw/raw.h"
 #include "worker/state/train_state.h"
 
-/* The only origins of columns (census_origins()) that can give other values for an unchanged file. */
+/* The flags (census_origins()) of columns that are joined from side tables or event logs. Only such columns can
+ * change their values while a data file stays unchanged. */
 enum { OF_JOINS = OF_SIDE_TABLE | OF_EVENTS };
 
 bool old_files_stay_learnt(const struct hot_start_cfg *h)
@@ -17,16 +18,17 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h)
     return h->mode >= HOT_SPARSE_SHARED && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
-/* Whether the settings let a run leave learnt files unread. If the published version lacks the counters' states,
- * comparing the new model with it needs all files of data.train to be counted. */
+/* Whether the settings let a hot start leave the files that were already learnt unread. That needs
+ * publish.with_counters: a published version without the counters' states can be compared with the new model only by
+ * counting all files of data.train. */
 static bool skips_learnt_rows(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;
     return old_files_stay_learnt(h) && h->has_relearn && !h->relearn && !s->data.one_pass && s->publish.with_counters;
 }
 
-/* Returns the flags that say where an expression's columns come from. For newest() it gives all flags: that limit
- * moves with the data, and only the filters of data splits can parse it. */
+/* Returns flags that say where an expression's columns come from, such as side tables or event logs. It returns all
+ * flags for an expression with newest(), because that time limit moves as the data grows, and cannot be parsed here. */
 static unsigned origins_of(const struct data_cfg *data, const struct raw_columns *all, const struct text_cfg *text)
 {
     struct expr *e;
@@ -44,8 +46,8 @@ unsigned old_files_target_origins(const struct data_cfg *data, const struct raw_
            origins_of(data, all, &t->row_weight) | origins_of(data, all, &t->duration);
 }
 
-/* Tells whether old rows keep their targets. A side table may give them other targets or times, or select other
- * rows. */
+/* Tells whether the rows of unchanged files are sure to keep their labels. They are not if the labels, the rows'
+ * times or data.train.where read a side table or an event log, since those may have changed. */
 static enum status targets_stay(const struct settings *s, bool *out, struct error *err)
 {
     const struct data_cfg *data = &s->data;
@@ -76,8 +78,8 @@ enum status old_files_can_be_recounted(const struct data_cfg *data, bool *out, s
     return ST_OK;
 }
 
-/* Whether the run needs the validation rows of the old files. The first hot start also learns the rows that the
- * first run has held out. */
+/* Whether the run needs the validation rows that were split off the old files. It does if it validates on such a
+ * split. The first hot start without a split needs them too, because it learns the rows that the first run held out. */
 static bool needs_validation_rows(const struct settings *s, const struct learnt *l)
 {
     if (!s->data.valid.given || s->data.valid.source.files.n) return false;

@@ -22,8 +22,9 @@ enum status store_counters(const struct run_parts *state, struct state_arrays *o
     return state->carried ? lend_arrays(state->carried, out, err) : ST_OK;
 }
 
-/* Keeps the snapshots of the counters that the present configuration continues. A followed job may be changed while
- * it still needs the snapshots of its hot start. */
+/* Keeps only the inherited snapshots (stored states) of those counters that the present configuration continues.
+ * This matters for a followed job whose configuration changes while it still builds on the snapshots from its hot
+ * start. */
 static enum status keep_continued(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     const struct data_cfg *data = &state->settings->data;
@@ -52,8 +53,9 @@ enum status load_counters(struct run_parts *state, struct ckpt *from, struct err
 
 /* ---- erasing ---- */
 
-/* Returns the time up to which an erased id's rows count as preceding the erasure. A followed job has read the rows
- * up to its last pass. The exports of a finished run may count any of its files, so there all rows precede it. */
+/* Returns the time up to which an erased id's rows count as preceding the erasure, and so are left out. For a
+ * followed job that is the time of its last pass. For any other run it is infinite, because an export of it may
+ * count any row of its files. */
 static double old_until(const struct state_erasing *g)
 {
     size_t n;
@@ -63,8 +65,8 @@ static double old_until(const struct state_erasing *g)
     return journal_position_of(g->ckpt, &at) && isfinite(last) ? last : (double)INFINITY;
 }
 
-/* Copies the list of rows that precede their id's erasure, without those of the ids in `own`, which are erased
- * again. `own` is overwritten. */
+/* Copies the list of the erased ids' old rows to `into`, leaving out the entries of the ids in `own`. Those ids are
+ * being erased again, which makes their lists out of date. `own` is overwritten. */
 static enum status unlist(struct carried *c, uint64_t *own, size_t n_own, struct erased_ids *into, struct error *err)
 {
     const struct erased_ids *before = &c->erased;

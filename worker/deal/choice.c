@@ -1,6 +1,6 @@
-/* Decides on moves of lanes (choice.h). A step takes as long as its busiest worker, and some time for each gradient
- * that is sent, one for each subtree of lanes (split.h). That time is learnt from the last move. So on a slow
- * network, a move that has not paid is undone. */
+/* Decides when to move lanes between workers (choice.h). It models a step's time as that of the busiest worker, plus
+ * a cost for each gradient that is sent; a worker sends one for each subtree of its lanes (split.h). That cost is
+ * measured at each move. So on a slow network, a move that has not paid is undone. */
 #include "worker/deal/choice.h"
 
 #include <assert.h>
@@ -13,11 +13,12 @@
 
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
 static const double SAMPLE_S = 1;
-static const double MIN_GAIN = 0.05, CLEAR_GAIN = 0.25; /* a move's least saving: ever; with few samples */
+static const double MIN_GAIN = 0.05,
+                    CLEAR_GAIN = 0.25; /* the least share of a step that a move must save: always; with few samples */
 static const double STANDARD_ERRORS = 3;
 static const double TIE = 0.01; /* if savings are this close, the assignment that sends fewer gradients wins */
-/* The work that stays with a host whatever its lanes, above all its server's, as a share of a
- * mean worker's lanes. An error here is mended by the next move. */
+/* The work that a host has however few lanes it gets, mainly that of its parameter server, as a share of the average
+ * worker's work on lanes. It is a guess: if it is wrong, the next move of lanes corrects the result. */
 static const double FIXED_WORK = 0.2;
 
 struct sample {
@@ -30,9 +31,10 @@ struct deal_choice {
     struct sample samples[LONGEST_WINDOW]; /* timings under the present assignment of lanes, the newest first */
     size_t n_samples;
     bool is_warm;            /* the first sample after a move of lanes touches new memory, and is dropped */
-    uint64_t patience, calm; /* the factor that lengthens timing samples; samples since it changed */
+    uint64_t patience, calm; /* the factor on the length of timing samples, and the samples since it changed */
     double move_s, subtree_s;
-    double old_rest_s, added_subtrees; /* rest_s() before the last move of lanes; gradients to send that it added */
+    double old_rest_s,
+        added_subtrees; /* the overhead of a step before the last move; the gradients that this move added */
     /* Scratch. */
     double *lane_s, *doubt, *sorted; /* [n_workers] */
     size_t *most, *tried, *best;     /* [n_workers + 1] */
@@ -71,7 +73,7 @@ void deal_choice_destroy(struct deal_choice *c)
 
 void deal_choice_add(struct deal_choice *c, uint64_t steps, double seconds, const double *busy_s)
 {
-    static const double LEAST_S = 1e-6; /* a coarse clock may give 0 */
+    static const double LEAST_S = 1e-6; /* the least time of a sample, since a coarse clock may give 0 */
     assert(steps > 0);
     const struct sample s = {(double)steps, fmax(seconds / (double)steps, LEAST_S),
                              c->samples[LONGEST_WINDOW - 1].busy_s};
@@ -155,9 +157,9 @@ static int compare_times(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Measures each worker's time for a lane over the newest `window` samples, and returns the median. Of many workers,
- * one will seem fast in a short window, and would hold up all if it got lanes for that. So a lead over the median
- * counts only beyond 1 / window. */
+/* Measures each worker's time for a lane over the newest `window` samples, and returns the median. Among many
+ * workers, one will seem fast by chance in a short window, and giving it lanes would slow all down. So a worker's
+ * lead over the median is discounted by up to 1 / window. */
 static double measure_lanes(struct deal_choice *c, size_t window, const size_t *now)
 {
     for (size_t w = 0; w < c->n_workers; w++) {
@@ -174,7 +176,7 @@ static double measure_lanes(struct deal_choice *c, size_t window, const size_t *
     return median;
 }
 
-/* Raises by one the most lanes allowed to the worker that would finish that extra lane first. */
+/* Allows one more lane (c->most) to the worker that would finish soonest with that extra lane. */
 static void allow_lane(struct deal_choice *c)
 {
     size_t first = 0;
@@ -183,8 +185,9 @@ static void allow_lane(struct deal_choice *c)
     c->most[first]++;
 }
 
-/* Sets c->best to an assignment of lanes for the times c->lane_s, unless all save less than `least`. The more spare
- * lanes the workers are allowed, the fewer gradients an assignment sends, and the less even it is. */
+/* Searches for the assignment of lanes that saves the most time, given the times c->lane_s, and puts it in c->best
+ * unless it saves less than `least`. It tries ever looser limits on each worker's lanes: looser ones allow
+ * assignments that send fewer gradients, but balance the load less evenly. */
 static enum status try_tables(struct deal_choice *c, size_t window, const size_t *now, double least, struct gain *best,
                               struct error *err)
 {
@@ -204,8 +207,9 @@ static enum status try_tables(struct deal_choice *c, size_t window, const size_t
     return ST_OK;
 }
 
-/* Finds the best assignment of lanes to workers. A slow host's server is slow too, and needs the time in which its
- * worker waits. So a much slower worker gets less than its share, if the others can take that at little cost. */
+/* Finds the best assignment of lanes to workers. A much slower worker gets even fewer lanes than its speed suggests,
+ * if that costs the others little. The parameter server on its host is slow too, and needs the processor time that
+ * the worker leaves idle. */
 static enum status find_best(struct deal_choice *c, size_t window, const size_t *now, struct gain *best,
                              struct error *err)
 {
@@ -247,8 +251,9 @@ static void move(struct deal_choice *c, size_t window, size_t *before, struct de
     if (c->patience < MOST_PATIENCE) c->patience *= 2;
 }
 
-/* Estimates the time of sending one more gradient (one for each subtree of lanes). Sending cannot take longer than
- * the part of a step that is not computing, so the estimate falls again with that part. */
+/* Estimates the time that sending one more gradient adds to a step, from how the last move of lanes changed the
+ * step's overhead (its time beyond computing). All sending is a part of that overhead, so the estimate is capped by
+ * the overhead per gradient. */
 static void price_subtrees(struct deal_choice *c, const size_t *now)
 {
     if (c->n_samples < SHORTEST_WINDOW) return;
@@ -270,12 +275,13 @@ enum status deal_choice_decide(struct deal_choice *c, uint64_t steps_left, size_
         out->gain = g.mean;
         move(c, window, before, out);
     }
-    /* Samples are long enough that even the smallest accepted saving repays a move of lanes within the longest
-     * window. */
+    /* A timing sample must be so long that, over LONGEST_WINDOW samples, even the smallest accepted saving
+     * (MIN_GAIN) repays the cost of moving lanes. */
     double sample_s = fmax(SAMPLE_S, c->move_s / (MIN_GAIN * LONGEST_WINDOW));
     out->sample_steps = c->patience * (uint64_t)ceil(sample_s / c->samples->step_s);
     if (out->sample_steps > 1) out->n_samples /= 2;
-    /* All workers wait for a decision on moving lanes, so it comes early only if the samples suggest a move. */
+    /* Each decision on moving lanes makes all workers wait. So the next one is brought forward only if the newest
+     * sample already suggests a clear gain. */
     if (c->n_samples) {
         TRY(find_best(c, 1, before, &g, err));
         if (g.mean > CLEAR_GAIN) out->n_samples = SHORTEST_WINDOW - 1;

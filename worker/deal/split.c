@@ -8,8 +8,8 @@
 #include "common/net/wire.h"
 
 struct prefix {
-    uint32_t subtrees; /* the fewest gradients that the first workers send for these lanes */
-    uint32_t last;     /* the lanes of the last of these workers; 0: no such assignment exists */
+    uint32_t subtrees; /* the fewest gradients sent if the first w workers have the first n lanes */
+    uint32_t last;     /* the last worker's lanes in that assignment; 0: there is no such assignment */
 };
 
 size_t deal_groups(size_t n_lanes, size_t n_workers)
@@ -49,7 +49,7 @@ enum status deal_split(size_t n_lanes, size_t n_workers, const size_t *most, siz
     size_t row = n_lanes + 1, n = (n_workers + 1) * row;
     struct prefix *best = mem_zeroed(n, sizeof *best);
     if (!best) return mem_error(err, "the table of lanes", n * sizeof *best);
-    best->last = 1;   /* no workers with no lanes is a valid assignment */
+    best->last = 1;   /* the base case, 0 workers with 0 lanes, is marked as feasible */
     size_t later = 0; /* the most lanes that later workers can take */
     for (size_t w = 0; w < n_workers; w++) later += most[w];
     for (size_t w = 0; w < n_workers; w++) {

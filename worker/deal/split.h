@@ -8,8 +8,9 @@
 
 #include "common/base/status.h"
 
-/* Returns the number of equal groups in which lanes are dealt. The search is quadratic in the lanes, so very many
- * are grouped, and the groups then take the place of lanes here and in choice.h. */
+/* Returns the number of equal groups into which the lanes are bundled for assignment to workers. The search for an
+ * assignment takes time quadratic in the lanes, so very many lanes are assigned group by group. The functions here
+ * and in choice.h then count groups in place of lanes. */
 size_t deal_groups(size_t n_lanes, size_t n_workers);
 
 size_t deal_subtrees(size_t n_workers, const size_t *before);

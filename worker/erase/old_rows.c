@@ -57,8 +57,9 @@ static enum status keep_entries(struct carried *c, uint64_t kind, struct buffer 
     return carried_set_erased(c, e, err);
 }
 
-/* Collective. Lists the erased ids' rows from before the erasure, where no time column tells them from later ones.
- * With data.one_pass a run knows only a sample of its rows, so it cannot list them. */
+/* Collective. In a log without times, lists which rows the erased ids had before their erasure, so that their later
+ * rows can still be learnt. With data.one_pass a run knows only a sample of its rows in advance, so it cannot make
+ * that list. */
 static enum status list_rows(struct session *s, struct error *err)
 {
     struct carried *c = s->spec.carried;
@@ -83,8 +84,9 @@ static enum status list_rows(struct session *s, struct error *err)
 
 /* ---- skipping ---- */
 
-/* Collective. Makes the data set leave out the rows that the ids of `erased` had before their erasure. `erased` may
- * be NULL. */
+/* Collective. Selects the data set's rows again, leaving out those that the ids of `erased` had before their
+ * erasure. `erased` may be NULL. With spares_unsettled, the ids that were erased from this run itself keep their
+ * rows. */
 static enum status skip(struct dataset *d, const struct erased_ids *erased, bool spares_unsettled, struct error *err)
 {
     struct row_overrides *o = &d->overrides;
@@ -99,10 +101,10 @@ static bool began_otherwise(struct ckpt *resumed, uint64_t n_rows)
     return a && a->type == DTYPE_U64 && a->rows == 1 && *(const uint64_t *)a->data != n_rows;
 }
 
-/* Chooses the rows of erased ids that a resume leaves out. A finished run keeps the rows that it has learnt, or it
- * would seem to have another length. An id that was erased from the run itself is called unsettled. Each attempt
- * below leaves out fewer rows, so the checkpoint's number of rows tells which one the run had used. A run with steps
- * left goes on among the rows that remain. */
+/* Chooses which rows of erased ids a resume leaves out. A finished run must keep the rows that it has learnt, or it
+ * would seem to have another length. The checkpoint's number of rows tells which those were. If it does not match,
+ * the rows of ids erased from this run itself (*unsettled* ones) are put back, and if it still does not, those of
+ * all erased ids. A run with steps left goes on without any of these rows. */
 static enum status skip_in_resume(struct session *s, struct ckpt *resumed, struct error *err)
 {
     struct dataset *d = s->train;

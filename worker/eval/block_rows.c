@@ -19,7 +19,7 @@ struct block {
     float **rows;               /* [n_tables] -> [keys, dim] */
     struct table_room *rooms;   /* [n_tables] */
     struct batch_table *wanted; /* [n_tables] the keys to pull; none outside a round */
-    struct batch lane;          /* a batch that has nothing but `wanted` */
+    struct batch lane;          /* wraps `wanted` as a batch, so that training's code can merge the keys */
 };
 
 struct block_rows {
@@ -27,9 +27,9 @@ struct block_rows {
     size_t n_blocks;
     struct block *blocks;
     struct row_cache *cache;    /* or NULL */
-    struct lanes *merged;       /* NULL before the first pull */
+    struct lanes *merged;       /* the threads' keys merged into one pull; NULL before the first pull */
     const struct batch **lanes; /* [n_blocks] */
-    size_t *max_keys;           /* [n_tables] the most keys of a block for which `merged` has room */
+    size_t *max_keys;           /* [n_tables] how many keys of each thread `merged` has room for */
     size_t *no_gradients;       /* [n_tables] gradient widths, all 0 */
     struct pulled_piece piece;  /* the piece of the pull that is being copied */
     struct arena arena;
@@ -135,8 +135,8 @@ static enum status make_room_to_merge(struct block_rows *r, struct error *err)
                                     .max_keys = r->max_keys,
                                     .n_slots = 1,
                                     .threads = r->spec.threads,
-                                    /* With a cache, tables cannot share a list of keys: those with the same keys
-                                     * have different cache misses. */
+                                    /* Tables that are looked up by the same ids usually share one list of keys. With
+                                     * a cache they cannot, because each has its own cache misses. */
                                     .source = r->cache ? NULL : r->spec.source};
     return lanes_create(&spec, &r->merged, err);
 }

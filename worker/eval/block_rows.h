@@ -33,8 +33,8 @@ enum status block_rows_ask(struct block_rows *r, size_t thread, const struct bat
 /* 2. Pulls the embedding rows that all threads have asked for. The thread that owns the thread pool calls this while
  * the pool is idle. */
 enum status block_rows_pull(struct block_rows *r, struct error *err) MUST_USE;
-/* 3. Returns the embedding rows of a thread that has asked, as [n_tables] -> [keys, dim]. They are valid until it
- * asks again. */
+/* The last of three calls, after block_rows_ask() and block_rows_pull(). Returns a thread's embedding rows, as
+ * [n_tables] -> [keys, dim]. They are valid until that thread asks again. */
 const float *const *block_rows_take(struct block_rows *r, size_t thread);
 
 #endif

@@ -13,8 +13,9 @@
 struct column_groups {
     struct column_sources columns;
     struct importance_group *v; /* [columns.n] */
-    /* The columns that the features' counters read without being computed from them, and the time of a join with
-     * as_of. The model may need these columns although shuffling shows no loss for them. */
+    /* The columns that only group or order the rows for a feature, and belong to no group of features: those that
+     * counters read without being computed from them, and the time of a join with as_of. The model may need them,
+     * although permutation importance shows no loss for them. */
     struct column_sources other_uses;
     struct arena arena;
 };

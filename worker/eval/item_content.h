@@ -8,16 +8,16 @@
 /* The indices of the features that the metrics of new items need. One that the model does not read is SIZE_MAX. */
 struct item_content {
     size_t vector;  /* the content vector of the row's item */
-    size_t id;      /* the id feature of the vector's column, with trained embeddings */
+    size_t id;      /* the item's id feature, which has trained embeddings */
     size_t user;    /* the id feature of the column data.user */
-    size_t history; /* the longest list of the user's side that reads the same vectors */
+    size_t history; /* the user tower's longest history feature that reads the content vectors */
 };
 struct item_content item_content_find(const struct session *s);
 
 /* Fetches one feature's embedding rows from the servers, batch by batch. */
 struct feature_rows {
     const struct scorer_spec *spec;
-    size_t place, table, dim; /* its index among id features; its table in the model; the table's width */
+    size_t place, table, dim; /* the feature's index among id features; its table in the model; that table's width */
     float *sums;              /* [SCORE_BLOCK, dim] of each example's embedding rows */
     /* The members from here on are private. */
     struct batch_view view;

@@ -23,7 +23,8 @@ enum {
     LEAST_JUDGED_LISTS = 30
 };
 
-/* The half-lives that are tried for the items' label rates. They suit anything from news to items that last. */
+/* The half-lives that are tried for the decay of the items' label rates. They range from minutes, for news, to a
+ * month, for items that last. */
 static const struct half_life {
     double seconds;
     const char *text;
@@ -46,7 +47,7 @@ struct baseline {
     double delay;
     struct item_sums *items; /* [shown.items.n] */
     float *rates;            /* [N_HALF_LIVES, shown.n_measured] */
-    size_t *chosen;          /* [n_scores] indices of half_lives */
+    size_t *chosen;          /* [n_scores] the best half-life for each score, as an index into half_lives */
 };
 
 /* ---- rates ---- */
@@ -116,8 +117,8 @@ static void compute_rates(struct baseline *b, size_t score)
 
 /* ---- metrics ---- */
 
-/* Adds the items' label rates at one half-life to a metric, as scores. Whole groups of rows are left out, so that
- * about `most` rows remain. */
+/* Feeds a ranking metric the test rows, with each item's recent label rate at one half-life as the row's score. It
+ * samples whole groups (data.group), so that about `most` rows count. */
 static enum status add_rates(const struct baseline *b, size_t score, size_t half_life, size_t most, struct metric *m,
                              struct error *err)
 {
@@ -270,7 +271,8 @@ static enum status compare(const struct session *s, struct baseline *b, struct m
     return ST_OK;
 }
 
-/* Whether a named score is called item_rate. Its metrics have the same form as the baseline's, and keep their names. */
+/* Whether one of the user's named scores is called item_rate. The baseline is then not measured, because its metrics
+ * would get the same names as that score's. */
 static bool is_name_taken(const struct settings *s)
 {
     for (size_t i = 0; i < s->ranking.scores.n; i++)

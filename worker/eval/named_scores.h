@@ -18,11 +18,11 @@ enum status named_scores_keep(const struct settings *s, struct arena *arena, str
 enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena, struct error *err) MUST_USE;
 
 struct named_scores {
-    struct ranking *ranking; /* of the data set's settings */
+    struct ranking *ranking; /* the compiled formulas of the named scores */
     struct ranking_work *work;
     struct kept_reader kept;
     struct text *texts;    /* [n_columns] the input texts of one row */
-    double *terms, *exact; /* scratch for some rows */
+    double *terms, *exact; /* scratch for some rows: their formulas' terms, and their scores as doubles */
     struct arena arena;
 };
 
@@ -41,8 +41,8 @@ enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, siz
  * stride] begins with the scores of the tasks. */
 enum status named_scores_of(struct named_scores *s, const uint64_t *rows, size_t n, const float *tasks, size_t stride,
                             double *out, struct error *err) MUST_USE;
-/* For output: each row of values[n, stride] has settings->n_scores scores, behind which this
- * writes the named ones. */
+/* Appends the named scores of rows[n] to their tasks' scores, for output. Each row of values[n, stride] begins with
+ * settings->n_scores scores, and gets the named ones after them. */
 enum status named_scores_append(struct named_scores *s, const uint64_t *rows, size_t n, float *values, size_t stride,
                                 struct error *err) MUST_USE;
 

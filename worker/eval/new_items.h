@@ -40,16 +40,16 @@ enum { NEW_ITEMS_CLUSTERS = 1024 };
  * is empty. */
 struct new_items_recall {
     struct user_mean model, cosine, lead;
-    /* Each target item's contribution to its users' recalls, for the standard error over items. Items share an entry
-     * if there are more of them than entries. The numbers are fixed-point, so that their sums do not depend on the
-     * workers. */
+    /* For each new item that users should find, its weight in their recalls and its part in the model's lead over
+     * the baseline. They give a standard error clustered by item. Items share an entry if there are more items than
+     * entries. The numbers are fixed-point, so that their sums do not depend on the number of workers. */
     struct new_items_cluster {
         int64_t weight, lead;
     } clusters[NEW_ITEMS_CLUSTERS];
 };
 
-/* Begins a search among the new items. *out is NULL if there is nothing to measure, which the next three functions
- * accept. Close it also after a failure. */
+/* new_items_open() begins a search for each query's best items among those that training never saw. *out is NULL if
+ * there is nothing to measure, which the next three functions accept. Close it also after a failure. */
 struct new_items_search;
 enum status new_items_open(const struct new_items_queries *of, struct new_items_search **out,
                            struct error *err) MUST_USE;

@@ -34,7 +34,7 @@ struct new_items_search {
     struct ranker rankers[N_RANKERS];
     struct search_thread *threads;
     struct feature_rows history, vectors;
-    struct scan *scans[2]; /* scans of the rows of the user's side and of the item's */
+    struct scan *scans[2]; /* read the users' rows and the items' rows, indexed by enum model_side */
     /* The current range of catalogue positions, and the new items in it. */
     struct range block;
     bool is_new[SCORE_BLOCK];
@@ -103,8 +103,8 @@ static float *copy_chosen(const float *from, const bool *is_chosen, size_t n, si
     return to;
 }
 
-/* Sums the vectors of each user's history. The length of a user's vector does not change the order, so the sum
- * stands for the mean. */
+/* Computes the cosine baseline's vector for each user: the sum of the content vectors in the user's history. The sum
+ * can replace the mean, because scaling a user's vector does not change the order of the items. */
 static enum status read_histories(struct new_items_search *s, struct error *err)
 {
     float *to = s->rankers[BY_COSINE].users;
@@ -219,8 +219,8 @@ static size_t n_found(const struct new_items_search *s, size_t query, const stru
     return n;
 }
 
-/* Adds the target items of the query s->asked[i] that are new to out->clusters. Its user has n_targets of them in
- * all queries. */
+/* For the standard error by item: adds each new item that the query s->asked[i] should find to out->clusters, with
+ * whether the model and the cosine baseline have found it. n_targets counts such items in all of the user's queries. */
 static void add_to_clusters(const struct new_items_search *s, size_t i, double n_targets, struct new_items_recall *out)
 {
     const struct query *q = &s->of.queries->v[s->asked[i]];
@@ -319,9 +319,9 @@ void new_items_merge(struct new_items_recall *sum, const struct new_items_recall
     }
 }
 
-/* Returns the standard error of the model's lead in recall over the cosine baseline. The viewers of one item win or
- * lose together, so the error is taken over items as well as over users, and the larger one counts. A few items may
- * agree by chance, so their spread includes one more item whose lead is off by 1. */
+/* Returns the standard error of the model's lead in recall over the cosine baseline. Users who want the same item
+ * tend to win or lose together, so the error is computed both over users and clustered by item, and the larger one
+ * counts. A few items may agree by chance, so the latter adds one imaginary item whose lead is off by 1. */
 static double lead_error(const struct new_items_recall *sum)
 {
     const double of_users = user_mean_error(sum->lead), lead = user_mean_value(sum->lead);

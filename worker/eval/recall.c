@@ -27,7 +27,8 @@ enum { SLICE_BYTES = 8 << 20 }; /* the least bytes of vectors in a slice of the 
 
 enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
 
-/* The kinds of target items that are counted. */
+/* The kinds of test items whose shares are reported: those that no list can contain, those that the user has seen,
+ * and those of users whom the model does not know. */
 enum target_kind { TARGET_UNREACHABLE, TARGET_SEEN, TARGET_OF_UNKNOWN, N_TARGET_KINDS };
 
 struct totals {
@@ -56,13 +57,14 @@ struct recall {
     struct queries queries;
     size_t n_items, slice_items;
     struct item_vectors slice;
-    float *vectors, *bias, *packed; /* the arrays behind `slice` */
+    float *vectors, *bias, *packed; /* the item vectors of `slice`, their biases, and the vectors packed for products */
     float *users;
     struct scorer *scorer;
     struct new_items_search *new_items; /* or NULL */
     struct scored_item *best; /* [n_queries, longest] the best items so far, if the catalogue comes in several slices */
     uint32_t *n_best;         /* [n_queries] */
-    _Atomic uint32_t *best_ranks;  /* [N_RANKERS, n_items] an item's best rank in any list, from 0; or UINT32_MAX */
+    _Atomic uint32_t
+        *best_ranks; /* [N_RANKERS, n_items] for coverage: an item's best rank in any list, from 0; or UINT32_MAX */
     const struct row_choice *rows; /* or NULL */
     bool *is_known;                /* [n_queries] */
     uint32_t *orders[N_RANKERS];   /* [n_items] each baseline's order of the catalogue's items; the model has none */
@@ -115,8 +117,8 @@ static enum status order_items(struct recall *r, const struct catalogue *c, enum
     return st;
 }
 
-/* Returns the catalogue of the rows that precede data.eval but were not learnt. NULL if there are none, or if the
- * data being measured is not data.eval. */
+/* Returns a second catalogue, collected from the rows that precede data.eval in time but were not trained on. NULL
+ * if there are no such rows, or if the data being measured is not data.eval. */
 static const struct catalogue *earlier_rest(const struct scorer_spec *spec)
 {
     const struct session *s = spec->session;
@@ -148,9 +150,9 @@ static enum status make_tables(struct recall *r, struct error *err)
     return ST_OK;
 }
 
-/* Returns the number of items in a slice of the catalogue. Each thread computes at least a block of it. Very many
- * queries get larger slices: slicing must keep each query's best items, which pays only if those take less memory
- * than the vectors of all items. */
+/* Returns how many items' vectors are computed and searched at a time (a slice of the catalogue): at least one block
+ * for each thread. Very many queries get larger slices. Between slices each query's best items must be kept, so
+ * slicing saves memory only if those take less than the items' vectors. */
 static size_t items_of_slice(size_t n_items, size_t width, size_t n_listed, size_t threads)
 {
     const size_t round = threads * SCORE_BLOCK;
@@ -172,7 +174,8 @@ uint64_t recall_bytes(const struct session *s, uint64_t queries, uint64_t target
     const size_t n_items = catalogue_size(s->catalogue), width = model_retrieval_width(s->model);
     const size_t n_listed = queries * longest_list(top_k);
     const size_t n = items_of_slice(n_items, width, n_listed, threads);
-    /* The hits are kept for each query, and again for each user. */
+    /* The bytes for each query. Its hits count twice, because they are stored for each query and again for each
+     * user. */
     const size_t query = sizeof(struct query) + sizeof(struct user_recall) + width * sizeof(float) +
                          2 * top_k.n * N_RANKERS * sizeof(struct list_hits);
     return queries * query + (targets + n_items * (2 * N_RANKERS - 1)) * sizeof(uint32_t) +
@@ -399,7 +402,7 @@ static enum status make_lists(struct recall *r, struct error *err)
 /* Sums over the queries of one user. */
 struct user_sums {
     struct list_hits *hits;      /* [N_RANKERS, top_k.n] */
-    struct list_hits when_known; /* the model's hits at the first K, on queries whose user is known */
+    struct list_hits when_known; /* the model's hits at the first K, on the queries for which it knows the user */
     double targets[N_TARGET_KINDS];
 };
 

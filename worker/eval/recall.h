@@ -1,16 +1,16 @@
-/* The metrics of a retrieval task. Each query (data/prepared/items/queries.h) gets the best K items
- * of the whole catalogue that it has not seen, for each K of metrics.top_k. The lists go by
- * data/feature/list_rules.h, and are in the order of the retrieval task.
+/* The metrics of a retrieval task. For each K of metrics.top_k, each test query (data/prepared/items/queries.h) gets
+ * the best K items of the whole catalogue that its user has not seen. The lists follow the rules of
+ * data/feature/list_rules.h, and are ordered by the retrieval task's score.
  *
- * model/metrics/list_hits.h defines recall@K and ndcg@K. coverage@K is the share of the catalogue that
- * some query gets. A target
- * that the catalogue lacks, or that the query has seen, is *unreachable* and a miss. The most popular
- * items of all training rows, and those that are popular lately, are measured in the same way.
+ * model/metrics/list_hits.h defines recall@K and ndcg@K. coverage@K is the share of the catalogue that some query
+ * gets. A test item that the catalogue lacks, or that the user has seen, is *unreachable* and counts as a miss. Two
+ * baselines are measured in the same way: the most popular items of all training rows, and those that are popular
+ * lately.
  *
- * These lists are also the served ones, unless the model has named scores, or a bundle would have other
- * counters or cells. worker/publish/served_recall.h measures those.
+ * `mtps serve` gives the same lists, unless the model has named scores, or a bundle would have other values of
+ * counters or item columns. worker/publish/served_recall.h measures its lists in those cases.
  *
- * The workers divide the users. The results have the same bits for any number of them. */
+ * The workers divide the users. The results have the same bits for any number of workers. */
 #ifndef MTPS_WORKER_EVAL_RECALL_H
 #define MTPS_WORKER_EVAL_RECALL_H
 

@@ -62,7 +62,8 @@ static bool default_score_reads(const struct settings *s, size_t first)
 
 static void warn_of_ranking(const struct settings *s, size_t k, double alone, double served, const char *what)
 {
-    /* A default score that reads another behaviour's task is meant to trade the goal's recall for that behaviour's. */
+    /* There is no warning if the default score also reads the retrieval task of another behaviour. Such a score
+     * gives up some recall of the goal on purpose, to gain recall of that behaviour. */
     if (default_score_reads(s, s->n_ranking_tasks + 1)) return;
     bool reads = default_score_reads(s, s->n_ranking_tasks);
     log_line(LOG_WARN, "eval",
@@ -87,9 +88,9 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
                            : "docs/serve/retrieval.md says what helps");
 }
 
-/* Warns if the served recommendations lose to the model alone or to the popular items. Only the workers have each
- * user's recall of the popular items, so the standard error of the served lead over them is unknown. That of the
- * retrieval task's own lead replaces it, unless the served recall itself is less certain. */
+/* Warns if the served recommendations have a lower recall than the retrieval task alone, or than the popular items.
+ * The standard error of their lead over the popular items is unknown here, because only the workers have each user's
+ * recall of those. So that of the retrieval task's lead is used, or that of the served recall if it is larger. */
 static void warn_of_feed(const struct settings *s, const struct metric_result *m, const char *what)
 {
     const struct metric_retrieval *r = &m->retrieval;

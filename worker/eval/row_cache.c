@@ -8,7 +8,7 @@
 
 static const char WHAT[] = "the cache of embedding rows";
 
-/* The value of a slot's `owner` while a thread is writing the slot. */
+/* Marks a cache slot that a thread is writing. It stands in slot.owner, in place of the table's number. */
 static const uint32_t BEING_WRITTEN = UINT32_MAX;
 
 enum { GROUP = 64 }; /* keys whose slots are prefetched together */

@@ -115,8 +115,9 @@ static bool survey_row(void *survey, const struct visit *v)
     return true;
 }
 
-/* Chooses the column that names the item. A position or a category also differs within a list, but has fewer values
- * than the item. The id of a row has more, but they do not come again. */
+/* Guesses which column names the item in a log of impressions: the one with the most distinct values, among those
+ * that differ within a list and whose values recur. So a position or a category loses, having fewer values, and a
+ * row id is ruled out, since its values never recur. */
 static struct shown_item choose_item(const struct survey *s)
 {
     struct shown_item best = {0};

@@ -13,7 +13,7 @@ enum { SHOWN_MOST_MEASURED = 5000000, SHOWN_MOST_EARLIER = 2000000 };
 struct shown_row {
     double time;    /* in seconds; -INFINITY if the row has none */
     uint32_t item;  /* an index of `items`; SET_NONE if the row has none */
-    uint32_t place; /* the row's index in the arrays of shown_rows, where data.eval comes first */
+    uint32_t place; /* the row's index into the labels and weights, where data.eval's rows come first */
 };
 
 struct shown_rows {

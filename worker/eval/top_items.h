@@ -29,7 +29,7 @@ struct scored_item {
 struct top_list {
     struct scored_item *v; /* [k] */
     size_t n;
-    uint64_t *excluded; /* a bit for each item i that is searched */
+    uint64_t *excluded; /* a bit for each searched item, set if it must not enter this list */
 };
 
 static inline void top_list_exclude(struct top_list *l, uint32_t place)

@@ -72,7 +72,8 @@ static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
     uint64_t keys[GROUP];
     float firsts[GROUP];
     for (size_t i = 0; i < ids->n_distinct; i++) {
-        /* Comparing the first weight tells nearly every trained embedding row from its initial one. */
+        /* Only the first initial weight is generated for each key, in groups. It is enough to tell nearly every
+         * trained embedding row from its initial one. */
         if (i % GROUP == 0) {
             const size_t n = smaller(GROUP, ids->n_distinct - i);
             for (size_t k = 0; k < n; k++) keys[k] = b->tables[t].keys[ids->row[i + k]];

@@ -18,8 +18,8 @@ void unseen_destroy(struct unseen *u);
  * pulled embedding rows. */
 void unseen_add(struct unseen *u, const struct batch *b, const float *const *rows);
 
-/* The id occurrences of a feature so far, without missing values. A feature has none if its
- * trained embeddings cannot be told from new ones. */
+/* How many ids a feature has had in the scored rows, not counting missing values, and how many of them training has
+ * seen. Both stay 0 for a feature whose trained embeddings cannot be told from initial ones. */
 struct unseen_count {
     uint64_t total, known;
 };

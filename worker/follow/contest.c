@@ -69,9 +69,9 @@ static enum status hash_current_tables(struct follow_run *f, uint64_t *out, stru
     return st;
 }
 
-/* Whether this job has made the served version. A job owns the versions that its journal has recorded. A later
- * version with this job's id comes from a copy of the run directory. In old formats, neither the version nor the
- * journal has a job id. */
+/* Whether this job has published the served version: it must have this job's id, and the journal must have recorded
+ * it. A version with the id but beyond the journal's last one was published from a copy of the run directory. In old
+ * formats neither the version nor the journal has a job id, which counts as a match. */
 static bool is_own(const struct served_version *served, const struct version_record *last)
 {
     if (!last || served->is_exported) return false;
@@ -79,16 +79,17 @@ static bool is_own(const struct served_version *served, const struct version_rec
     return served->number < last->number || (served->number == last->number && served->step == last->step);
 }
 
-/* Whether the served version counts as another job's. One that the journal has decided to replace no longer does,
- * even if its successor has not been written. */
+/* Whether the served version counts as another job's. It no longer does once the journal has recorded a version that
+ * replaces it, even if that version has not been written yet. */
 static bool is_other_job(const struct served_version *served, const struct version_record *last)
 {
     bool is_being_replaced = last && last->replaces && *served->id && !strcmp(last->replaces, served->id);
     return served->number && !is_being_replaced && !is_own(served, last);
 }
 
-/* Returns the journal's newest comparison of the model with this served version, unless a rollback has changed the
- * model since. A replay writes the job's own versions with new ids, so the journal is used to recognise those. */
+/* Returns the journal's newest comparison of the model with this served version, or NULL if a rollback has changed
+ * the model since. A replay rewrites the job's own versions under new bundle ids, so those are recognised by the
+ * order of the journal's records instead of by id. */
 static const struct contest_record *last_comparison(const struct follow_run *f, const struct served_version *served)
 {
     const struct journal_record *r = journal_last(f->journal, RECORD_CONTEST);
@@ -115,7 +116,8 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
     if (own && ranking && own->ranking && ranking != own->ranking) out->change = "since the named scores changed, ";
     if (own && side_tables && side_tables != own->side_tables) out->change = "since a side table changed, ";
     if (out->is_other_job) out->change = "in the new model, ";
-    /* A model that has learnt from a wrong side table stays suspect after the table's repair. */
+    /* A lost comparison keeps the model unpublished even if the side tables have changed since. A model that has
+     * learnt from a wrong side table is not repaired along with the table. */
     if (compared && !compared->matches) {
         out->is_open = true;
         out->why = compared->why;
@@ -132,13 +134,13 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 /* The rows on which the model and the served version are compared. */
 struct trial_rows {
     struct file_entries files;
-    const struct followed_counts *counts; /* NULL: counters start from zero */
+    const struct followed_counts *counts; /* the counters' states before these rows; NULL: they start from zero */
     bool has_same_tables;                 /* both models get the same side tables */
 };
 
-/* Chooses the rows of a pass on which the model is compared with the served version. Counters that start from zero
- * would favour a model from the log's first days. For a new pass, the counters' true values are still known for its
- * last delivery, so only that is taken if it has at least half of the rows. */
+/* Chooses the rows of a pass on which the model is compared with the served version. With all rows, the counters
+ * start from zero, which favours a model from the log's first days. The true counter states are available only for
+ * the last delivery of a new pass. So only that delivery is taken, if it has at least half of the rows. */
 static struct trial_rows rows_of_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_record *record = &p->record->pass;
@@ -153,8 +155,8 @@ static struct trial_rows rows_of_pass(const struct follow_run *f, const struct f
                                .counts = join_state_counts(f->stage->log.joins)};
 }
 
-/* Scores the rows with the model and with the served version. It reads the files that begin within the pass. If
- * there are none, it reads the file that the pass continues. */
+/* Scores the rows with the model and with the served version. It reads the raw files that begin within the pass. If
+ * the pass only continues a file that began in an earlier one, it reads that file. */
 static enum status score_pass(struct follow_run *f, const struct version_tables *tables, struct trial_rows rows,
                               struct arena *arena, struct paired_scores *tasks, struct error *err)
 {
@@ -251,10 +253,10 @@ static bool matches_with_same_tables(const struct follow_run *f, const struct ro
     return false;
 }
 
-/* Decides whether the model may replace the served version. A new job, and a model that a pass has harmed or that
- * has lost before, must prove themselves. Any other change has the benefit of the doubt, as have tasks with few
- * labels. Rows that the served version may have learnt flatter it, so they can decide for the model, but are not
- * held against it later. */
+/* Decides from a comparison's losses whether the model may replace the served version. It must prove to be as good
+ * if another job made that version, if a pass has harmed it, or if it has lost before. Otherwise, and for tasks with
+ * few labels, it only must not be clearly worse. Rows that the served version may have learnt favour that version.
+ * So a win on them counts, but their losses are not carried into later comparisons. */
 static void judge_round(const struct follow_run *f, struct round *r)
 {
     const struct settings *s = f->settings;
@@ -281,8 +283,8 @@ static void judge_round(const struct follow_run *f, struct round *r)
         if (matches || !counts) continue;
         snprintf(r->why, sizeof r->why, "%stask %s %s", r->contest.change, name, why);
     }
-    /* A job that has replaced all its tasks needs no proof, because it can never be compared with its own served
-     * version. */
+    /* Without a common task there is no proof, and the model is held back. The exception is a job that has replaced
+     * all its own tasks: it could never be compared with its served version, and so would never publish again. */
     if (needs_proof && !has_evidence && (shares_task || r->contest.is_other_job))
         snprintf(r->why, sizeof r->why, "the two models have no labelled task in common");
     r->outcome.matches = !*r->why;
@@ -346,9 +348,9 @@ static bool has_record_after(const struct follow_run *f, enum record_kind kind, 
     return last && last->n > n;
 }
 
-/* Finds out whether the model may need a comparison with the served version, without waiting for the version that is
- * being written. It needs none if the last contest_read() said so, and the side tables are those of the last
- * version. */
+/* Tells cheaply whether the model may need a comparison with the served version. Unlike contest_read(), it does not
+ * wait for the version that is being written. None is needed if the last contest_read() said so, and the side tables
+ * are still those of the last version. */
 static enum status may_be_open(struct follow_run *f, bool *out, struct error *err)
 {
     uint64_t side_tables;
@@ -370,14 +372,16 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p, s
     if (!r.contest.is_open && !(is_doubted && r.contest.served->number)) return ST_OK;
     r.is_held = review->is_held;
     bool is_other_job = r.contest.is_other_job;
-    /* A replayed pass is not compared again if the journal has a later comparison. A later version of this job
-     * suffices too, unless another job's version is being served. */
+    /* A replayed pass needs no comparison if the journal shows that the question was settled after it: by a later
+     * comparison, or by a later version of this job. Such a version settles nothing while another job's version is
+     * being served. */
     bool is_decided = has_record_after(f, RECORD_CONTEST, p->record->n) ||
                       (!is_other_job && has_record_after(f, RECORD_VERSION, p->record->n));
     if (p->replayed && is_decided) return ST_OK;
 
-    /* A new job may be working through old files, on which it would beat a version that has
-     * moved on. So it is compared on files that are newer than that version, or on the last. */
+    /* A job that takes over from another may be working through old files. It would win on those against a served
+     * version that has since learnt newer data. So it is compared only on files newer than that version, or on the
+     * newest pass. */
     r.is_fresh = !is_other_job || p->modified > r.contest.served->written;
     bool is_latest = p->number == journal_last_pass(f->journal) && !p->backlog.files;
     if (!r.is_fresh && !is_latest) return ST_OK;

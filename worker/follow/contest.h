@@ -1,7 +1,8 @@
-/* Compares the model with the served version where the guard cannot. The guard compares the model after a pass with
- * the one before it. That is the served version, unless the model has been held back or hot-started, has other side
- * tables or named scores, or is another job's. Then both are scored as `mtps serve` would score them, on the raw
- * rows of each pass before it is learnt, until the model is as good. The journal keeps the evidence and the outcome.
+/* Compares a followed job's model with the served version, where the guard cannot. The guard compares the model
+ * after a pass with the model before it. Usually the latter is the served version. It is not if the model has been
+ * held back or hot-started, if it has other side tables or named scores, or if another job has made the served
+ * version. In those cases both are scored as `mtps serve` would score them, on the raw rows of each pass before it
+ * is learnt, until the model is as good. The journal keeps the losses and the outcome.
  *
  * All this is for a leader that publishes. */
 #ifndef MTPS_WORKER_FOLLOW_CONTEST_H
@@ -16,7 +17,8 @@ uint64_t contest_hash_tables(const struct follow_run *f, const struct version_ta
 /* Returns the hash of the ranking settings, which a version's journal record has as `ranking`. */
 uint64_t contest_hash_ranking(const struct settings *s);
 
-/* How the model stands against the served version. Valid until the next journal record or published version. */
+/* Whether the job's model must still be compared with the served version, and why. It is valid until the next
+ * journal record or published version. */
 struct contest {
     const struct served_version *served;
     uint64_t side_tables; /* a hash of the model's side tables; 0: its versions have none */
@@ -29,7 +31,7 @@ struct contest {
 enum status contest_read(struct follow_run *f, struct contest *out, struct error *err) MUST_USE;
 
 /* Scores the next pass with the model and with the served version, if the model has yet to prove as good or the
- * guard doubts it. It must precede stage_count_pass(). */
+ * guard doubts it. Call it before stage_count_pass() adds the pass's labels to the counters. */
 enum status contest_compare(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 
 /* Tells whether the served model is about as good with these side tables as with its own, on the rows of the pass

@@ -1,5 +1,5 @@
-/* Watches the side tables from the leader's main thread, and works out which copy of each
- * a version has. */
+/* Lets a followed job publish changed side tables before any pass has used them (early_tables.h). The leader's main
+ * thread watches their files, and works out which copy of each table a version gets. */
 #include "worker/follow/early_tables.h"
 
 #include <stdio.h>
@@ -11,8 +11,9 @@
 #include "data/prepared/follow/joins/copies.h"
 #include "data/prepared/follow/joins/side_watch.h"
 
-/* How many copies of side tables are kept for a replay. They are limited by their number, since a table may change
- * any number of times between two checkpoints. */
+/* How many copies of side tables that were published ahead of training are kept, so that a replay can write their
+ * versions again. The limit is a number and not an age, since a table may change any number of times between two
+ * checkpoints. */
 enum { KEPT_COPIES = 8 };
 
 struct table_watch {
@@ -102,9 +103,10 @@ enum status early_tables_apply(struct follow_run *f, struct early_tables early, 
     return arena_status(arena, "side tables to publish", err);
 }
 
-/* Whether a side table that was published ahead of training is still newer than the one that the last pass has
- * learnt. A pass that began to wait before the table changed still has the table's old files, and must not bring
- * them back. Any other state of the files is one that a pass has seen since, or one that a rollback has returned to. */
+/* Whether a side table that was published ahead of training should still be published. It should while the newest
+ * learnt pass has the very files that it replaced: such a pass was prepared before the change, and must not bring
+ * the old files back. Any other files are ones that a pass has seen since, or that a rollback has returned to, and
+ * they take precedence. */
 static bool still_holds(const struct follow_run *f, const struct early_table *table, const struct join_cfg *join)
 {
     const struct side_version *learnt = learnt_version(f, join);
@@ -152,9 +154,10 @@ static enum status open_watch(struct follow_run *f, struct early_tables early, s
     return ST_OK;
 }
 
-/* Returns the contents of a side table that its changed files are checked against. Files that a pass has seen are
- * never published from here, because that pass may have been set aside or rolled back for them. A truncated table is
- * detected against the larger of that pass's table and the served one. */
+/* Returns the version of a side table against which changes of its files are detected and validated. It has the
+ * state of the files that the newest pass has seen, so those are never published ahead of training: that pass may
+ * have been set aside or rolled back because of them. It has the rows of the larger of that pass's table and the
+ * served one, to detect a truncated table. */
 static struct side_version baseline_of(const struct follow_run *f, const struct join_cfg *join,
                                        const struct side_version *served)
 {
@@ -238,8 +241,8 @@ enum status early_tables_restore(const struct follow_run *f, struct early_tables
     return ST_OK;
 }
 
-/* Adds to the sets the hashes of the side tables that a version has published ahead of training, and those of their
- * copies. False when memory is short. */
+/* Adds the content hashes of the side tables that a version has published ahead of training to `tables`, and the
+ * hashes that name their copies on disk to `folders`. False when memory is short. */
 static bool add_copies(struct text_set *tables, struct text_set *folders, const struct journal_record *version)
 {
     const struct early_tables early = version->version.early;
@@ -250,8 +253,9 @@ static bool add_copies(struct text_set *tables, struct text_set *folders, const 
     return true;
 }
 
-/* Deletes old copies of side tables. The last version is looked up separately, since a trimmed journal keeps it only
- * in its snapshot. After a failure nothing is deleted, and the next call makes up for it. */
+/* Deletes old copies of side tables that were published ahead of training. Those of the last version always stay.
+ * Its record is looked up separately, because a rotated journal has it only in its snapshot. After a failure nothing
+ * is deleted, and the next call tries again. */
 void early_tables_prune(const struct follow_run *f)
 {
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);

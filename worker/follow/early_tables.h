@@ -22,17 +22,18 @@ struct version_tables {
     bool takes_uploads;   /* some side table can grow by further files */
 };
 
-/* These two give a version's side tables, in the arena. A side table is *early* if it is published before any pass
- * was joined with it. The first function is for a new version, and keeps those early tables of the last version that
- * no learnt pass has superseded. The second uses exactly the given ones, whose copies must exist. */
+/* Both functions give the side tables for a version, in the arena. A side table is *early* if it is published before
+ * any pass was joined with it. early_tables_current() is for a new version: it keeps the last version's early
+ * tables, unless a learnt pass has had newer files. early_tables_apply() uses exactly the given early tables, whose
+ * copies must exist. */
 enum status early_tables_current(struct follow_run *f, struct arena *arena, struct version_tables *out,
                                  struct error *err) MUST_USE;
 enum status early_tables_apply(struct follow_run *f, struct early_tables early, struct arena *arena,
                                struct version_tables *out, struct error *err) MUST_USE;
 
 /* Looks for changed files of the side tables, and validates each change once, as the joins of a pass would. If a
- * table has new, valid contents, *changed is set and *tables, which comes from early_tables_current(), gets them.
- * Only with `waits` does it wait for follow.settle. */
+ * table has new, valid contents, it sets *changed and updates *tables, which must come from early_tables_current().
+ * With `waits`, a changed file counts only after it has stayed unchanged for follow.settle. */
 enum status early_tables_look(struct follow_run *f, bool waits, struct arena *arena, struct version_tables *tables,
                               bool *changed, struct error *err) MUST_USE;
 

@@ -17,7 +17,7 @@ enum { EXPIRY_MARKS = 2048 };
 /* The times at which steps were trained. Plain data, which checkpoints store up to the last mark. A zeroed timeline
  * is empty. */
 struct timeline {
-    uint64_t by_rows; /* the times are those of the rows, not of the journal */
+    uint64_t by_rows; /* the times come from data.time, not from when the passes were recorded */
     uint64_t n;
     /* All steps before `step` were trained by `time`. Both rise from mark to mark. */
     struct time_mark {
@@ -30,9 +30,9 @@ size_t timeline_bytes(const struct timeline *t);
 /* Reads a stored timeline. False, with an empty timeline, if the bytes are not one. */
 bool timeline_read(struct timeline *t, const void *bytes, size_t n);
 
-/* Notes that a pass ended before `step`, which counts like the last_step of embedding rows. Time never goes back.
- * Returns the previous time, or NaN if there was none. A time of NaN changes nothing and returns NaN, so that the
- * pass counts as a part of the next one. */
+/* Records that all steps before `step` were trained by `time`. `step` is counted like the last_step of embedding
+ * rows, and the timeline never goes back in time. Returns the previous time, or NaN if there was none. If `time` is
+ * NaN, nothing changes and NaN is returned, so the pass's steps get the time of the next pass. */
 double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows);
 
 /* Returns which embedding rows to evict now that the time has moved on from `before`, for a table whose evict.unseen

@@ -15,7 +15,7 @@
 #define FOLLOW_TICK_S 0.5
 
 struct follow_spec {
-    const struct run_spec *run; /* its session has no data, or the first pass to be learnt */
+    const struct run_spec *run; /* its session's training data is the first pass to learn, or none yet */
     /* Only the leader has the members below. */
     const struct follow_request *request;
     struct stage *stage;

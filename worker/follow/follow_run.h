@@ -6,11 +6,12 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The current pass. All workers have equal copies, but for the last seven members. */
+/* The pass that is being processed. The members up to `aside` are equal on all workers. Each has its own `data`, and
+ * the rest is set only at the leader. */
 struct follow_pass {
     uint64_t number;
     double time;            /* the time of the pass's journal record, in Unix seconds */
-    double modified;        /* when its newest file was written, in Unix seconds */
+    double modified;        /* when the pass's newest file was written, in Unix seconds */
     struct backlog backlog; /* the files that wait after it */
     bool replayed;          /* the pass is repeated from the journal, and not new */
     bool accepted;          /* the pass was set aside or rolled back, and is trained on after all */
@@ -21,7 +22,7 @@ struct follow_pass {
     /* At the leader, for a replayed pass: the journal's newest records of its comparison with the served version, of
      * the guard's review and of its version. Each may be NULL. */
     const struct journal_record *contest, *review, *version;
-    size_t first_version; /* the index of the first version after this pass, as in its pass_event */
+    size_t first_version; /* the index, among the journal's versions, of the first one after this pass */
 };
 
 /* What the leader tells the workers to do next. */
@@ -50,14 +51,14 @@ struct follow_run {
     uint32_t asked;             /* requests (wire_flags) from any rank that are still to be served */
     uint64_t passes;            /* the passes since the last checkpoint */
     bool first_taken;           /* the stage has had a pass */
-    struct store_spares spares; /* the last pass's memory, while passes follow at once */
+    struct store_spares spares; /* the last pass's memory, kept for reuse while passes follow without a pause */
 
     /* Only the leader has the members below. */
     struct journal *journal;
     uint64_t mirrored; /* the journal's end when the mirror was last told of it */
     struct stage *stage;
-    struct held_vectors *vectors; /* the state of held_vectors.c, or NULL */
-    struct buffer pass_bytes;     /* the bytes that the session's training data borrows, or empty */
+    struct held_vectors *vectors; /* which side table files the servers' tables of vectors hold; or NULL */
+    struct buffer pass_bytes;     /* the current pass's file in memory, which the session borrows; or empty */
     struct versions {
         uint64_t pass;             /* the stage's newest pass that was trained on, or 0 */
         uint64_t tried;            /* the version that this stage has last tried to publish, or 0 */

@@ -12,11 +12,11 @@
 
 #define WHAT "the files of vectors"
 
-/* The files of one side table whose vectors the servers hold, as the job's copies of them. There are none if the
- * servers' rows are not known. */
+/* The files of one side table whose vectors are now on the servers. The paths are those of the job's own copies. The
+ * list is empty if it is not known what the servers hold. */
 struct held_files {
     struct list_cfg paths;
-    struct text_set names; /* by copies_name() */
+    struct text_set names; /* the ends of the paths that identify the files' contents (copies_name()) */
     struct arena arena;
 };
 
@@ -85,8 +85,9 @@ static enum status remove_vectors(const struct vector_fill *fill, struct error *
     return ST_OK;
 }
 
-/* Tells whether every table of vectors that is centred has its mean. The first vectors fix that mean for good, so
- * only a learnt pass may bring them. */
+/* Tells whether every centred table of vectors already has its mean. The first vectors in a table fix that mean for
+ * good. So they must come with a learnt pass, and not with a version that only borrows the table, or publishing
+ * would change training. */
 static enum status has_all_means(const struct vector_fill *fill, struct arena *arena, bool *out, struct error *err)
 {
     static const uint64_t mean_key = VECTOR_MEAN_KEY;
@@ -129,8 +130,9 @@ static enum status change_files(const struct vector_fill *whole, const struct he
     return vectors_put(whole, &counts, err);
 }
 
-/* Puts the vectors of join j on the servers. The files have been validated, and the journal has them. So vectors
- * from a new encoder, which only a hot start or many small changes can bring here, must not stop the job. */
+/* Puts the vectors of join j's side table on the servers. Vectors from a new encoder are no error here, because the
+ * files have been validated and the journal has them, so a restart would only meet them again. They can get this far
+ * only through a hot start or many small changes. */
 static enum status set_join(struct follow_run *f, const struct data_cfg *tables, size_t j, bool learns,
                             struct error *err)
 {
@@ -143,7 +145,8 @@ static enum status set_join(struct follow_run *f, const struct data_cfg *tables,
                                      .is_whole = true,
                                      .new_encoder = &new_encoder};
     bool may_change = true;
-    /* The job's copies of the side table are lost, and the original files have not been validated. */
+    /* Nothing is loaded for a version if the job's copies of the side table are lost. The paths then name the
+     * original files, which have not been validated. */
     if (!fill.files->source.as_listed && !learns) return ST_OK;
     enum status st = learns ? ST_OK : has_all_means(&fill, &next.arena, &may_change, err);
     if (st == ST_OK && may_change) st = note_files(&fill.files->source.files, &next, err);

@@ -1,11 +1,11 @@
 /* Keeps the servers' tables of vectors equal to the side tables of a followed job.
  *
- * Training, the guard and checkpoints always see the vectors of the newest learnt pass, so the journal
- * decides their bits. A version with early tables (early_tables.h) *borrows* the servers' tables: its
- * vectors are put there, travel with the changed embedding rows, and are taken back before the next pass
- * or checkpoint.
+ * Training, the guard and checkpoints always see the vectors of the newest learnt pass, so that a replay gives the
+ * same bits. But a version may publish side tables that are newer than that pass (early_tables.h). It then *borrows*
+ * the servers' tables: its vectors are put there, are published with the changed embedding rows, and are replaced by
+ * the learnt ones again before the next pass or checkpoint.
  *
- * Call these between steps. They do nothing for a model without vectors. */
+ * Call these functions between steps. They do nothing for a model without vectors. */
 #ifndef MTPS_WORKER_FOLLOW_HELD_VECTORS_H
 #define MTPS_WORKER_FOLLOW_HELD_VECTORS_H
 

@@ -17,8 +17,9 @@
 #define CLOCK_ARRAY "clock"
 #define TIMELINE_ARRAY "timeline"
 
-/* Reads the log's clock from a checkpoint, unless its times are the journal's where the rows' are wanted, or the
- * reverse. If none is stored, the timeline of steps gives the time. */
+/* Reads from a checkpoint the clock that tracks the log's current time. Without a stored clock, it starts at the
+ * last time of the eviction timeline. `by_rows` says whether times now come from data.time or from when passes are
+ * recorded; a stored clock of the other kind is dropped. */
 static struct log_clock read_clock(struct text bytes, const struct timeline *t, bool by_rows)
 {
     struct stored_clock stored = {.by_rows = t->by_rows};
@@ -57,8 +58,8 @@ enum status load_log(struct run_parts *state, struct ckpt *from, struct error *e
     return open_joins(settings, from, &clock, &out->joins, err);
 }
 
-/* Begins an empty log_state for a hot start, since the earlier run's log is not this one. Its counters are inherited
- * separately, by the part "counters" of the run's state. */
+/* Starts a hot-started job with an empty log_state, because the earlier run followed another log. The earlier run's
+ * counters are inherited elsewhere, as the part "counters" of the run's state (worker/state/parts.c). */
 enum status inherit_log(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     return load_log(state, NULL, err);
@@ -84,7 +85,8 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
 {
     double hours = fabs(s->time.time - log_clock_now(join_state_clock(s->joins))) / 3600;
     const char *whose = s->saved_clock.by_rows ? "its rows (data.time)" : "the host";
-    /* Without data.time, every job that runs from cron has gaps in its times. The gaps matter to eviction. */
+    /* Without data.time the clock is the time of day, so it jumps whenever cron starts the job. That matters only to
+     * eviction by age, so without eviction nothing is reported. */
     if (!s->saved_clock.by_rows && !s->timeline->n) return;
     if (s->time.is_explained) return;
     if (s->time.verdict == TIME_AHEAD || s->time.verdict == TIME_BEHIND)
@@ -214,11 +216,13 @@ static enum status erase_groups(struct state_erasing *e, struct join_state *join
 enum status erase_log(struct state_erasing *e, struct error *err)
 {
     const struct stored_joins stored = join_state_stored(e->ckpt);
-    const struct log_clock no_clock = {0}; /* the real clock is stored apart, and stays as it is */
+    const struct log_clock no_clock = {
+        0}; /* a dummy: the real clock is in another array, which an erasure leaves alone */
     struct join_state *joins = NULL;
     struct carried *past;
     if (!stored.state.n || !counters_read_earlier_rows(&e->settings->data)) return ST_OK;
-    /* The counters' states are opened as the job has left them, including those that a hot start had inherited. */
+    /* To erase ids from the counters, their states are loaded as a resume would load them, including those that the
+     * job inherited from its hot start. */
     TRY(carried_create(&e->settings->data, &e->arrays.arena, &past, err));
     TRY(carried_read(past, e->ckpt, err));
     carried_follow(past);

@@ -15,7 +15,7 @@ struct log_state {
     struct timeline *timeline;
     struct pass_time time; /* the time of the current pass */
     struct stored_clock {
-        uint64_t by_rows; /* the times are those of the rows, not of the journal */
+        uint64_t by_rows; /* the clock's times come from data.time, not from when the passes were recorded */
         struct log_clock clock;
     } saved_clock;
     struct ckpt_erasure erasure; /* the newest erasure of ids, which each checkpoint passes on */

@@ -93,8 +93,8 @@ static enum status next_item(struct follow_run *f, struct intake_item *out, stru
     return st == ST_STOPPED && signals_stopping() ? ST_OK : st;
 }
 
-/* Tells the workers to repeat the journal's next pass, once its rows have been restored. A pass that was rolled
- * back, or whose rows are missing, is only noted. */
+/* Tells the workers to repeat the journal's next pass, once its prepared rows have been restored. A pass that was
+ * rolled back, or whose rows are missing, is not trained on: only the joins and counters are told of it. */
 static enum status order_recorded(struct follow_run *f, struct order *out, struct error *err)
 {
     struct stage *s = f->stage;
@@ -298,7 +298,8 @@ enum status order_next(struct follow_run *f, struct order *out, struct error *er
     const struct stage *s = f->stage;
     bool replays = s->next < s->start.end;
     *out = (struct order){.kind = ORDER_WAIT};
-    /* A new model has no position in the journal before its first pass, so that pass comes before anything else. */
+    /* If a new model was built from a pass, that pass comes before anything else. Until then the model has no
+     * position in the journal, which a checkpoint needs. */
     if (s->first_item.kind != INTAKE_NOTHING) {
         f->caught_up = !replays;
         return replays ? order_recorded(f, out, err) : order_new(f, out, err);

@@ -20,8 +20,9 @@ static uint64_t current_step(const struct follow_run *f)
 
 /* ---- before a pass ---- */
 
-/* At the leader. Finds the current side tables, and whether the catalogue must read them. The job's copies of them
- * are named by their contents. A pass that is accepted later may have been joined with older tables. */
+/* At the leader. Gives the current side tables, and sets *is_due if the catalogue must read them. It must if their
+ * paths have changed, since the job's copies are named by their contents. It also must after a set-aside pass was
+ * accepted, because that pass may have been joined with older tables. */
 static enum status find_tables(struct follow_run *f, const struct follow_pass *p, const struct data_cfg **data,
                                bool *is_due, struct error *err)
 {
@@ -39,7 +40,8 @@ static enum status find_tables(struct follow_run *f, const struct follow_pass *p
     return ST_OK;
 }
 
-/* At the leader. Returns the latest time that a row of the catalogue may have, whatever its own time says. */
+/* At the leader. Returns a cap on the row times that the catalogue records, so that a row with a wrong clock cannot
+ * lie far in the future. It is a little after the log's current time, or the current step if there is no data.time. */
 static double latest_believed(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct log_state *log = &f->stage->log;
@@ -50,7 +52,8 @@ static double latest_believed(const struct follow_run *f, const struct follow_pa
     return isnan(now) ? (double)INFINITY : now + log_clock_reach(clock);
 }
 
-/* Whether an item has been erased. A log lags, so views go on arriving after an item was taken down. */
+/* Whether an item has been erased, and so must not enter the catalogue again. A log lags, so rows with the item go
+ * on arriving after it was taken down. */
 static bool is_erased(void *catalogue, const struct catalogue *c, size_t place)
 {
     const uint64_t mark = side_table_erased_mark(side_table_hash(catalogue_id(c, place)));

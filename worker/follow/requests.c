@@ -191,8 +191,9 @@ enum status request_accept(const struct schema *schema, uint64_t pass, bool drop
 
 /* ---- rollback ---- */
 
-/* Completes the record of a rollback, which must drop a pass that was learnt. A configuration is
- * undone if the model learnt from passes before it, and from none since. */
+/* Completes the journal record of a rollback, and refuses one that drops no learnt pass. If the dropped passes
+ * include the first one of a configuration, that configuration is undone too, provided the model has learnt passes
+ * before it and none that stay since. */
 static enum status make_rollback(const struct history *h, struct rollback_record *r, struct error *err)
 {
     bool learnt_before = false, changed = false, learnt_since = false, forgets = false;

@@ -18,12 +18,12 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "deleting old passes", sizeof(struct key_set));
 }
 
-/* Finds the passes whose prepared rows must stay. A pass is needed if its journal record comes after `covered`. So
- * is one of the newest that were set aside or rolled back, which may still be accepted. More of those are kept while
- * the guard has not decided.
+/* Finds the passes whose prepared rows must stay: those after the journal position `covered`, and the newest of
+ * those that were set aside or rolled back, which may still be accepted. More set-aside passes are kept while the
+ * guard may yet accept them.
  *
- * If the guard accepts set-aside passes along with a new one, they are all learnt before the next new pass. So they
- * are decided once two new passes have been learnt after them. */
+ * The guard accepts them along with a new pass, and they are learnt before the next new one. So once two new passes
+ * have been learnt after them, it no longer will. */
 static enum status find_needed(const struct history *h, uint64_t covered, struct key_set *needed, struct error *err)
 {
     size_t left_out = 0, learnt_since = 0;
@@ -84,7 +84,8 @@ enum status retention_apply(const struct settings *s, struct journal *journal, b
     struct history h;
     size_t n;
     TRY(history_checkpoints(s->run_dir, &kept, &n, err));
-    /* While no checkpoint has been deleted, a rollback may go back to the very beginning. */
+    /* Passes up to the oldest checkpoint can go, but only once there are checkpoint.keep checkpoints. Until then
+     * none has been deleted, and a rollback may go back to the very beginning. */
     uint64_t covered = n >= s->checkpoint.keep ? kept[0].at.record : 0;
     mem_free(kept);
     bool rotates = has_new_files && journal_is_full(journal, s->follow.journal_bytes);

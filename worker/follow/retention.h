@@ -5,13 +5,13 @@
 #include "common/config/settings.h"
 #include "common/store/journal.h"
 
-/* The prepared rows of so many passes that were set aside or rolled back stay. More stay while
- * they may turn out to be a lasting change, which the guard then accepts. */
+/* How many passes that were set aside or rolled back keep their prepared rows, so that they can still be accepted.
+ * The larger limit applies while the guard may yet accept them all, as a lasting change of the data. */
 enum { RETENTION_LEFT_OUT = 32, RETENTION_UNDECIDED = 1024 + RETENTION_LEFT_OUT };
 
-/* Deletes the files of the passes that every checkpoint covers. With `has_new_files`, which
- * shows that the followed folder is mounted, it also rotates a full journal, and forgets the
- * raw files that have been deleted. *covered_pass is the last pass that every checkpoint has. */
+/* Deletes the prepared rows of the passes that every checkpoint includes; *covered_pass gets the last such pass.
+ * With `has_new_files`, it also rotates a full journal, and drops the deleted raw files from its list of files read.
+ * Without new files the followed folder might be unmounted, and all files would seem deleted. */
 enum status retention_apply(const struct settings *s, struct journal *journal, bool has_new_files,
                             uint64_t *covered_pass, struct error *err) MUST_USE;
 

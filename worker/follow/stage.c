@@ -1,6 +1,7 @@
-/* Plans a stage of a followed job (stage.h): gathers the facts for start_decide(), does what it says, and starts the
- * thread that prepares passes. A stage goes through the journal's events from start.first to start.end, in order,
- * and `next` is always the first that it has not reached. */
+/* Plans a stage of a followed job, a stretch of passes with one configuration and one number of lanes (stage.h). It
+ * gathers the facts for start_decide(), carries out its decision, and starts the thread that prepares passes. The
+ * stage then repeats the journal's passes from start.first to start.end in order; `next` is the first one not yet
+ * reached. */
 #include "worker/follow/stage.h"
 
 #include <assert.h>
@@ -103,7 +104,7 @@ struct differences {
     char *text; /* how the two configurations differ, other than in the lanes (mem_free); NULL if not */
     bool only_shape;
     bool loses_tables; /* a hot start would load no embedding table */
-    bool loses_all;    /* just one of the two models is `lr`, so a hot start would load no dense tensor either */
+    bool loses_all;    /* only one of the two models is `lr`, so a hot start would load nothing at all */
     struct needed_resize resize;
     /* If the configurations differ only in how they spell the same files, this has "KEY: PATTERNS" as the run spells
      * them. Else it is empty. */
@@ -211,7 +212,8 @@ static enum status compare_newest(const struct history *h, const char *checkpoin
 
 /* ---- replay ---- */
 
-/* The state for giving all passes of a copied journal the user's configuration. */
+/* The state of rewriting a copy of another run's journal, so that its passes are replayed with the user's
+ * configuration. */
 struct rewriting {
     const struct follow_request *request;
     char *config; /* the configuration to write; NULL: the records stay as they are */
@@ -240,7 +242,8 @@ static bool rewrite_record(void *rewriting, struct journal_record *record)
     return true;
 }
 
-/* Whether the user asks for the model that the replayed run has trained. */
+/* For a replay of another run's journal: whether the user's configuration and lanes are that run's, so that the
+ * replay trains the same model. */
 static enum status is_same_model(const struct follow_request *r, const struct history *h, bool *same, struct error *err)
 {
     struct kept_checkpoint *kept;
@@ -315,7 +318,7 @@ struct planning {
     const struct follow_request *request;
     struct stage *stage;
     struct start_facts facts;
-    char folder[PATH_MAX];          /* of the checkpoints */
+    char folder[PATH_MAX];          /* the run's folder of checkpoints */
     struct differences differences; /* how the user's configuration differs from the run's */
 };
 
@@ -357,8 +360,8 @@ static enum status take_own_checkpoint(struct planning *p, struct error *err)
     return st;
 }
 
-/* Borrows the oldest checkpoint of the replayed run, from which most passes can be repeated,
- * unless a rollback has undone it. */
+/* Starts the stage from the oldest checkpoint of the run whose journal is being replayed, unless a rollback has
+ * undone that checkpoint. The oldest is taken because it leaves the most passes to repeat. */
 static enum status take_replayed_checkpoint(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -391,7 +394,8 @@ static enum status compare_config(struct planning *p, struct error *err)
         p->facts.config = CONFIG_SAME;
     else
         p->facts.config = is_the_undone_one ? CONFIG_UNDONE : CONFIG_CHANGED;
-    /* Other batch settings need no hot_start from the user, unless a rollback has undone that very change. */
+    /* A change of only the batch settings is allowed without hot_start in the user's configuration, unless a
+     * rollback has just undone that very change. */
     p->facts.hot_start = wanted->hot_start.given || (p->differences.only_shape && !is_the_undone_one);
     mem_free(from_undone.text);
     return ST_OK;
@@ -509,7 +513,8 @@ static void announce_change(const struct planning *p)
     c->rollback = p->stage->at.rollback;
 }
 
-/* Sets the text of the stage's configuration, which stays NULL if it is the user's. */
+/* Sets s->config to the text of the configuration that the stage trains with: the checkpoint's, or one that the
+ * journal has recorded. It stays NULL if the stage uses the user's. */
 static enum status take_config(struct stage *s, struct error *err)
 {
     if (s->start.config == USE_USER_CONFIG) return ST_OK;
@@ -604,8 +609,8 @@ static enum status read_columns(struct stage *s, struct ckpt *past, struct error
     return error_set(err, ST_NOINPUT, "%s: the array 'columns' is missing", ckpt_path(past));
 }
 
-/* Says for each task whether the earlier model lacks it, in which case the first pass must have
- * its labels. The arena remembers a failure. */
+/* Returns for each task whether it is new, that is, missing from the checkpoint `past`. The first pass must have
+ * labels for the new ones. A failed allocation is noted in the arena. */
 static const bool *find_new_tasks(struct stage *s, const struct settings *settings, struct ckpt *past)
 {
     char name[512];
@@ -641,7 +646,8 @@ static enum status hand_out_passes(struct stage *s, struct intake_spec *spec, st
     for (size_t i = 0; i < s->start.end; i++) {
         const struct pass_event *e = &s->history.events[i];
         if (i >= s->next) {
-            /* A model is built from its first pass, even if a rollback has dropped that. */
+            /* A rolled-back pass is not trained on. But its rows are still needed if it was the first of a
+             * configuration, because the model's statistics come from them. */
             bool needs_rows = !e->dropped || e->configures;
             if (needs_rows) recorded[spec->n_recorded++] = e->record->pass;
             if (!e->accepted) later[spec->n_later++] = e->record->pass;
@@ -689,7 +695,7 @@ enum status stage_await(struct stage *s, struct journal *journal, double seconds
     struct intake_item *item = &s->first_item;
     *ready = !s->start.builds_model;
     if (*ready) return list_columns(s, &s->columns, err);
-    /* A model that is to be built needs the columns of its first pass, so that is awaited here. */
+    /* Waits for the first pass, because a new model cannot be built without its columns. */
     TRY(intake_next(s->intake, seconds, item, err));
     if (item->kind == INTAKE_SKIP) {
         TRY(journal_add(journal, item->record, err));

@@ -44,7 +44,7 @@ struct stage {
     struct log_state log;
     struct intake *intake;
     struct raw_columns columns;
-    struct text_list column_texts; /* the columns as the journal has them */
+    struct text_list column_texts; /* `columns` as a list of texts, the form that the journal stores */
     /* If the stage builds the model: the pass that gives the statistics, once stage_await() has it. */
     uint64_t first_pass;
     struct intake_item first_item;
@@ -74,8 +74,8 @@ enum status stage_start(struct stage *s, const struct follow_request *r, const s
  * of s->first_pass are there, or that no pass will come (s->first_item is INTAKE_END). */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds, bool *ready,
                         struct error *err) MUST_USE;
-/* Tells the joins and counters about a pass that the guard has judged. If it is trained on, the counters leave it
- * out, and the preparing of passes waits, until stage_count_pass(). */
+/* Tells the joins and counters about a pass that the guard has judged. If the pass is `trained` on, its rows are
+ * added to the counters only by the later call of stage_count_pass(), and no further pass is prepared until then. */
 enum status stage_note_pass(struct stage *s, const struct journal_record *record, bool trained,
                             struct error *err) MUST_USE;
 enum status stage_count_pass(struct stage *s, struct error *err) MUST_USE;
@@ -87,8 +87,8 @@ bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
 /* Whether follow.stop_when_idle asks for the end. */
 bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
 
-/* Makes the hot start carry the whole model if only the batch settings have changed since the job's own checkpoint,
- * whatever s->hot_start says for other changes. */
+/* Changes s->hot_start to load the whole model if only the batch settings differ from `own`, the job's checkpoint.
+ * The user's hot_start settings are meant for other changes, and might discard weights. */
 enum status stage_adapt_hot_start(const struct ckpt *own, struct settings *s, struct error *err) MUST_USE;
 
 /* Whether a job with the stored configuration goes on under these settings without a hot start. */

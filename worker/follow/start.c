@@ -1,17 +1,19 @@
-/* The rules of start.h. A stage has one configuration and one number of lanes, and every stage
- * that another follows goes through at least one event, so the job always makes progress. */
+/* Decides what a followed job does next, by the rules of start.h. The job runs in stages, each with one
+ * configuration and one number of lanes. A stage that hands over to another has always processed at least one
+ * journal event, so the job cannot loop for ever. */
 #include "worker/follow/start.h"
 
 #include <assert.h>
 
-/* Whether the journal still has its beginning, so that a model can be learnt from it from scratch. */
+/* Whether the journal still has its first records, which rotation deletes in time. Only then can a model be learnt
+ * from scratch by repeating it. */
 static bool has_beginning(const struct history *h)
 {
     return h->n_events ? h->events[0].configures : h->first_record <= 1;
 }
 
-/* Whether the journal and the checkpoint fail to meet. The journal must have every record after the checkpoint, and
- * the checkpoint none after the journal. */
+/* Whether the job cannot go on from the checkpoint, because the journal lacks some records that come after it, or
+ * ends before it. Without a checkpoint, the journal must be complete from its start. */
 static bool has_gap(const struct start_facts *f)
 {
     const struct history *h = f->history;
@@ -20,18 +22,19 @@ static bool has_gap(const struct start_facts *f)
     return h->first_record > f->position + 1 || f->position > end;
 }
 
-/* Whether the user's configuration is allowed. A change needs a hot start, and new files to take effect with.
- * Repeating the command from before a rollback is no change by the user, although the rollback has undone its
- * configuration. */
+/* Whether the job may start with the user's configuration. A changed one needs hot_start, and needs the job to
+ * follow new files, since it takes effect only with the next new pass. It needs no hot_start if it differs only
+ * because a rollback has undone it: the user is then just repeating the old command. */
 static bool is_config_allowed(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return true;
     return f->follows && (f->hot_start || f->config == CONFIG_UNDONE);
 }
 
-/* Whether a changed configuration must wait. A new model does not exist before its first pass, which may be far off.
- * So the earlier model goes on whenever one is needed now: for a user's request, for the version after a rollback,
- * or for files that lack the new columns. Without a hot start it goes on for good. */
+/* Whether the job must go on with its earlier configuration although the user's has changed. The new model is built
+ * only at the next new pass, which may be far off. So the earlier model stays whenever one is needed now: to answer
+ * a user's request, to publish after a rollback, or to learn files that lack the new columns. Without hot_start in
+ * the configuration, it stays for good. */
 static bool must_postpone(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return false;
@@ -61,9 +64,9 @@ static bool is_after_erasure(const struct start_facts *f, size_t event)
     return f->erasure && f->history->events[event].n > f->erasure;
 }
 
-/* The stage repeats recorded passes from `leading` on, until an erasure or until one has another
- * configuration or other lanes. It goes straight on to new files if these would get the same of
- * both. */
+/* Plans a stage that repeats the journal's passes from index `leading` on. It ends before an erasure of ids, or
+ * before a pass with another configuration or number of lanes. If it reaches the journal's end and new passes would
+ * have the same configuration and lanes, it goes straight on to new files. */
 static struct start repeat_recorded(const struct start_facts *f, struct start s, size_t leading)
 {
     const struct pass_event *v = f->history->events;

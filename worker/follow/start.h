@@ -26,26 +26,27 @@ struct start_facts {
     } config;
     bool hot_start;   /* a hot start allows a change of the configuration */
     bool postponed;   /* the changed configuration waits for a file with its columns */
-    bool rolled_back; /* since this process last decided, a rollback has undone a change of configuration */
+    bool rolled_back; /* a rollback has undone a change of configuration since the last start_decide() */
 
     bool follows;     /* new files are wanted after the journal's end */
-    bool can_replay;  /* a replayed run may have a checkpoint */
+    bool can_replay;  /* the run whose journal is replayed may have a checkpoint to start from */
     bool has_request; /* a user's request waits, or the job runs only to serve requests */
 
     size_t lanes, batch_size;
     bool lanes_auto;  /* `lanes` applies only to a new job, or to one with fewer lanes than workers */
-    size_t n_workers; /* 0 unless the last process stopped in good order */
+    size_t n_workers; /* the job's workers; 0 unless its last process stopped in good order */
 };
 
 /* What a followed job does when it starts, or between two stages. The first outcome whose rule holds is taken. */
 enum start_state {
-    /* Outcomes that change the start_facts, after which start_decide() is called again. */
+    /* Outcomes that ask for a preparation, such as deleting a checkpoint. start_decide() is then called again. */
 
     /* A checkpoint has learnt from passes that were rolled back, and must be deleted. */
     START_ROLL_BACK,
-    /* A replayed journal has lost its beginning, so the other run's checkpoint is needed. */
+    /* Another run's journal is replayed, but its first records are gone. So the stage must start from a checkpoint
+     * of that run. */
     START_REPLAY,
-    /* The checkpoint has all passes before an erasure, and must be rewritten without its ids. */
+    /* The journal's next record erases ids, so the checkpoint must be rewritten without them. */
     START_ERASE,
 
     /* Outcomes that end the job. */
@@ -61,9 +62,10 @@ enum start_state {
 
     /* Outcomes that begin to train. */
 
-    /* The next recorded pass began a configuration, whose model is built as it was then. */
+    /* The journal's next pass was the first with a new configuration. The model is built from that pass again, as it
+     * was then. */
     START_REBUILD,
-    /* The journal has passes that the checkpoint lacks, and they are learnt again. */
+    /* The journal has passes after the checkpoint, and they are learnt again. */
     START_REPEAT,
     /* Nothing has been learnt, so the first new pass builds the model. */
     START_NEW_RUN,
@@ -80,13 +82,17 @@ enum start_state {
 /* What start_decide() has decided. The members after `state` are set only if training begins. */
 struct start {
     enum start_state state;
-    bool builds_model; /* the model is built: from scratch, or by a hot start if there is a checkpoint */
+    bool builds_model; /* a new model is built: from scratch, or by a hot start from the checkpoint */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
     bool postpones;        /* the user's configuration has to wait */
     bool precedes_erasure; /* the stage stops at the journal's next erasure of ids */
     size_t lanes;
     size_t first, end; /* the range of the journal's events that the stage goes through */
-    enum { THEN_FOLLOW, THEN_NEXT_STAGE, THEN_FINISH } then; /* what follows the recorded events */
+    enum {
+        THEN_FOLLOW,
+        THEN_NEXT_STAGE,
+        THEN_FINISH
+    } then; /* what the job does after repeating the journal's passes */
 };
 
 struct start start_decide(const struct start_facts *f);

@@ -204,9 +204,10 @@ const struct review *verdicts_review(const struct verdicts *g)
     return guard_latest(g->guard);
 }
 
-/* Records the guard's review of the model after a pass, if it has findings that the journal lacks, or if it
- * contradicts the journal. A replay finds a record missing if the job was killed before writing it. A review
- * contradicts the journal after a rollback, because the model then differs from the one that the record was about. */
+/* Writes the guard's review of the model after a pass to the journal, if it is news. Without a record for the pass,
+ * any finding is news; that includes a replay of a job that was killed before it wrote the record. With a record,
+ * only the opposite verdict is. That can happen after a rollback, because the model then differs from the one first
+ * reviewed. */
 static enum status record_review(struct follow_run *f, const struct follow_pass *p, struct error *err)
 {
     assert(leads(&f->run));

@@ -27,8 +27,8 @@ static enum version_decision decide_on_poor_model(enum guard_mode mode)
 enum version_decision version_decide(struct version_facts facts)
 {
     enum version_decision if_poor = decide_on_poor_model(facts.mode);
-    /* A version that the journal has recorded is published, unless another job's version is served: the record did
-     * not consider that one. */
+    /* If the journal has already recorded this model as a version, it is published without new checks. That does not
+     * hold if another job's version is served now, because the model was never compared with that one. */
     if (facts.is_recorded && !facts.serves_other_job) return VERSION_RECORDED;
     if (facts.is_past) return VERSION_NONE;
     /* After a rollback the model is older on purpose, so it need not match the served version. It must
@@ -212,8 +212,8 @@ static enum status record_held(struct follow_run *f, const char *why, struct err
     return f->versions.pass && !is_known ? journal_add(f->journal, &record, err) : ST_OK;
 }
 
-/* Whether the last version has learnt from a pass that a later rollback has dropped. The version
- * is judged like a checkpoint at the position of its record. */
+/* Whether the last published version has learnt from a pass that a later rollback has dropped. It uses the test for
+ * checkpoints, with the position of the version's record in the journal. */
 static bool has_learnt_dropped_passes(const struct follow_run *f)
 {
     if (!is_undone(f)) return false;
@@ -235,7 +235,9 @@ static enum status offer_version(struct follow_run *f, const struct version_reco
                                         .is_past = replayed != NULL,
                                         .is_fit = review->fit,
                                         .is_sound = review->sound,
-                                        /* If the model is only unfit, the guard has reported that already. */
+                                        /* A model that the guard has found unfit, and that is otherwise unchanged,
+                                         * does not also count as losing to the served version. The guard has
+                                         * reported it already. */
                                         .loses = contest.is_open && (review->fit || *contest.change),
                                         .serves_other_job = contest.is_other_job,
                                         .serves_dropped_passes = has_learnt_dropped_passes(f)};
@@ -259,8 +261,8 @@ static bool is_model_published(const struct follow_run *f)
     return last && !last->failed && last->step == f->run.state.step && !is_outdated(f);
 }
 
-/* Whether an idle job may publish changed side tables now. One that has rows to work on takes up its side tables
- * with them. */
+/* Whether the job may now publish its last model again with changed side tables. It does so only while it is idle,
+ * because a job with rows to learn picks up the new side tables with its next pass. */
 static bool may_take_tables(const struct follow_run *f)
 {
     bool follows = f->caught_up && f->stage->start.then == THEN_FOLLOW && !f->follow->request->requests_only;
@@ -277,8 +279,8 @@ static enum status offer_tables(struct follow_run *f, const struct version_table
     TRY(contest_read(f, &contest, err));
     if (contest.is_open || contest.is_other_job) return ST_OK;
     uint64_t served = contest.served->number;
-    /* A side table that only gains a few keys leaves the values of all other keys as they are, so it needs no
-     * comparison. */
+    /* If a side table has only gained a few keys, all other keys keep their values. The version can then be
+     * published without comparing it with the served one. */
     bool only_extends = contest_hash_tables(f, tables) == contest.side_tables;
     if (mode != GUARD_MODE_OFF && !only_extends) TRY(contest_try_tables(f, tables, &matches, &why, err));
     if (!matches && mode == GUARD_MODE_ENFORCE) {

@@ -12,11 +12,11 @@
 
 #include "worker/follow/follow_run.h"
 
-/* What is known about the model as it is now, and about the version that is being served. */
+/* The facts from which version_decide() decides whether a followed job publishes its current model. */
 struct version_facts {
     enum guard_mode mode; /* the setting guard.models */
     bool is_recorded;     /* the journal has given this very model a version number */
-    bool is_past;         /* the model's pass is being replayed */
+    bool is_past;         /* the model's last pass is being replayed from the journal */
     bool is_fit;          /* the guard's review finds the model as good as the job's last version */
     bool is_sound;        /* the guard's review finds the model usable at all */
     bool loses;           /* the model has yet to prove as good as the served version (contest.h) */

@@ -10,8 +10,8 @@
 #include "common/upgrade/checkpoint_guard.h"
 
 enum { PERIOD_BITS = 64 };
-/* A change of all items is accepted after so few periods, because the model is useless until it has
- * learnt the new ones. */
+/* If all of a feature's ids are replaced at once, as by a new catalogue, the guard accepts that after only so many
+ * periods. The model is useless until it has learnt the new ids, so waiting longer would cost more. */
 enum { TURNOVER_PATIENCE = 2 };
 
 /* The history of one measurement. */
@@ -119,8 +119,8 @@ enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, str
 /* ---- judging ---- */
 
 /* Extends, begins or ends the streak of periods that have broken a rule. A pass that keeps the rule ends the streak,
- * unless it is the rule for new ids: those of a new partition of the log become known only by being learnt, while
- * the other partitions go on. */
+ * except with the rule on unknown ids. If only one partition of the log has new ids, passes from the others keep
+ * that rule. The streak would then never last long enough for the new ids to be accepted and learnt. */
 static void note_finding(struct track *t, enum rule rule, struct finding f, struct point p)
 {
     bool is_alike = f.direction == t->direction || rule == RULE_KNOWN;
@@ -135,7 +135,8 @@ static void note_finding(struct track *t, enum rule rule, struct finding f, stru
     series_add(&t->changed, p);
 }
 
-/* For each rule, the longest streak of periods breaking it that the current pass has ended so far. */
+/* The faults that the current pass has just ended: for each rule, the length in periods of the longest streak of
+ * violations that has ended, or 0. */
 struct repairs {
     uint64_t run[N_RULES];
 };
@@ -149,9 +150,9 @@ static bool is_cause_repaired(const struct repairs *repairs, enum rule rule, con
     return false;
 }
 
-/* Gives the finding for a measurement that keeps its rule after a streak of periods that broke it. A fault that has
- * become a little milder, or that noise hides in one pass, is not over. So the streak goes on unless its cause is
- * repaired or the measurement is back at the usual values. */
+/* Decides whether a streak of periods that broke a rule goes on, when the current measurement alone would keep the
+ * rule. A fault that has become a little milder, or that noise hides in one pass, is not over. So the streak goes
+ * on, unless a fault that caused it is repaired or the measurement is back at its usual values. */
 static struct finding continue_run(const struct track *t, const struct reading *r, struct finding f,
                                    struct repairs *repairs)
 {
@@ -178,15 +179,17 @@ static bool is_lasting(const struct track *t, const struct reading *r, size_t pa
     return t->approved || (has_outlasted_patience && rule_may_last(r));
 }
 
-/* Forgets the usual values of RULE_SIGNAL after a label leak. A model that has learnt some of the leak does badly on
- * the sound rows after its repair, so its scores then say nothing against them. */
+/* During a label leak, forgets how well the model's scores usually correlate with the labels (RULE_SIGNAL). A model
+ * that has learnt some of the leak does badly on sound rows once the leak is repaired. Those rows would then be set
+ * aside for its poor scores. */
 static void excuse_repair(struct baseline *base, const struct reading *r, const struct track *t)
 {
     if ((r->rule == RULE_LEAK || r->rule == RULE_TOO_GOOD) && t->direction)
         baseline_forget(base, RULE_SIGNAL, r->subject);
 }
 
-/* The findings of a pass that are of one kind. */
+/* A pass's violations of rules of one kind (new, lasting or only suspected): their number, and the one that the
+ * verdict names. */
 struct broken {
     size_t n;
     const struct reading *first;
@@ -201,8 +204,8 @@ static void add_broken(struct broken *b, const struct reading *r, struct finding
     b->finding = f;
 }
 
-/* Whether a poor measurement of the model's quality only follows from unknown ids. The scores cannot match the
- * labels of ids that the model has not learnt. */
+/* Whether a broken rule on the model's quality is only the effect of unknown ids, which `cause` has already found.
+ * The scores cannot match the labels for ids that the model has not learnt. */
 static bool is_effect_of(const struct broken *cause, const struct reading *r)
 {
     return rule_needs_model(r->rule) && cause->n && cause->first->rule == RULE_KNOWN;
@@ -216,8 +219,9 @@ static void explain_findings(const struct broken *b, struct verdict *v)
     if (b->n > 1) snprintf(v->why + n, sizeof v->why - n, " (and %zu more finding%s)", b->n - 1, b->n > 2 ? "s" : "");
 }
 
-/* Returns the periods that broke only the rules whose change is now accepted, as bits like those of track.broken.
- * Another rule that is broken in half of these periods counts as a side effect of the change. */
+/* When a lasting change of the data is accepted, returns the periods whose passes were set aside only because of it.
+ * Bit i stands for i periods ago. A period that also broke another rule is left out, unless that rule was broken in
+ * at least half of these periods, and so counts as a side effect of the change. */
 static uint64_t cleared_periods(const struct baseline *base)
 {
     uint64_t runs = 0, others = 0;
@@ -262,12 +266,13 @@ static void add_sound_pass(struct baseline *base, const struct readings *r, bool
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
         assert(t); /* check_reading() has made the track */
-        /* A complete replacement of the ids joins the usual values, so that the next one is known to be ordinary. */
+        /* When all ids were replaced at once, the low share of known ids is added to the usual values instead of
+         * replacing them. The next such replacement then counts as ordinary. */
         if (own->replacement == REPLACED_AT_ONCE) *t = (struct track){.usual = t->usual};
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
         else if (own->rule == RULE_KNOWN || rule_needs_model(own->rule))
-            *t = (struct track){0}; /* these measures recover once the new rows are learnt */
+            *t = (struct track){0}; /* forgotten: known ids and model quality recover by learning */
         else
             *t = (struct track){.usual = t->changed};
         has_run |= t->run > 0;
@@ -292,8 +297,9 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
         bool lasts = is_lasting(t, own, patience) || is_effect_of(&lasting, own);
         if (f.direction) add_broken(lasts ? &lasting : &fresh, own, f);
     }
-    /* One newly broken rule sets the pass aside. If all broken rules have been so for long enough, the data has
-     * changed, and the pass is learnt. A suspicion is only reported. */
+    /* A rule that is newly broken sets the pass aside. If every broken rule has been broken for long enough, the
+     * data has really changed, and the pass is learnt. A finding that is only suspect is reported, and changes
+     * nothing. */
     *out = (struct verdict){.aside = fresh.n > 0, .changed = lasting.n && !fresh.n};
     const struct broken *worst = &suspect;
     if (lasting.n) worst = &lasting;

@@ -44,7 +44,8 @@ struct verdict {
     bool changed;           /* a lasting change is accepted with this pass */
     const char *rule;       /* the name of the first broken rule, or NULL */
     char why[VERDICT_TEXT]; /* the explanation of how that rule is broken, or "" */
-    /* If `changed` is set: the passes that were set aside only because of the lasting change, oldest first. */
+    /* If `changed` is set, an unusual change of the data is now accepted as the new norm. These are the passes that
+     * were set aside only because of it, oldest first. */
     uint64_t cleared[BASELINE_ASIDE];
     size_t n_cleared;
     struct text_list new_ids; /* the features whose unknown ids look like new users or items; the guard owns the list */

@@ -21,9 +21,9 @@ void demand_add(struct demand *d, uint64_t item);
 /* Adds the items of the recent rows in `more`. */
 void demand_add_all(struct demand *d, const struct demand *more);
 
-/* Whether the rows of `a` favour items that those of `b` do not: two rows, one from each, clearly
- * have the same item much less often than two rows of `a`. That does not depend on the numbers of
- * rows. Rows whose items are drawn evenly from a catalogue favour none of it. */
+/* Whether `a` has popular items that are not popular in `b`. The test is that a row of `a` and a row of `b` have the
+ * same item much less often than two rows of `a` do, beyond noise. It does not depend on the numbers of rows. If the
+ * items of `a` are drawn evenly from a catalogue, it has no favourites. */
 bool demand_has_own_favourites(const struct demand *a, const struct demand *b);
 
 #endif

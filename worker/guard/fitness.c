@@ -62,8 +62,9 @@ bool task_is_harmed(const struct task_evidence *e, double tolerance)
     return is_worse(&e->unlearnt, allowed) || is_worse(&e->learnt, allowed);
 }
 
-/* Checks that a pass has done no harm. It has if the loss is worse than before it, on rows not yet learnt or on all,
- * or if it has moved biased scores further from the labels. */
+/* Returns false if a pass has harmed the task. It has if the loss is worse than before the pass, either on rows that
+ * were scored before they were learnt or on all sampled rows. It also has if the mean score is now far from the mean
+ * label, and further than before. */
 static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why, size_t size)
 {
     const struct loss_pair *p = is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
@@ -82,8 +83,9 @@ static double movement_of(const struct task_evidence *e)
     return e->learnt.other > 0 ? e->movement / e->learnt.other : 0;
 }
 
-/* Whether the pass has changed the scores far more than usual, with too few rows scored before their update to vouch
- * for that. A model that is held back is judged by its recovery instead. */
+/* Whether the pass has changed the scores far more than usual, while too few rows were scored before being learnt to
+ * show that the change is good. It is never true of a model that is held back, which must match the served version
+ * anyway. */
 static bool is_unproven_leap(const struct task_record *r, const struct task_evidence *e, double tolerance)
 {
     bool is_measurable = r->movement > 0 && e->learnt.rows >= LEAST_UNLEARNT;
@@ -92,8 +94,9 @@ static bool is_unproven_leap(const struct task_record *r, const struct task_evid
     return r->state != TASK_HELD && is_leap && lacks_proof;
 }
 
-/* Raises the tolerance for a model that is clearly ahead of the served version, so it may lose that lead in the
- * pass. Otherwise one whose every pass does a little harm would never replace a version that has decayed. */
+/* Returns how much harm a pass may do, relative to the loss before it. A model that is clearly ahead of the served
+ * version may lose that lead on top of `tolerance`. Otherwise a model to which every pass does a little harm could
+ * never replace a served version that has become much worse. */
 static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
 {
     if (p->rows < LEAST_UNLEARNT || !(p->own > 0)) return tolerance;
@@ -118,8 +121,8 @@ void task_record_forget(struct task_record *r)
     *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
 }
 
-/* Updates a task's state, and how much a pass usually changes its scores. Only a fit model adds to what is usual,
- * since it is the one that is served. A new task stays new until it is fit. */
+/* Updates a task's state after the guard's review, and its record of how much a pass usually changes the scores.
+ * Only a fit model, which gets served, adds to that record. A new task stays new until it is fit. */
 static void update_record(struct task_record *r, const struct task_evidence *e, bool fit)
 {
     if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);
@@ -146,8 +149,9 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct st
     return fit;
 }
 
-/* Compares a model with the served one. Rows accumulate only until they show the model to be worse, since it keeps
- * learning. Proof takes a margin for noise, or so many rows that more would make a rare label wait for ever. */
+/* Compares a model with the served one on recent rows. Once these show it to be worse, they are dropped and the sums
+ * start again, because the model keeps learning. To prove itself it must win by a margin for noise. With many rows
+ * no margin is asked, or a task with a rare label would wait for ever. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall, bool needs_proof,
                   double tolerance, char *why, size_t size)
 {

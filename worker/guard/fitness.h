@@ -50,17 +50,18 @@ struct standing {
     struct loss_pair losses; /* this task's losses by the model and by the served version */
 };
 
-/* Returns whether the task's scores are fit to be served, and updates *r. If they are not, `why` continues "task
- * NAME ...". It is left as it is if only the comparison with the served version (`standing`) is against them. The
- * loss may exceed that of the served version by the share `tolerance`. */
+/* Returns whether the task's scores are fit to be served, and updates *r. If they are not, `why` gets the reason,
+ * worded to follow "task NAME ". It gets none if the only reason is `standing`, the comparison with the served
+ * version. The loss may exceed that of the served version by the share `tolerance`. */
 bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct standing standing, double tolerance,
                  char *why, size_t size);
 
 /* Whether the task is clearly worse after the pass than before it. */
 bool task_is_harmed(const struct task_evidence *e, double tolerance);
 
-/* Adds `more` losses of a model and of the served one to those on `recent` rows, and returns whether the model is as
- * good as the served one. Unless it `needs_proof`, only a clear difference counts against it. */
+/* Returns whether a model is as good as the served one in a task. `more` has both models' losses on new rows, and is
+ * added to the running sums in `recent`, which decide. If it `needs_proof`, the rows must show that it is as good.
+ * Otherwise it only must not be clearly worse. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall, bool needs_proof,
                   double tolerance, char *why, size_t size);
 

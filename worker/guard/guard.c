@@ -94,7 +94,8 @@ void guard_pack(const struct guard *g, struct buffer *out)
         if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
 }
 
-/* Reads which named scores the last fit model had. Their names fill the rest of the guard's stored state. */
+/* Reads from the guard's stored state the names of the named scores that the last model fit for serving had, and
+ * marks them in g->offered. They fill the rest of that state. */
 static void unpack_offered(struct guard *g, struct unpacker *u)
 {
     while (u->left && !u->bad) {
@@ -105,7 +106,8 @@ static void unpack_offered(struct guard *g, struct unpacker *u)
     }
 }
 
-/* Gives task k with the name that it has in the stored state, which hot_start.rename may have changed since. */
+/* Returns the settings of task k under its name in the guard's stored state. That is its old name if
+ * hot_start.rename has renamed it since. */
 static struct task_cfg stored_task(const struct guard *g, size_t k, const struct settings *then)
 {
     struct task_cfg task = g->settings->tasks[k];
@@ -114,9 +116,9 @@ static struct task_cfg stored_task(const struct guard *g, size_t k, const struct
     return task;
 }
 
-/* Reads what the guard had stored about one task, and gives it to the task that had that name. Clients rely on a
- * served task's name, so a task whose definition has changed stays served, with an empty history. After a hot start,
- * a trusted task is doubted. */
+/* Reads one task's record from the guard's stored state, and gives it to the task that had that name. If the task's
+ * definition has changed, its history is cleared, but it stays served because clients rely on its name. After a hot
+ * start, a task that was fit must be compared with the served version again (TASK_DOUBTED). */
 static void unpack_record(struct guard *g, struct unpacker *u, const struct settings *then)
 {
     const char *name = unpack_string(u);
@@ -149,9 +151,9 @@ static enum status unpack_ids(struct guard *g, uint64_t version, struct unpacker
     return ST_OK;
 }
 
-/* Restores what is known of earlier passes. A hot start forgets the usual levels of duplicate rows and of label
- * leaks: with other features, rows may repeat more often, and those features or another model may explain the labels
- * better. */
+/* Restores the guard's statistics of earlier passes. After a hot start it forgets the usual levels of duplicate rows
+ * and of label leaks. With other features, more rows may look alike, and new features or a new model may predict the
+ * labels better. Either would be mistaken for a fault. */
 static enum status unpack_passes(struct guard *g, uint64_t version, struct unpacker *u, const struct settings *then,
                                  struct error *err)
 {
@@ -242,9 +244,10 @@ static void explain_repeat(struct pass_overlap o, struct verdict *v)
                  percent, o.first, o.last);
 }
 
-/* Finds the verdict on a pass. A pass that certainly repeats learnt rows gets its verdict at once: such rows are no
- * new observation of the log, so they can confirm no change. Any other is judged against the earlier passes. A few
- * repeated or missing rows are only reported, since they do not spoil the other rows. */
+/* Finds the verdict on a pass. One that certainly repeats learnt rows is set aside at once, without entering the
+ * statistics: the same rows again are no evidence that the data has changed for good. Any other pass is judged
+ * against the earlier ones. A few repeated or missing rows are only reported, since they do not spoil the other
+ * rows. */
 static enum status find_verdict(struct guard *g, uint64_t pass, const struct census *census,
                                 const struct pass_origin *from, const struct pass_files *files, enum guard_order order,
                                 struct verdict *v, struct error *err)

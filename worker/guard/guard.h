@@ -32,7 +32,7 @@ enum status guard_unpack(struct guard *g, struct text bytes, const struct settin
 /* Who decides whether a pass is learnt. */
 enum guard_order {
     GUARD_DECIDE,
-    GUARD_WAS_LEARNT, /* the journal decides, in a replay */
+    GUARD_WAS_LEARNT, /* a replay: the journal says that the pass was learnt */
     GUARD_WAS_ASIDE,
     GUARD_ACCEPTED /* the user or a later verdict has accepted a pass that was set aside */
 };

@@ -13,7 +13,7 @@ struct guard {
     struct scorer_spec spec;
     const struct settings *settings;
     size_t n_tasks;
-    unsigned shift; /* sample_shift() of the current pass */
+    unsigned shift; /* one in 2^shift rows of the current pass is sampled */
     struct progressive *progressive;
     struct pass_groups groups;
     struct metric_result *metrics;
@@ -25,16 +25,16 @@ struct guard {
     struct periods periods;
     struct demand demand;        /* the items of the rows that were learnt last */
     const char **new_ids;        /* [n_features] the array behind verdict.new_ids */
-    struct buffer census;        /* the bytes of the pass's census */
+    struct buffer census;        /* the pass's checksums of rows (its census), to recognise learnt rows */
     struct task_record *records; /* [n_tasks] */
-    bool has_served;             /* some model has been fit */
+    bool has_served;             /* some model of this job has been found fit to be served */
     struct ranking *ranking;
     bool *offered; /* [ranking.n_scores] the last fit model had a score of this name */
     struct profile *profile;
     struct sample *sample;
     float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] logits before the pass, late in it and after it */
-    float *raw_before;       /* with train.average_weights: the logits before the pass, by the unaveraged weights */
-    struct scored_row *rows; /* [SAMPLE_ROWS] the sample's rows, for one task */
+    float *raw_before;            /* with train.average_weights: like `before`, but by the unaveraged weights */
+    struct scored_row *rows;      /* [SAMPLE_ROWS] the sample's rows, for one task */
     bool *withheld, *released;
     struct review review;
     struct arena arena;
@@ -48,8 +48,9 @@ static inline bool is_leader(const struct guard *g)
 enum status guard_score_sample(struct guard *g, float *logits, struct error *err) MUST_USE;
 size_t guard_collect_rows(struct guard *g, size_t task, const float *before);
 void guard_conclude(struct guard *g);
-/* Finds the ordinary changes of the log that explain a pass's measurements, and sets their `gap`, `replacement` and
- * `is_explained`. Returns the verdict's new_ids. */
+/* Looks for harmless causes of a pass's unusual measurements, such as a gap in time or new users, and notes them in
+ * each measurement's `gap`, `replacement` and `is_explained`. Returns the features whose unknown ids look like new
+ * users or items. */
 struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files, uint32_t gap,
                                         struct readings *all);
 

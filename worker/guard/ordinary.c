@@ -9,16 +9,19 @@
 
 /* After so many missing periods, the model is out of date. */
 enum { LONG_GAP = 2 };
-/* Ids that are spelt in a new way leave less than this of the usual share of known ids. */
+/* If a feature's share of known ids falls below this fraction of its usual share, the ids may be spelt in a new way. */
 static const double LEAST_KNOWN = 0.1;
-/* A complete replacement of the ids leaves less than this of the usual share of known ids. Hashed ids hit some known
- * ones by chance. */
+/* A feature's ids count as completely replaced if its share of known ids falls below this fraction of the usual
+ * share. It is above 0 because newly hashed ids hit some known ones by chance. */
 static const double LEFT_BY_TURNOVER = 0.25;
-/* Random ids leave less than this of the usual rows with known ids, and of the usual pairs of rows with the same id. */
+/* A feature's ids count as replaced by random ones if two figures fall below this fraction of their usual values:
+ * the rows with a known id, and the share of the pairs of rows that have the same id. */
 static const double LEFT_BY_RANDOM = 0.5;
-/* When a popular item fades, two rows still have the same item at least this often, relative to earlier passes. */
+/* A popular item that fades leaves at least this fraction of the usual share of pairs of rows with the same item. A
+ * steeper fall is not taken for a change of popularity. */
 static const double LEFT_BY_FADING = 0.7;
-/* The usual size of a pass is the largest of so many passes, since one may have only late rows. */
+/* The usual number of rows of a pass is the largest among so many recent passes, because a single pass may hold only
+ * a few late rows. */
 enum { RECENT_PASSES = 3 };
 
 static bool is_listed(struct text_list names, const char *name)
@@ -45,8 +48,9 @@ static bool look_new(struct guard *g, const struct pass_files *files, const stru
     return r->gap >= LONG_GAP || (double)r->point.value >= LEAST_KNOWN * usual;
 }
 
-/* Returns the lowest share of pairs of rows with the same id that earlier passes had. A small pass may have none by
- * chance, so each counts with the highest share that its rows are consistent with. */
+/* Returns a low estimate of how often two rows usually have the same id: the lowest share of such pairs in any
+ * earlier pass. A small pass may have no such pair by chance, so each pass counts with the upper confidence bound of
+ * its share. */
 static double fewest_pairs(const struct series *history)
 {
     double lowest = 1, all_alike = 0, all = 0;
@@ -80,8 +84,9 @@ static double usual_rows(const struct series *history)
     return rows;
 }
 
-/* Tells what has become of a feature's usual ids. Newcomers who join the known ids replace nothing, however many
- * they are. After a gap, anything may have changed. */
+/* Tells whether a feature's usual ids were replaced, and whether by random ids or all at once. They were not if
+ * about as many rows as usual still have known ids, however many new ones have joined. After a long gap in the log
+ * they never count as replaced, since anything may have changed meanwhile. */
 static enum replacement replacement_of(const struct guard *g, const struct readings *all, const struct reading *r,
                                        double usual)
 {
@@ -101,8 +106,8 @@ struct unknown_ids {
     size_t n, n_explained;
 };
 
-/* Finds the features with unusually many unknown ids, and those in which they look like new users or items. The raw
- * files may be gone in a replay, so the journal says what they have shown. */
+/* Finds the features with unusually many unknown ids, and among them those whose ids are spelt like new users or
+ * items. That needs the raw files, which may be gone in a replay, so a replay takes the answer from the journal. */
 static struct unknown_ids explain_new_ids(struct guard *g, const struct pass_files *files, struct readings *all)
 {
     struct unknown_ids found = {.look_new = {g->new_ids, 0}};
@@ -142,13 +147,13 @@ struct text_list guard_explain_readings(struct guard *g, const struct pass_files
                                         struct readings *all)
 {
     for (size_t i = 0; i < all->n; i++) all->v[i].gap = gap;
-    /* A few earlier passes may be enough to prove that the scores are worse, but not yet that the new ids which
-     * cause this are unusual. */
+    /* If the model's scores are worse on this pass, the rule on unknown ids needs less evidence. With few earlier
+     * passes, the worse scores may already be significant while the new ids that cause them are not. */
     const bool is_worse = is_model_worse(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++) r->has_effect = is_worse && r->rule == RULE_KNOWN;
     const struct unknown_ids ids = explain_new_ids(g, files, all);
-    /* Excusing the model's poor scores resets their usual level, so that is not done if some feature's new ids are
-     * unexplained. */
+    /* Poor scores are excused if the users have moved on to new or other items. That also resets the usual level of
+     * the scores, so it is not done while some feature's unknown ids are unexplained. */
     bool has_moved_on = ids.n ? ids.n_explained == ids.n : has_demand_moved(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++)
         if (rule_needs_model(r->rule)) r->is_explained = gap >= LONG_GAP || has_moved_on;

@@ -47,9 +47,10 @@ static uint64_t name_writing(const char *path)
     return hash_bytes(path, strlen(path), folder);
 }
 
-/* Whether a pass without times of its own belongs to the current period, by when its file was written. That time can
- * be trusted if the file came after a pause, or minutes after the one before it. Files that are written at once may
- * be a copy of many hours of the log, so only their names can tell. */
+/* Without data.time: whether a pass belongs to the current period, judging by when its file was written. That time
+ * says something about the rows if the period began after a pause, or if the file came a minute or more after the
+ * one before. Files that are written in a burst may be a copy of many hours of the log, so for them the paths
+ * decide. */
 static bool is_written_with(const struct periods *p, const struct pass_origin *from)
 {
     if (from->written >= p->end || from->written < p->end - 2 * HOUR) return false;
@@ -57,8 +58,8 @@ static bool is_written_with(const struct periods *p, const struct pass_origin *f
     return p->writing && p->writing == name_writing(from->path);
 }
 
-/* Whether a pass belongs to the current period, as late rows do. Much earlier times begin a new one, so that a
- * period with a wrong clock does not last for ever. */
+/* Whether a pass belongs to the current period. A pass of late rows does too. But one that is over a day earlier
+ * begins a new period. Otherwise a period whose clock was wrongly far ahead would take in all later passes. */
 static bool is_in_open_period(struct periods *p, const struct pass_origin *from)
 {
     if (!p->n) return false;
@@ -82,8 +83,8 @@ static size_t find_period(struct periods *p, double from, double to)
     return 0;
 }
 
-/* Finds the period so many days before the current one. Returns how many periods ago it is, or 0. Without times,
- * periods count as hours. */
+/* Finds the period at the same time of day, `days` days before the current one. Returns how many periods ago it is,
+ * or 0 if there is none. Without data.time, each period is assumed to be an hour. */
 static size_t days_before(struct periods *p, size_t days)
 {
     const struct period *open = period_ago(p, 0);
@@ -92,9 +93,9 @@ static size_t days_before(struct periods *p, size_t days)
     return ago + 1 < n_kept(p) ? ago : 0;
 }
 
-/* Returns the rows that the current period should have: the lowest forecast from the same time a day and a week
- * before. Each gives two, its number of rows and its change from one period to the next. The latter follows a
- * weekend or a lasting loss of traffic. */
+/* Returns how many rows the current period should have: the lowest of the forecasts from the same time a day and a
+ * week before. Each gives two forecasts: its own number of rows, and the previous period's rows times the change
+ * that was seen then. The second adapts to a weekend or a lasting loss of traffic. */
 static double expected_rows(struct periods *p)
 {
     double previous = period_ago(p, 1)->rows, lowest = HUGE_VAL;
@@ -107,7 +108,8 @@ static double expected_rows(struct periods *p)
     return lowest < HUGE_VAL ? lowest : fmin(previous, period_ago(p, 2)->rows);
 }
 
-/* Checks, once, whether the current period has too few rows. The limit follows how far the log usually falls short. */
+/* Reports missing rows if the current period has far fewer than expected. Each period is checked only once. The
+ * threshold grows with how far this log's periods usually fall below their forecasts. */
 static void check_row_count(struct periods *p, const char *which, struct period_news *news)
 {
     if (p->counted == p->n || p->n < LEAST_PERIODS) return;
@@ -155,8 +157,9 @@ static double begun_ago(const struct periods *p, size_t ago)
     return p->begun[(p->n - 1 - ago) % PERIODS_KEPT];
 }
 
-/* Counts the periods that would fit between the current one and the last that had a tenth of its rows. A period's
- * length is taken as the shorter of the two intervals before that last one, since either may be a gap too. */
+/* Counts the periods that are missing before the current one: those that would fit between it and the last period
+ * with at least a tenth of its rows. A period's length is estimated as the shorter of the two intervals before that
+ * last one, since either may contain a gap too. */
 static uint32_t count_missing(struct periods *p)
 {
     size_t ago = 1;

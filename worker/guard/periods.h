@@ -14,7 +14,7 @@
 /* Where a pass comes from. Times are Unix seconds. */
 struct pass_origin {
     double earliest, latest;  /* the range of data.time in the pass's delivery without late rows, or NaN */
-    const char *path;         /* of the pass's last file */
+    const char *path;         /* the path of the pass's last file */
     double written;           /* when the pass's last file was last modified */
     bool continues, has_more; /* the pass's delivery began in an earlier pass; it goes on in a later one */
 };
@@ -32,16 +32,16 @@ struct periods {
     struct period v[PERIODS_KEPT]; /* a ring of periods; the newest replaces the oldest */
     double end;             /* the end of the current period, in data.time or else in the files' modification times */
     double written;         /* when the current period's last pass was written */
-    uint64_t writing;       /* a hash that is common to the paths of the current period's files, or 0 */
-    uint64_t follows_pause; /* the current period began minutes after the last file before it */
+    uint64_t writing;       /* a hash of the partition or batch job that wrote the current period's files, or 0 */
+    uint64_t follows_pause; /* the current period's first file came after a pause of minutes, not in a burst */
     uint64_t counted;       /* periods whose number of rows has been checked */
     double shortfall;       /* the mean square of log(rows / expected rows), counting only shortfalls */
-    double begun[PERIODS_KEPT]; /* each period's `earliest`, or else when it was first written */
+    double begun[PERIODS_KEPT]; /* when each period began: its earliest data.time, or when its first file was written */
 };
 
 struct period_news {
     bool begins;      /* the pass is the first of a period */
-    uint32_t gap;     /* the periods right before the pass's that have no rows, or hardly any */
+    uint32_t gap;     /* how many periods just before this pass's have no rows, or hardly any */
     const char *rule; /* the broken rule: "missing_rows", "time_gap" or NULL */
     char why[160];
 };

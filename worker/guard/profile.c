@@ -18,8 +18,9 @@
 #define NO_VALUE UINT64_MAX
 
 enum { LEAST_ROWS = 20 }; /* the fewest rows for a correlation */
-/* The most rows of one data.group that count as one observation. A longer list counts as several, so that a constant
- * data.group does not hide other faults. */
+/* Rows of one data.group are correlated, so up to so many of them count as a single observation. A longer group
+ * counts as several. Otherwise a constant data.group would make a whole pass one observation, too noisy to show any
+ * fault. */
 enum { LONGEST_CLUSTER = 32 };
 /* The most measurements that are taken of the whole pass, of one feature, and of one task. */
 enum { PASS_READINGS = 3, FEATURE_READINGS = 5, TASK_READINGS = 6 };
@@ -45,7 +46,7 @@ struct task_row {
 struct task_profile {
     uint64_t subject;
     bool checked;
-    bool is_late; /* the task's labels are events, absent on purpose while their log stalls */
+    bool is_late; /* the labels come from an event log, and are rightly absent while it stalls */
     struct label_sums {
         struct tally labelled, positive, sizes;
         float low, high;
@@ -54,7 +55,7 @@ struct task_profile {
     /* The task's rows in the sample. */
     struct task_row *rows;
     bool is_scored;    /* a model that is known to be good has scored the task */
-    struct tally high; /* sums of task_row.high without weights, which would make rare positives count for less */
+    struct tally high; /* counts the high labels; unweighted, or rare positives would count for less */
     struct reading leak;
 };
 
@@ -111,8 +112,9 @@ static uint64_t hash_text(const char *text, uint64_t seed)
     return text ? hash_bytes(text, strlen(text), seed) : seed;
 }
 
-/* Sets the hash that identifies a feature's measurements. It is of the definition, so that a changed feature gets a
- * new history. Crosses only repeat their parts, and counters grow by design, so neither is checked. */
+/* Sets a feature's hash, under which the guard keeps its measurements, and whether it is checked. The hash covers
+ * the definition, so a changed feature starts a new history. Crosses are not checked, since their inputs are, and
+ * nor are counters, which grow by design. */
 static void describe_feature(struct profile *p, size_t feature)
 {
     const struct schema_feature *f = &p->schema->features[feature];
@@ -301,8 +303,8 @@ enum status profile_measure(struct profile *p, const struct dataset *pass, struc
 
 /* ---- readings ---- */
 
-/* Adds a measurement for a rule, about the feature or task of `r`. It is as precise as a mean of n numbers. Nothing
- * is added if n is 0. */
+/* Adds a measurement for `rule`, about the feature or task that `r` names. n is its effective sample size; nothing
+ * is added if that is 0. */
 static void add_reading(struct profile *p, struct reading r, enum rule rule, double value, double n)
 {
     if (!(n > 0)) return;
@@ -403,8 +405,9 @@ static double explained_by_bins(struct profile *p, const struct task_profile *t)
         /* This sums each row's deviation times the mean deviation of the bin's other rows. */
         explained += (b->sum * b->sum - b->squares) / (b->n - 1);
     }
-    /* A row that is alone in its bin shows nothing, and is left out of the variance. At least half
- * of the variance counts, so that a few pairs cannot make a large share. */
+    /* A row that is alone in its bin has nothing to be compared with, so it is left out of the variance to explain
+     * (`paired`). The divisor is still at least half of the whole variance, so that a few pairs of rows cannot give
+     * a large share. */
     return all > 0 ? explained / fmax(paired, all / 2) : 0;
 }
 
@@ -441,7 +444,8 @@ static void read_known(struct profile *p, struct reading r)
         uint64_t id = p->distinct.keys[p->codes[i]];
         if (id != NO_VALUE && knows_id(p, r.subject, id)) r.known_rows += p->rows / (double)p->n;
     }
-    /* A lone new id is usually a new date. */
+    /* A feature with only one distinct id in the pass is not checked for unknown ids, since it is usually a date,
+     * which is new every day. */
     if (known.w > 1 && p->known.has_passes) add_mean(p, r, RULE_KNOWN, known);
 }
 
@@ -484,10 +488,10 @@ static void read_values(struct profile *p, const struct feature_profile *f, stru
     add_reading(p, r, RULE_FLOOD, flood.wx / flood.w, effective_rows(flood));
 }
 
-/* Keeps for each task the feature that explains most of its labels by itself, and counts the
- * features that were tried. Numbers go into bins by their leading bits, 16 for each factor of 2.
- * Ids with few rows each, such as users, are left out: one session may hold all the positives of
- * a rare label. */
+/* Checks one feature for a label leak: each task keeps the feature that alone explains the largest share of its
+ * labels' variance, and counts the features tried. Numbers are binned by their leading bits, 16 bins for each factor
+ * of 2. Ids with few rows each, such as users, are skipped, because one session may hold all positives of a rare
+ * label and so look like a leak. */
 static enum status look_for_leak(struct profile *p, const struct feature_profile *f, const char *name,
                                  struct error *err)
 {
@@ -508,8 +512,9 @@ static enum status look_for_leak(struct profile *p, const struct feature_profile
     return ST_OK;
 }
 
-/* Returns the factor by which groups of rows raise the variance of a feature's mean: the mean size of a row's group.
- * The rows of a list share the features of its user, and so are one observation of these. */
+/* Returns the design effect for a feature: the factor by which correlated rows raise the variance of its mean. The
+ * rows of one data.group share the features of their user, and so are a single observation of these. The factor is
+ * the mean size of such a run of rows, averaged over the rows. */
 static float design_effect(const struct profile *p, const struct feature_profile *f)
 {
     if (!p->groups || !p->n) return 1;
@@ -579,8 +584,8 @@ static void read_labels(struct profile *p, size_t task, struct reading r)
             tally_add(&scores, fmath_sigmoid((double)row->logit), (double)row->weight);
         r.predicted = scores.w > 0 ? scores.wx / scores.w : 0;
     }
-    /* Sampling of negatives keeps every positive of a task that decides on it. So if there is
-     * none, the dropped rows had none either, and they count as evidence, too. */
+    /* If the sampling of negatives goes by this task's label, it keeps all of its positives. So if the pass has
+     * none, the dropped rows had none either, and they add to the sample size behind the rate of 0. */
     double n = effective_rows(positive);
     if (positive.wx == 0 && is_decisive(negatives, task)) n *= (double)negatives_training_weight(negatives);
     r.all_equal = t->sums.low == t->sums.high;
@@ -588,8 +593,9 @@ static void read_labels(struct profile *p, size_t task, struct reading r)
     add_mean(p, r, RULE_SIZE, t->sums.sizes);
 }
 
-/* Takes all measurements of a task. Those for label leaks come first, as baseline_judge() needs. They are as precise
- * as the rarer class of the labels allows. */
+/* Takes all measurements of a task. Those for label leaks come before that of the scores' correlation with the
+ * labels, because baseline_judge() needs this order. Their effective sample size follows from the rarer class of the
+ * labels. */
 static void read_task(struct profile *p, size_t task)
 {
     const struct task_profile *t = &p->tasks[task];
@@ -651,7 +657,8 @@ const struct demand *profile_demand(const struct profile *p)
     return &p->demand;
 }
 
-/* The share of the sample's rows whose id of one feature was learnt as an id of another. */
+/* Returns the share of the sampled rows whose id in the feature `own` is known from earlier passes as an id of the
+ * feature `other`. */
 static double share_known_as(const struct profile *p, const struct feature_profile *own,
                              const struct feature_profile *other)
 {

@@ -23,9 +23,10 @@ uint64_t profile_task_subject(const struct task_cfg *t);
 enum status profile_measure(struct profile *p, const struct dataset *pass, struct sample *sample,
                             struct error *err) MUST_USE;
 
-/* Gives the measurements of the pass for the guard's rules, except those of guard.ignore. They are valid until the
- * next call. `search` has looked for the pass among the learnt rows. The logits [sample rows, n_tasks] are used for
- * the tasks that records[n_tasks] trusts, and so is the recall of a retrieval task. */
+/* Gives the pass's measurements for the guard's rules, except those that guard.ignore names. They are valid until
+ * the next call. `search` has the result of looking for the pass's rows among the learnt ones. The model's logits
+ * [sample rows, n_tasks] and `recall` are used only for tasks that were fit before the pass, as records[n_tasks]
+ * say. */
 enum status profile_read(struct profile *p, const struct pass_search *search, const float *logits,
                          const struct task_record *records, struct point recall, struct readings **out,
                          struct error *err) MUST_USE;
@@ -33,11 +34,12 @@ enum status profile_read(struct profile *p, const struct pass_search *search, co
 /* Adds the ids of the measured pass to the known ids. */
 void profile_remember(struct profile *p);
 
-/* The ids of the learnt passes, which checkpoints store. */
+/* A fixed-size table of the ids that the learnt passes had, by which the guard measures a pass's share of known ids.
+ * Checkpoints store it. */
 enum { KNOWN_IDS = 1 << 19 };
 struct known_ids {
     uint64_t has_passes;
-    uint16_t tags[KNOWN_IDS]; /* a hashed cache of ids; a new id replaces the one in its slot */
+    uint16_t tags[KNOWN_IDS]; /* 16 bits of each id's hash; a new id overwrites the one in its slot */
 };
 struct known_ids *profile_known_ids(struct profile *p);
 
@@ -45,7 +47,8 @@ struct known_ids *profile_known_ids(struct profile *p);
 
 /* The items of the sample's positive rows. It has none without a retrieval task. */
 const struct demand *profile_demand(const struct profile *p);
-/* Whether a feature has the known ids of another, which in turn has its own. */
+/* Whether two columns seem swapped in this pass: this feature has ids that were learnt for another feature, and that
+ * feature has this one's. */
 bool profile_is_swapped(const struct profile *p, size_t feature);
 
 #endif

@@ -46,8 +46,9 @@ static enum status note_unused_items(struct retrieval_check *c, const struct cat
     return ST_OK;
 }
 
-/* Finds the items that a side table has brought with this pass, and that have no row in it. They are nobody's target
- * and were in no recommendations before the pass, so they are kept out of those after it too. */
+/* Finds the items that a side table has added with this pass, and that have no row in it. They are left out of the
+ * recall after the pass, to keep it comparable with the recall before: they could not be recommended then, and can
+ * only be misses. */
 static enum status find_new_items(const struct retrieval_check *c, const struct catalogue *items, bool **out,
                                   struct error *err)
 {

@@ -1,10 +1,10 @@
-/* What the guard knows of the first retrieval task, which also vouches for the later ones, because
- * it finds their candidates: the recall of a sample of a pass's users, at the
- * first K of metrics.top_k. It is measured before the pass is learnt and afterwards, and the most
- * popular items stand where other tasks have a constant score.
+/* Measures a retrieval task for the guard: the recall at the first K of metrics.top_k, on a sample of a pass's
+ * users, before the pass is learnt and afterwards. The baseline is the list of the most popular items, where other
+ * tasks have a constant score. Only the first retrieval task is measured, because it also finds the candidates for
+ * the later ones.
  *
- * A struct loss_pair of recalls has them the other way round: `own` is the recall of the other
- * model. So for both kinds, a model is worse if `own` is larger. */
+ * Recalls are stored in a struct loss_pair the other way round: `own` is the recall of the other model. So with
+ * losses and recalls alike, a model is worse if `own` is larger. */
 #ifndef MTPS_WORKER_GUARD_RETRIEVAL_H
 #define MTPS_WORKER_GUARD_RETRIEVAL_H
 

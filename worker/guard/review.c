@@ -89,8 +89,8 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
     }
 }
 
-/* Stores the logits that one worker computed in the pass's second half, at their rows' indices in the sample. Worker
- * 0 comes first, and marks all rows as having none. */
+/* Stores the logits that one worker computed in the second half of the pass into g->late, at their rows' indices in
+ * the sample. The call for worker 0 comes first, and first sets all to NaN, which means no logit. */
 static enum status take_late_rows(void *arg, size_t from, struct text bytes, struct error *err)
 {
     struct guard *g = arg;
@@ -150,7 +150,8 @@ static void review_task(struct guard *g, size_t k, const struct contest_record *
     else
         collect_evidence(g, k, &e);
     if (r->state != TASK_TRUSTED || task_is_harmed(&e, g->settings->guard.tolerance)) forget_earlier_model(g, k);
-    /* Any first model is better than none. */
+    /* A job's first model is exempt from the checks, because any model is better than none. So are the tasks of
+     * guard.ignore. */
     bool is_ignored = settings_names_fit(&g->settings->guard.ignore, task->name);
     bool exempt = !g->has_served || g->settings->guard.models == GUARD_MODE_OFF || is_ignored;
     if (!g->has_served) r->state = TASK_TRUSTED;

@@ -9,12 +9,12 @@
 #include "common/math/divergence.h"
 #include "common/math/fmath.h"
 
-/* The largest chance that noise breaks a rule. Labels get more of it than features, because
- * they are few and their damage is the hardest to see. */
+/* The significance levels of the rules: the largest chance that noise alone breaks one. Rules on labels get a looser
+ * level than those on features, because there are few of them, and damaged labels are the hardest to detect. */
 static const double LABEL_CHANCE = 1e-3, OTHER_CHANCE = 1e-5;
 
-/* The allowance for drift grows while passes are set aside, but for at most so many periods. Otherwise
- * any damage would be accepted in the end. */
+/* A measurement may drift further from its last sound value the more periods have been set aside since, but only up
+ * to so many periods. Otherwise any damage would in the end be within the allowance. */
 enum { MOST_DRIFT = 8 };
 
 /* The fewest values that must remain of a measurement's history after its initial rise is dropped. */
@@ -88,14 +88,15 @@ static int large_change(const struct reading *r, const struct series *history, d
     case RULE_SCALE:
         return beyond(value - usual, 5); /* 5 in log2 is a factor of 32 */
     case RULE_COPIES: {
-        /* Rows that are equal by chance become more frequent with the size of a pass. */
+        /* A larger pass has more rows that are equal by chance, so the limit on duplicates grows with its size
+         * relative to the last pass. */
         double growth = (double)(r->point.rows / history->points[history->n - 1].rows);
         return value > 0.1 + 3 * usual * fmax(growth, 1);
     }
     case RULE_RATE:
         return rate_change(value, usual);
     case RULE_SIZE:
-        return beyond(value - usual, 0.58); /* 0.58 in log2 is a factor of 1.5 */
+        return beyond(value - usual, 0.58); /* the values are log2 of the labels' size, so this is a factor of 1.5 */
     case RULE_SIGNAL:
         return -rule_signal_is_lost(value, usual);
     default:
@@ -103,9 +104,9 @@ static int large_change(const struct reading *r, const struct series *history, d
     }
 }
 
-/* Whether a measurement is far enough from its earlier values to break its rule. Features of time, such as the hour,
- * may be constant in a pass and jump between passes. So two rules for features need a value that is far from all
- * earlier ones. */
+/* Whether a measurement is far enough from the range of its earlier values that it might break its rule. RULE_VARIED
+ * and RULE_SCALE need it to be far from all earlier values, and not just from some. Features of time, such as the
+ * hour, may be constant within a pass and jump between passes, and would break them otherwise. */
 static bool may_be_broken(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -137,8 +138,9 @@ static struct series after_rise(const struct series *history)
     return later;
 }
 
-/* Forecasts a rule's next value, for a recall without its initial rise. A recall rises many times over while the
- * model learns. The forecast would take that for noise, and then excuse a fall to the recall of chance. */
+/* Forecasts the next value of a rule's measurement. For a recall, the first values of its history are dropped,
+ * because a recall rises many times over while the model learns. The forecast would take that rise for noise, and
+ * then excuse even a fall to the recall of chance. */
 static struct forecast forecast_of(enum rule rule, const struct series *history, struct point next)
 {
     if (rule != RULE_RECALL) return series_forecast(history, rules[rule].kind, next);
@@ -146,14 +148,16 @@ static struct forecast forecast_of(enum rule rule, const struct series *history,
     return series_forecast(&later, rules[rule].kind, next);
 }
 
-/* A rule is broken by a large change from the forecast level that is too unlikely to be noise,
- * unless the value only returns to an earlier level or the model has predicted it. */
+/* Checks a measurement against its forecast. The rule is broken by a deviation that is both large and too unlikely
+ * to be noise. It holds all the same if the value only returns to the level before the last pass, or if the model
+ * has predicted the new label rate. */
 static struct finding check_level(const struct reading *r, const struct series *history, size_t n_tasks)
 {
     const struct finding holds = {0};
     if (!may_be_broken(r, history)) return holds;
-    /* Two cases get no allowance for drift. Labels never drift until all are equal. And the measures of
-     * the model drift only while it learns, which it does not while passes are set aside. */
+    /* The tolerance usually grows with the periods since the last sound pass, because measurements drift. It does
+     * not if all labels are equal, which no drift causes. Nor does it for the model's quality, because the model
+     * does not change while passes are set aside. */
     bool is_of_model = rule_needs_model(r->rule);
     uint32_t most = r->all_equal || is_of_model ? 1 : MOST_DRIFT;
     uint32_t last = history->points[history->n - 1].turn;
@@ -166,7 +170,7 @@ static struct finding check_level(const struct reading *r, const struct series *
     double most_chance = of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE;
     bool may_be_noise = f.chance > most_chance;
     if (!direction || may_be_noise) return holds;
-    /* A return from the previous pass's value to the level before it is no change. */
+    /* If the previous pass was the odd one, and this value is much nearer to the level before it, the rule holds. */
     double value = (double)r->point.value;
     if (2 * fabs(value - f.earlier) < fabs(value - f.level)) return holds;
     return was_predicted(r, f.level) ? holds : (struct finding){direction, f.level, false};
@@ -182,9 +186,10 @@ static bool has_rows_of_flood(const struct reading *r, const struct series *hist
     return (double)r->point.value * (double)r->point.rows > 2 * usual_rows;
 }
 
-/* Checks for a flood: an id that takes far more than the usual largest share of the rows, and whose labels are far
- * from expected. With ordinary labels it is popular, and suspect only if it has come from nowhere. Chance alone
- * gives some id a large share of a small pass, so that is taken off the largest shares of earlier passes. */
+/* Checks for a flood: one id that has a far larger share of the rows than the most frequent id usually has. The rule
+ * is broken if that id's labels are far from expected. With ordinary labels it is merely popular, and is reported as
+ * suspect only if its share is also far above all earlier peaks. Those peaks are first lowered by their sampling
+ * noise, since chance alone gives some id a large share of a small pass. */
 static struct finding check_flood(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -206,7 +211,8 @@ static struct finding check_flood(const struct reading *r, const struct series *
 static struct finding check_leak(const struct reading *r, const struct series *history)
 {
     size_t older = (history->n + 1) / 2, first_alike = 0;
-    /* A feature that earlier passes were too small to examine may always have been strong. */
+    /* Earlier passes that examined fewer features are no standard for a feature with many ids. They may have been
+     * too small to examine it, so it may always have predicted the labels this well. */
     while (r->has_many_ids && history->points[first_alike].variance < r->point.variance)
         if (++first_alike == history->n) return (struct finding){0};
     if (older <= first_alike) older = first_alike + 1;
@@ -235,7 +241,8 @@ struct finding rule_check(const struct reading *r, const struct series *history,
     if (!history->n) return (struct finding){0};
     if (r->rule == RULE_FLOOD) return check_flood(r, history);
     if (r->rule == RULE_LEAK || r->rule == RULE_TOO_GOOD) return check_leak(r, history);
-    /* Real labels may have been replaced by a constant of the usual size. */
+    /* A fault may replace regression labels by a constant of their usual size. Their mean size does not show that,
+     * so labels that used to vary and are now all equal break the rule too. */
     bool is_constant = r->all_equal && r->point.n >= 30;
     bool has_varied = history->points[history->n - 1].variance > 0.1F;
     if (r->rule == RULE_SIZE && is_constant && has_varied) return (struct finding){.direction = -1};
@@ -244,8 +251,8 @@ struct finding rule_check(const struct reading *r, const struct series *history,
 
 /* ---- pending changes ---- */
 
-/* Whether the values measured since a change lie at a level apart from the usual one. Labels that were replaced by a
- * constant of the usual size do not. */
+/* Whether the values since a rule was first broken differ clearly from the usual level, so that a return to that
+ * level can be seen. They do not if regression labels were replaced by a constant of their usual size. */
 static bool has_own_level(const struct reading *r, const struct series *history, const struct series *changed,
                           struct finding f)
 {
@@ -262,7 +269,8 @@ struct finding rule_check_pending(const struct reading *r, const struct series *
     const struct finding holds = {0};
     if (!history->n || !changed->n || r->rule == RULE_SEEN) return holds;
     enum series_kind kind = rules[r->rule].kind;
-    /* The forecast's level does not depend on the next value, so any will do. */
+    /* Only the forecast's level is needed, which does not depend on the next value. So the last one is passed as a
+     * dummy. */
     struct point last = history->points[history->n - 1];
     struct finding f = {direction, forecast_of(r->rule, history, last).level, false};
     if (r->rule == RULE_FLOOD && !has_rows_of_flood(r, history)) return holds;

@@ -11,9 +11,9 @@
 /* The rules. Causes come before their effects, because a verdict names the first broken rule. For example, ids in
  * another spelling also find nothing in a side table. */
 enum rule {
-    RULE_SEEN,     /* the share of the rows that may have been learnt before, where that is not certain */
+    RULE_SEEN,     /* the share of rows that seem to repeat learnt ones, if that cannot be proven */
     RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
-    RULE_PAIRS,    /* the share of the pairs of rows with the same id; never broken itself */
+    RULE_PAIRS,    /* the share of pairs of rows with the same id; only used to judge RULE_KNOWN */
     RULE_FILLED,   /* the share of the rows where a feature has a value */
     RULE_VARIED,   /* the share of a feature's values that differ from its most frequent one */
     RULE_FLOOD,    /* the share of the rows that have a feature's most frequent id */
@@ -29,7 +29,8 @@ enum rule {
     N_RULES
 };
 
-/* Whether the rule asks that the model does as well on the pass as on earlier ones. */
+/* Whether the rule is about the model's quality on the pass, compared with earlier passes, and not about the data
+ * alone. */
 static inline bool rule_needs_model(enum rule rule)
 {
     return rule == RULE_SIGNAL || rule == RULE_RECALL;
@@ -39,28 +40,28 @@ static inline bool rule_needs_model(enum rule rule)
 enum replacement {
     REPLACED_NOT,
     REPLACED_AT_RANDOM, /* the ids were replaced by ones that rows share far less often */
-    REPLACED_AT_ONCE    /* the ids were hashed or the catalogue is new, which only time tells apart */
+    REPLACED_AT_ONCE    /* all ids are new at once: a fault that hashed them, or a new catalogue */
 };
 
-/* One measurement of a pass. For RULE_LEAK, point.variance counts the features that the pass had
- * enough rows to examine. */
+/* One measurement of a pass, which one of the guard's rules checks. For RULE_LEAK, point.variance is no variance: it
+ * holds the number of features that the pass had enough rows to examine for a leak. */
 struct reading {
     enum rule rule;
     const char *name; /* of the feature or task; "" for rules about whole rows */
     uint64_t subject; /* a hash of the name and definition of the feature or task */
     struct point point;
     double predicted; /* RULE_RATE: the mean score of the model; 0 if it is not known */
-    bool all_equal;   /* RULE_RATE, RULE_SIZE: the task has the same label in all rows */
+    bool all_equal;   /* RULE_RATE, RULE_SIZE: all of the task's labels in the pass are equal */
     /* RULE_LEAK: the feature that explains the labels. RULE_FLOOD: a task whose labels for the frequent id are far
      * from expected, or NULL. */
     const char *culprit;
-    bool has_many_ids;            /* RULE_LEAK: a small pass could not have examined that feature */
+    bool has_many_ids;            /* RULE_LEAK: the culprit has so many ids that a small pass would skip it */
     size_t feature;               /* RULE_KNOWN, RULE_PAIRS: the feature's index */
     double known_rows;            /* RULE_KNOWN: the rows of the pass that have a known id */
     enum replacement replacement; /* RULE_KNOWN: what has become of the feature's usual ids */
-    bool has_effect;   /* RULE_KNOWN: the model's scores are worse too, so the rule needs no more evidence than that */
-    uint32_t gap;      /* periods that are missing before the pass, during which any measurement may drift */
-    bool is_explained; /* an ordinary change of the log explains it, so it breaks no rule */
+    bool has_effect;              /* RULE_KNOWN: the model's scores are worse too, which counts as proof */
+    uint32_t gap;                 /* periods that are missing before the pass, during which any measurement may drift */
+    bool is_explained;            /* an ordinary change of the log explains it, so it breaks no rule */
 };
 
 struct finding {
@@ -73,9 +74,10 @@ struct finding {
  * so n_tasks affects the limits. */
 struct finding rule_check(const struct reading *r, const struct series *history, size_t n_tasks);
 
-/* Checks a measurement that rule_check() lets pass, while earlier passes have broken the rule in this direction with
- * the values `changed`. The finding has that direction unless the measurement is back at the usual level: it takes
- * less evidence to continue a change than to begin one. */
+/* Checks whether an ongoing violation is over. Earlier passes have broken the rule in this direction, with the
+ * values `changed`, and rule_check() finds nothing wrong with the current measurement. The finding keeps that
+ * direction unless the measurement is back at the usual level, because it takes less evidence to continue a change
+ * than to begin one. */
 struct finding rule_check_pending(const struct reading *r, const struct series *history, const struct series *changed,
                                   int direction);
 
@@ -90,7 +92,8 @@ void rule_explain(const struct reading *r, struct finding f, char *out, size_t s
 /* Whether a broken rule may be a real change, which becomes the norm once it has lasted. */
 bool rule_may_last(const struct reading *r);
 
-/* Returns the key under which checkpoints store a rule's history for one feature or task, whose hash is `subject`. */
+/* Returns the key under which checkpoints store a rule's past measurements of one feature or task. `subject` is the
+ * hash of that feature or task. */
 uint64_t rule_key(enum rule rule, uint64_t subject);
 /* A short name for programs: "label_rate". */
 const char *rule_name(enum rule rule);

@@ -25,14 +25,15 @@ enum {
     N_FILTERS = N_SCATTERS * N_DRIFTS * N_CLUSTERINGS
 };
 
-/* One value costs a Kalman filter at most this squared error, in variances. Otherwise one outlier would select the
- * widest filter, and hide the next outlier. */
+/* A cap on the squared error, in variances, by which one value lowers a Kalman filter's log likelihood. Without it,
+ * one outlier would give all weight to the filter that assumes the most noise, which would hide the next outlier. */
 static const double MOST_PENALTY = 12;
 static const double LEAST_VARIANCE = 1e-12;
 
-/* A value within MOST_NOISE variances of a changed level still counts as changed, until its squared distance from
- * that level is HYSTERESIS times that from the usual level. A change that ends too early spoils the usual level for
- * good, while one that ends too late only costs a sound pass. */
+/* Hysteresis for the end of a change. A value counts as still changed if its squared distance from the changed level
+ * is at most MOST_NOISE variances, and less than HYSTERESIS times that from the usual level. Ending a change too
+ * early would add faulty values to the usual level for good, while ending it too late only sets one sound pass
+ * aside. */
 static const double MOST_NOISE = 9, HYSTERESIS = 3;
 
 void series_add(struct series *s, struct point p)
@@ -56,8 +57,8 @@ struct series_range series_range(const struct series *s, size_t first, size_t en
 
 /* The scales of the noise, which all Kalman filters of a series share. */
 struct units {
-    double variance; /* of one observation */
-    double scale;    /* the unit of the noise between passes, and of the drift */
+    double variance; /* the sampling variance of a single observation */
+    double scale;    /* the unit in which the noise between passes and the level's drift are given */
     double least;    /* the smallest share that the observations can tell from 0 */
 };
 
@@ -79,8 +80,10 @@ static struct units units_of(const struct series *s, enum series_kind kind)
 }
 
 struct filter {
-    double scatter, drift, sampling; /* variances; the last for one observation */
-    double level, earlier, variance; /* `variance` is that of the level */
+    double scatter, drift,
+        sampling; /* the assumed variances: between passes, of the level's drift, of one observation */
+    double level, earlier,
+        variance; /* the estimated level, that before the newest value, and the estimate's variance */
     double log_weight;
 };
 

@@ -26,8 +26,8 @@ enum series_kind {
 struct point {
     float value;    /* the measured mean */
     float n;        /* the observations that the mean is over */
-    float variance; /* of one observation; not used for shares, but see RULE_LEAK */
-    float rows;     /* of the pass */
+    float variance; /* of one observation; unused for shares, except that RULE_LEAK counts features in it */
+    float rows;     /* the number of rows in the pass */
     uint32_t turn;  /* the number of the pass's period (periods.h) */
 };
 
@@ -54,9 +54,9 @@ struct forecast {
 };
 struct forecast series_forecast(const struct series *s, enum series_kind kind, struct point next);
 
-/* Whether the next value belongs with those measured since a change (`changed`), and has not returned to the level
- * that was usual before them. It does if it is nearer to their mean, or if it is within the sampling noise of that
- * mean and has come less than about two thirds of the way back. */
+/* Whether a change of a measurement persists with the next value. `changed` has the values since the change, and
+ * `usual` is the level before it. It persists if the value is nearer to the mean of `changed` than to `usual`. It
+ * also does if the value is within sampling noise of that mean, and less than about two thirds of the way back. */
 bool series_stays_changed(const struct series *changed, enum series_kind kind, double usual, struct point next);
 
 #endif

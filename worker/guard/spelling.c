@@ -15,7 +15,7 @@ static const double LEAST_ALIKE = 0.75;
 
 struct form {
     size_t n_ids, shortest, longest;
-    char prefix[MOST_PREFIX]; /* what all ids begin with, up to the first digit */
+    char prefix[MOST_PREFIX]; /* the common prefix of all earlier ids, up to its first digit */
     size_t n_prefix;
     bool has_kind[256];
     size_t n_tried, n_alike; /* the new ids that were examined, and those spelt like the earlier ones */
@@ -55,7 +55,7 @@ static void try_id(struct form *f, struct text id)
 }
 
 struct id_reader {
-    struct data_cfg data; /* a copy without joins and counters */
+    struct data_cfg data; /* a copy of the data settings, without joins and counters */
     const char *column;
     void (*take)(struct form *f, struct text id);
     struct form form;

@@ -1,10 +1,10 @@
-/* The token with which a client asks for the next page. It holds a *mark* of each item that has
- * been shown: 30 bits of the hash of its id. So it fits every version of a model, and no server
- * keeps anything. An item with the mark of another is left out too, once in 10^9 pairs.
+/* The token with which a client asks for the next page of recommendations. For each item shown so far it holds a
+ * *mark*: 30 bits of the hash of the item's id. So it works with every version of a model, and no server keeps any
+ * state. An item whose mark collides with a shown one is left out too, once in 10^9 pairs.
  *
- * The text is the letter of its format, a group for each mark in the order of showing, and a group
- * with a checksum of all that. A group is 5 digits of base64url, the highest first. The checksum
- * notices damage. It is no signature, since a client can only hide items from itself. */
+ * The token's text is one letter for its format, the marks in the order of showing, and a checksum of all that. Each
+ * mark and the checksum is a *group* of 5 base64url digits, the highest first. The checksum detects damage. It is no
+ * signature, since a client that forges a token only hides items from itself. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_PAGES_H
 #define MTPS_SERVE_INFER_RECOMMEND_PAGES_H
 

@@ -25,7 +25,7 @@ enum {
     SORTED_SHARE = 16,  /* to find more than one item in so many, all items are sorted */
     RELATED_SHARE = 50, /* about one item in so many is related to a given one */
     FEW_PLACES = 64,    /* up to this top_k, insertion is faster than sorting all candidates */
-    /* The following constants give the work that counts against a request's limit. */
+    /* The costs of operations in *steps*, the unit in which the work of one request is limited. */
     SCANNED_PER_STEP = 12, /* numbers of the items' vectors whose scan counts as one step of work */
     HIT_STEPS = 100,
     NEW_TEST_STEPS = 15, /* metered work of testing whether an item is new */
@@ -86,7 +86,7 @@ void recommender_destroy(struct recommender *r)
     mem_free(r);
 }
 
-/* One request. */
+/* The state of one request for recommendations while it is being answered. */
 struct job {
     struct mtps_scorer *s;
     struct recommender *r;
@@ -98,8 +98,8 @@ struct job {
     size_t by, width;      /* the index of the score to order by, and the number of scores */
     bool is_popular;       /* the candidates are those that are popular lately */
     bool is_by_retrieval;  /* the list is ordered by the retrieval task that searches the catalogue */
-    bool adds_counted;     /* the first candidates include those from the counters in retrieve.candidates */
-    bool reorders_related; /* `:similar` orders its results by a score that ignores the request's items */
+    bool adds_counted;     /* the first round also takes items from the counters in retrieve.candidates */
+    bool reorders_related; /* a list of related items is reordered by another score than that of its search */
     bool keeps_order;      /* the list has the order in which the candidates come */
     size_t n_listed;       /* the items in the list so far */
     size_t n_earlier;      /* candidates from earlier rounds of retrieving and scoring */
@@ -135,8 +135,8 @@ static uint32_t item_at(const struct job *j, size_t place)
     return j->is_popular ? j->items->popular[place] : j->r->scan.hits[place].item;
 }
 
-/* Goes through the n items that the search has found, or the popular ones, and makes the allowed ones candidates
- * until there are `wanted`. */
+/* Goes on through the n search hits (or popular items), and adds those that the request allows to the candidates,
+ * until there are `wanted` candidates. */
 static enum status walk(struct job *j, size_t n, size_t wanted)
 {
     const size_t step = ITEMS_AHEAD;
@@ -166,8 +166,9 @@ static enum status scan(const struct job *j, size_t k, bool (*accepts)(void *rul
     return meter_add(meter, METER_SEARCH, j->r->scan.n_rescored * (HIT_STEPS + d), j->err);
 }
 
-/* Finds the best items that are still allowed, in r->scan. Each search of a request goes deeper
- * than the one before, and the last sorts all items if their vectors are kept. */
+/* Searches the catalogue for the best items that the request still allows, into r->scan. Each search of a request
+ * asks for more items than the one before. Once that is a large share of the catalogue, it sorts all items instead,
+ * if their vectors are kept in memory. */
 static enum status search(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
@@ -188,8 +189,9 @@ static enum status search(struct job *j, size_t wanted)
     return ST_OK;
 }
 
-/* Makes the nearest allowed items candidates until there are `wanted`. A request's rules only get stricter, so what
- * is left of the last search is still the best of the allowed items. */
+/* Adds the best-scoring allowed items to the candidates until there are `wanted`. The unused hits of the last search
+ * are taken before a new search. They are still the best, because a request never allows an item that it has once
+ * refused. */
 static enum status retrieve_nearest(struct job *j, size_t wanted)
 {
     while (j->n < wanted && j->r->rules.status == ST_OK) {
@@ -316,8 +318,8 @@ static enum status score(const struct job *j)
         float own = vec_dot(d, j->ranked_for->vector, vector) + j->items->biases[c->item];
         scores[i * j->width + j->by] = own;
         if (j->keeps_order) continue;
-        /* Popular items have no score, only a rank. Popularity falls about like a power of the rank, so its
-         * logarithm serves as the key. */
+        /* Popular items have no score, only a rank. Popularity falls about like a power of the rank, so -log(1 +
+         * rank) serves as the score to sort by. */
         c->key = j->is_popular ? -fmath_log(1 + (double)c->place) : (double)own;
     }
     return ST_OK;
@@ -385,7 +387,8 @@ static size_t related_candidates(const struct job *j)
 
 static size_t default_candidates(const struct job *j)
 {
-    /* The tasks know nothing of an unknown user, so they only order what is popular lately. */
+    /* The ranking tasks know nothing of an unknown user. So they get only top_k recently popular items, and decide
+     * their order but not which are listed. */
     bool is_popular = j->is_popular && j->s->model->catalogue.lately;
     if (is_popular && !j->is_by_retrieval) return j->query->top_k;
     if (j->reorders_related) return related_candidates(j);
@@ -435,8 +438,8 @@ static bool allow_new(void *rules, uint32_t item)
     return rules_is_new(rules, item) && rules_allow(rules, item);
 }
 
-/* Retrieves the new items that exploration may draw. Call it before the other candidates are retrieved, since the
- * rules then no longer allow those. */
+/* Retrieves the new items that exploration may draw. Call it before the ordinary candidates are retrieved, because
+ * an item that has become a candidate is excluded from later searches. */
 static enum status retrieve_new(struct job *j)
 {
     struct recommender *r = j->r;
@@ -633,8 +636,8 @@ static enum status run(struct job *j, const struct list_order *order, size_t n_v
     return write_list(j, out);
 }
 
-/* The scorer's settings that are restored after recommending. Meanwhile its rows include the optional
- * inputs, since an item's column may be one. */
+/* The scorer's row width and the thread's locale, saved so that they can be restored after recommending.
+ * Recommending widens the rows by the optional inputs, since a column of the item may be one of those. */
 struct borrowed_scorer {
     size_t width;
     locale_t locale;

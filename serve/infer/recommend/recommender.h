@@ -24,7 +24,7 @@ void recommender_destroy(struct recommender *r);
 /* Turns a row of a log, row[n_wide], into a user's row, by setting the item's columns to missing. */
 void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
 
-/* What a list is asked for with. All its pointers are valid. */
+/* The arguments of a request for a list of recommendations. All its pointers are valid. */
 struct list_order {
     const struct mtps_query *query;
     struct mtps_page_options page;
@@ -42,8 +42,8 @@ enum status recommender_candidates(struct mtps_scorer *s, const struct mtps_quer
                                    struct mtps_recommendations *out, struct error *err) MUST_USE;
 /* Describes the page of the last request for a list; all zeros unless that has succeeded. `r` may be NULL. */
 struct mtps_page recommender_last_page(const struct recommender *r);
-/* Describes the user and the items of the list that the scorer has just recommended, as a request to rank whose rows
- * include the optional inputs. It is valid as long as that list and its query. */
+/* Turns the list that the scorer has just recommended into a ranking request for the same user and items. Its rows
+ * include the model's optional inputs. It is valid as long as that list and its query. */
 enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out, struct error *err) MUST_USE;
 /* Computes a user's vector[mtps_vector_width()]. */
 enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user, float *vector,

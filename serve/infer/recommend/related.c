@@ -10,16 +10,17 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-/* The score, before its bias, that an item of the request gets from the query vector which is made from it. At this
- * scale the likeness of vectors decides, and the bias for popularity keeps out rare items that are near by chance. */
+/* A query vector that is made from an item's vector is scaled so that its dot product with that vector is this. At
+ * this scale the similarity of vectors decides the order, while the items' popularity bias still keeps out rare
+ * items that are similar by chance. */
 static const float OWN_SCORE = 20;
 
 /* A history feature of the user's side, which is filled with the items of a request for related ones. */
 struct history_list {
     size_t place;              /* the list's index in a request's row */
-    size_t column;             /* the item's column that it lists; SIZE_MAX: it is filled only with `filler` */
+    size_t column;             /* the catalogue column whose values it lists; SIZE_MAX: it gets only `filler` */
     const char *filler;        /* the text that stands for a missing value, or NULL */
-    const char *where;         /* the condition on the log's rows that the list holds; empty for all */
+    const char *where;         /* the `where` of the counter that makes this history; "" if it lists all rows */
     struct mtps_value *values; /* [MTPS_MAX_RELATED] */
 };
 
@@ -55,8 +56,9 @@ static bool describe_list(const struct mtps_model *m, size_t feature, struct his
     return list->column != SIZE_MAX || list->filler;
 }
 
-/* Keeps only the lists with one `where`: those of all rows, or else those like the first list of ids. Lists of other
- * rows, such as the disliked items, stay empty. */
+/* Keeps only the history features that share one `where` condition: the empty one if a history of item ids has it,
+ * and otherwise that of the first history of item ids. The others, such as a history of disliked items, are not
+ * filled with the request's items. */
 static void keep_one_history(struct related_items *r)
 {
     const char *where = NULL;
@@ -91,7 +93,7 @@ void related_close(struct related_items *r)
 
 /* ---- the given items ---- */
 
-/* One request. */
+/* The state of reading the items of one request for related items. */
 struct reading {
     struct related_items *r;
     struct mtps_scorer *s;
@@ -102,7 +104,8 @@ struct reading {
     struct error *err;
 };
 
-/* Copies an item to r->row, and says whether it has more than its id. */
+/* Copies the values that the request sends for one item to r->row. *has_columns tells whether it has sent more than
+ * the item's id. */
 static enum status take_row(const struct reading *g, const struct mtps_value *values, size_t width, bool *has_columns)
 {
     const struct mtps_model *m = g->s->model;
@@ -135,7 +138,8 @@ static bool has_features(const struct reading *g)
     return false;
 }
 
-/* Whether the item in the chunk's only row has a vector feature, sent or stored. */
+/* Whether the item that was just parsed has a content vector: one that the request has sent, or one that the bundle
+ * stores for it. */
 static bool has_content(const struct reading *g)
 {
     const struct mtps_model *m = g->s->model;

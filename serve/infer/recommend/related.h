@@ -1,8 +1,10 @@
-/* Turns the items of a request for related ones into an *imagined user*, who has had only them.
+/* Finds the query vector for a request for related items, by making up an *imagined user* who has had only the
+ * request's items.
  *
- * If the user's side reads a history of items, they are that history. The model has learnt what
- * follows it, which predicts better than the likeness of vectors. Otherwise, and for an item that
- * only its features describe, the imagined user's vector points along the items' own vectors. */
+ * If the user tower reads a history of items, the request's items become that history. The model has learnt which
+ * items follow a history, and that predicts better than the similarity of item vectors. Without such a history, or
+ * for an item that training never saw and that is known only by its features, the query vector points along the
+ * items' own vectors instead. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RELATED_H
 #define MTPS_SERVE_INFER_RECOMMEND_RELATED_H
 

@@ -200,7 +200,8 @@ void rules_prefetch(const struct item_rules *r, struct items_ahead next)
         if (l->has_full_group) items_prefetch(r->items, next, l->column);
 }
 
-/* A scan asks about every item for as long as it has found too few. */
+/* Tells the catalogue scan whether an item is allowed. Until the scan has found enough items it asks about each one
+ * in turn, so after two consecutive items the following ones are prefetched. */
 bool rules_allow_in_scan(void *rules, uint32_t item)
 {
     struct item_rules *r = rules;

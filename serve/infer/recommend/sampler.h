@@ -18,7 +18,7 @@ enum { CANDIDATE_UNSCORED = UINT32_MAX };
 struct candidate {
     double key; /* the score to order by */
     uint32_t item;
-    uint32_t place; /* the candidate's index in the order of retrieval, over the whole request */
+    uint32_t place; /* how many candidates the request had retrieved before this one */
 };
 
 struct sampler_pool {
@@ -29,7 +29,7 @@ struct sampler_pool {
 
 /* The items from which exploration draws a list: the scored candidates and the new items. A zeroed struct is ready. */
 struct sampler {
-    struct sampler_pool scored; /* once it is empty, it must be filled before the next draw */
+    struct sampler_pool scored; /* the ranked candidates; once empty, it must be refilled before a draw */
     /* This member and those after it are private. */
     struct sampler_pool new_items;
     struct item_rules *rules;

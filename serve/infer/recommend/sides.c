@@ -57,7 +57,7 @@ enum status sides_part(const struct mtps_model *m, enum model_side side, struct 
 static bool is_of_item(const struct mtps_model *m, const struct feature_plan *p)
 {
     const struct schema_column *columns = m->schema->plan->columns;
-    if (p->from == FROM_CROSS) return false; /* the parts of a cross are features themselves */
+    if (p->from == FROM_CROSS) return false; /* a cross reads other features, not columns */
     if (p->follows && !is_of_item(m, &m->schema->plan->features[p->leader])) return false;
     if (p->from == FROM_COLUMN) return loaded_catalogue_find(&m->catalogue, columns[p->column].name) != SIZE_MAX;
     for (size_t i = 0; i < p->expr.n; i++)

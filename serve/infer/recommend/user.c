@@ -38,7 +38,8 @@ void user_close(struct asking_user *u)
 
 /* ---- the vector ---- */
 
-/* The rounding errors of embedding rows that are not stored in f32, as shares of a row's largest value. */
+/* For each number format of a bundle's embedding rows, the error that quantisation may cause, as a share of the
+ * row's largest value. It is 0 for f32. */
 static const float ROUNDING[SECTION_TYPES] = {[SECTION_F16] = 0x1p-9F, [SECTION_I8] = 0x1p-7F};
 
 /* Whether training has learnt one of the feature's ids. A feature that only a cross reads has no table, and so no
@@ -87,8 +88,8 @@ static uint64_t hash_of_id(const struct mtps_model *m, const struct mtps_value *
     return t.n ? side_table_hash(side_key(&m->settings->data.values, t, digits)) : 0;
 }
 
-/* Returns a hash that tells users apart. Without a value of data.user, it is made of the ids of the user's side,
- * which the chunk has. */
+/* Returns a hash that tells users apart: that of the request's value of data.user. If there is none, it hashes the
+ * keys of the user tower's id features, which have just been parsed into the scorer's chunk. */
 static uint64_t identity_of(const struct asking_user *u, const struct mtps_scorer *s)
 {
     const struct mtps_model *m = s->model;
@@ -126,13 +127,14 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s, const struct
 
 /* ---- the user's items ---- */
 
-/* Visits the ids of a list, the oldest first, and then those of the request's events that it lacks. */
+/* Calls `visit` for each id in the user's history in this column, the oldest first, and then for the ids in the
+ * request's events that the history does not include yet. */
 static enum status visit_list(struct asking_user *u, const struct mtps_scorer *s, size_t column,
                               event_id_visitor *visit, void *arg, struct error *err)
 {
     const struct raw_field *list = &s->parser.fields[column];
     const struct loaded_column *c = &s->model->inputs.columns[column];
-    /* A list that was sent for a feature with `split` is one text. */
+    /* For a feature with `split`, a request may send the list as one delimited text, which is split here. */
     if (c->read.split && list->n && !list->typed) {
         TRY(ARRAY_NEED(u->unquoted, u->max_unquoted, list->v[0].n + 1, "seen items", err));
         struct values_items walk = values_items(list->v[0], c->read.split);

@@ -14,8 +14,8 @@ struct asking_user {
     /* Whether the model knows the user, as data/feature/list_rules.h defines it. */
     bool is_known;
     uint64_t identity; /* a hash that differs between users, even if their vectors are equal */
-    /* [n_lists] the items in each of the user's lists (catalogue.lists), the latest first, with repeats. A list is
-     * empty unless it adds candidates to this request. */
+    /* [n_lists] the items in each of the user's histories (catalogue.lists), the latest first, with repeats. Only
+     * the histories from which this request takes candidates are filled. */
     struct item_numbers *own;
     size_t n_lists;
     /* This member and those after it are private. */
@@ -29,7 +29,7 @@ struct asking_user {
 };
 void user_close(struct asking_user *u);
 
-/* In all of the following functions, the rows of the scorer's parser must include the optional inputs. */
+/* For the functions below, the scorer's parser must be set to wide rows, which include the model's optional inputs. */
 
 /* Reads the user from values[n_values], which may be NULL. ST_DATA says what does not fit. */
 enum status user_read(struct asking_user *u, struct mtps_scorer *s, const struct mtps_value *values, size_t n_values,

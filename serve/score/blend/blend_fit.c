@@ -59,8 +59,8 @@ static enum status sort_times(struct fitting *f, struct error *err)
     return ST_OK;
 }
 
-/* Returns the weight of a held-out item at this time. It halves with each quarter of the rows, and is about 1 in the
- * mean. */
+/* Returns the weight of a held-out item whose row has this time. Earlier items weigh more: the weight halves with
+ * each quarter of the held-out rows that precede it, and its mean is about 1. */
 static double weight_at(const struct fitting *f, double time)
 {
     size_t n_earlier = 0;
@@ -87,8 +87,8 @@ static struct list_query by_id_alone(struct fitting *f, struct list_query first,
     return first;
 }
 
-/* Fills f->queries.v from all queries. The users are in the order of a hash, so the first ones are a
- * fair sample. */
+/* Chooses one query for each of at most MOST_USERS users, into f->queries.v. `all` is sorted by a hash of the user,
+ * so its first users are a random sample. */
 static enum status choose_queries(struct fitting *f, const struct list_queries *all, bool with_events,
                                   struct error *err)
 {
@@ -114,8 +114,8 @@ static const float *named_scores_of(const struct fitting *f, const struct mtps_r
     return list->scores + i * mtps_n_scores(f->spec->model) + f->spec->model->outputs.n;
 }
 
-/* Whether a candidate's named score equals the weighted sum of its terms. The expression's text alone does not tell,
- * since `a * x - y` also begins with a parameter. */
+/* Whether a candidate's named score equals the weighted sum of its terms. Splitting the expression's text does not
+ * prove that: `a * x - y` looks like one term with the weight a, but is not a * (x - y). */
 static bool is_sum_of_terms(const struct fitting *f, const float *named)
 {
     double sum = 0, size = 0;
@@ -185,8 +185,9 @@ static enum status add_candidates(const struct fitting *f, const struct mtps_rec
     return ST_OK;
 }
 
-/* Asks the model for one user's candidates. Seen items are included only if the score has terms about the user-item
- * pair, which matter only for those. Leaving them out does not change the order of the rest. */
+/* Asks the model for one user's candidates. Items that the user has seen are included only if the score has terms
+ * about the user-item pair, since those terms are 0 for all other items. Leaving seen items out does not change the
+ * order of the rest. */
 static enum status ask(void *fitting, const struct list_turn *turn, struct error *err)
 {
     const struct fitting *f = fitting;
@@ -235,8 +236,8 @@ static enum status collect_choices(struct fitting *f, const struct list_queries 
 
 /* ---- judging the weights ---- */
 
-/* Adds one user's recall, with the configured and the fitted weights, to the sums in `out`. There, `error` sums the
- * squared differences. */
+/* Adds one user's recall under the configured weights and under the fitted ones to the sums in `out`. At this stage
+ * out->error holds the sum of the squared differences between the two. */
 static void add_user(const struct fitting *f, const struct choice *c, const double *weights, struct blend_fit *out)
 {
     const struct blend_recall fitted = blend_recall_of(&f->problem, c, weights);

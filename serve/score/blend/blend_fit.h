@@ -1,13 +1,15 @@
-/* Fits the weights of a blend (summands.h) on held-out rows, with the very candidates that a server ranks.
+/* Fits the weights of a *blend*, a named score that is a weighted sum of terms (summands.h). It uses held-out rows,
+ * and the same candidates that `mtps serve` would rank.
  *
- * Each user gives one list, however many rows the user has. It is asked for by the id alone, as of the
- * bundle's end, and its targets are all of the user's held-out items. Early targets weigh more, because
- * a feed is renewed long before a tenth of its log has passed. Users whom the model does not know are
- * left out. If most are new, as sessions are, each is asked at one of its later times instead, with its
- * earlier rows as events.
+ * Each user gives one list, however many rows the user has. The list is requested by the user's id alone, at the
+ * time where the bundle's data ends, and should find all of the user's held-out items. Early items weigh more,
+ * because in production the model is renewed long before the held-out period is over. Users whom the model does not
+ * know are left out. If most users are unknown, as with sessions, each is asked for at the time of one of its later
+ * rows instead, with its earlier rows as events.
  *
- * A weight that is configured as 0 or more stays so, unless its term is of the pair. Demand at one
- * half-life would otherwise cancel that at another, which fits one period and one model, but not the next. */
+ * A weight that is configured as 0 or more never becomes negative, unless its term is about the user-item pair.
+ * Otherwise the popularity at one half-life could cancel that at another, which fits one period and one model, but
+ * not the next. */
 #ifndef MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
 #define MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
 
@@ -21,7 +23,7 @@ struct blend_fit {
      * weights. For `fitted`, each half of the users gets weights that were fitted on the other half. `error` is the
      * standard error of the difference. */
     double configured, fitted, error;
-    double repeats; /* the share of `fitted` that is due to items which the user has had before */
+    double repeats; /* the share of the fitted recall that comes from items the user has had before */
     double early;   /* the share of held-out rows that are older than the end of the bundle's counters */
 };
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 static const double LEAST_GAIN_OF_TERM = 0.02; /* nats for each user's choice that a term must gain to stay */
-/* The factor by which the recall of the score's terms about the item must beat that of the model's predictions. The
- * model wins a close contest, because only its lists are personal. */
+/* The model's predictions count as weaker than the score's terms about the item, such as popularity, only if the
+ * latter's recall is higher by this factor. The model wins a close contest, because only its lists are personalised. */
 static const double MARGIN = 1.03;
 
 /* ---- recall ---- */
@@ -80,8 +80,9 @@ static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, dou
     return true;
 }
 
-/* Halves the weights of the model's predictions or of the terms about the item, whichever recall less alone. The
- * terms about the user-item pair are then fitted again, so that items the user has had keep their share of a list. */
+/* Ranks by the model's predictions alone and by the terms about the item alone, and halves the weights of the set
+ * with the lower recall. The terms about the user-item pair are then fitted again, so that items the user has had
+ * keep their share of a list. */
 static void halve_weaker_side(const struct blend_problem *p, struct fitted *f)
 {
     const bool is_model_weaker =

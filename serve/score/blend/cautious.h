@@ -12,7 +12,7 @@
 enum term_kind {
     TERM_OF_ITEM,  /* any other term, such as the item's demand */
     TERM_OF_MODEL, /* the term reads a task's prediction */
-    TERM_OF_PAIR   /* the term reads a counter of several columns, and is 0 for an item that is new to the user */
+    TERM_OF_PAIR   /* the term counts the user-item pair, and is 0 for an item that is new to the user */
 };
 
 struct blend_problem {
@@ -26,8 +26,8 @@ void cautious_fit(const struct blend_problem *p, double *weights);
 
 /* The summed weight of the candidates that a user chose and that get into the top k. An unchosen one wins a tie. */
 struct blend_recall {
-    double all, repeats; /* for a list of any candidates, and the part of that from items the user has had */
-    double discovered;   /* for a list of only the items that are new to the user */
+    double all, repeats; /* the recall among all candidates, and its part from items the user has had */
+    double discovered;   /* the recall when only the items that are new to the user are ranked */
 };
 struct blend_recall blend_recall_of(const struct blend_problem *p, const struct choice *c, const double *weights);
 

@@ -24,7 +24,8 @@ double choice_weight(const struct choice *c)
     return sum;
 }
 
-/* Sums over the candidates of one user's choice, each weighted by exp(score - top). */
+/* The softmax sums over one user's candidates, for the gradient and the Hessian. `top` is the highest score. With
+ * each candidate weighted by exp(score - top), `total` sums 1, `first` its terms, and `second` their products. */
 struct moments {
     double top, total, first[N], second[N * N];
 };

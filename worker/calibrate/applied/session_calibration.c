@@ -117,8 +117,8 @@ uint64_t session_segment(const struct session *s, size_t by, const struct batch 
     if (by == SIZE_MAX) return 0;
     const struct schema_feature *f = &s->schema->features[by];
     if (f->kind == FEATURE_ONE_HOT) return calibration_level_key(s->fit, f->place, b->one_hot[f->place][row]);
-    /* An id's calibration segment is its key. The batch lists that under the feature's embedding table, or under its
-     * table of the wide part if it has no other. */
+    /* For an id feature, the calibration segment is the id's embedding key. The batch lists that key under the
+     * feature's embedding table, or under its wide table if only the wide part reads the feature. */
     const struct model_tables *t = s->tables;
     const struct batch_id *id = &b->ids[f->place];
     size_t table = t->deep[by] ? t->deep_table[f->table] : t->wide_table[f->table];

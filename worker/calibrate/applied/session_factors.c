@@ -84,8 +84,9 @@ enum status store_factors(const struct run_parts *state, struct state_arrays *ou
     return ST_OK;
 }
 
-/* Loads the regression tasks' correction factors and their sums for a resume. A finite run goes on measuring them
- * only if it did so from its start. A followed job has no end, so it always measures. */
+/* For a resume, loads the factors that correct the regression tasks' predictions, and the sums of labels and
+ * predictions that they come from. If the checkpoint has no sums, an ordinary run goes on without measuring factors,
+ * as it began. A followed job has no end, so it starts measuring. */
 enum status load_factors(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -94,8 +95,9 @@ enum status load_factors(struct run_parts *state, struct ckpt *from, struct erro
     return has_amount(s->spec.settings) && (sums || session_follows(s)) ? begin_sums(s, sums, err) : ST_OK;
 }
 
-/* Takes over a regression task's correction factor, or its lack of one, from an earlier run. The sums behind the
- * factor go on too, unless the task's labels differ between the runs. */
+/* For a hot start, takes over the factor that corrects a regression task's predictions, or its lack of one. A new
+ * task, or one with a new output or loss, starts with the factor 1. The sums of labels and predictions behind the
+ * factor are taken over too, unless the task's labels have changed. */
 static void inherit_task(struct session *s, size_t task, const struct factors *old, const struct factor_sums *sums)
 {
     const struct hot_task *t = old ? &s->changes->tasks[task] : NULL;

@@ -16,11 +16,11 @@ struct amount_sums {
  * store. */
 struct factor_sums {
     struct amount_sums earlier; /* of the runs or passes before the current one */
-    struct amount_sums all; /* `earlier` plus the current run's or pass's rows; their ratio is the correction factor */
+    struct amount_sums all;     /* `earlier` plus the current run or pass; labels / predictions is the factor */
 };
 
-/* Whether training measures the factor that corrects a regression task's predictions. It does unless the loss calls
- * for none, or the run resumes a checkpoint that was trained without measuring it. */
+/* Whether training measures the factor that corrects a regression task's predictions. It does not if the task's loss
+ * needs no correction, or if the run resumes a checkpoint that was trained without measuring such factors. */
 static inline bool session_measures_factor(const struct session *s, size_t task)
 {
     return s->factor_sums && factor_suits(&s->spec.settings->tasks[task]);

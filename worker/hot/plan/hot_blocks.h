@@ -8,14 +8,14 @@
 
 struct hot_block {
     size_t output_of; /* the task whose logit the block's last layer computes, or BLOCK_NONE */
-    bool is_vector;   /* a `match` block reads this one as a vector, so zeros would be no neutral start */
+    bool is_vector;   /* the block gives one of a `match` block's two vectors, so it must not restart at 0 */
     bool is_expert;
 };
 
 struct hot_graph {
     const struct graph *graph; /* borrowed */
     struct hot_block *blocks;  /* [graph->n_blocks], in the caller's arena */
-    struct name_index names;   /* finds the blocks that are no features by name */
+    struct name_index names;   /* an index by name of the blocks, except those that stand for features */
 };
 
 enum status hot_graph_make(struct arena *a, const struct graph *graph, struct hot_graph *out,

@@ -24,7 +24,7 @@
 #include "worker/hot/plan/hot_names.h"
 
 enum {
-    LONGER_LISTS = 2, /* factor by which pooled inputs may grow or shrink */
+    LONGER_LISTS = 2, /* lists whose mean length changes by more than this factor count as changed */
 };
 
 static enum status no_memory(struct error *err)
@@ -88,9 +88,10 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Gives the checkpoint's entry of a feature the new choice of `default: mean`, so that it does not count as changed.
- * Two drafts of a growing log may differ in that for a side table's number. If the checkpoint's sample of training
- * rows never needed a default for the feature, its weights keep their meaning. */
+/* Hides a change of a feature's `default: mean`, by copying the new setting into the checkpoint's entry `old`. Two
+ * runs of `mtps init` on a growing log may choose it differently for a number from a side table. It is hidden only
+ * if the feature was never missing in the checkpoint's sample of training rows, so that its weights keep their
+ * meaning. */
 static void align_mean(struct feature_cfg *old, const struct schema *now, size_t feature, struct ckpt *ckpt)
 {
     const struct schema_feature *f = &now->features[feature];
@@ -105,7 +106,8 @@ static bool same_string(const char *a, const char *b)
     return a && b ? !strcmp(a, b) : a == b;
 }
 
-/* Returns the changed setting that pools the same embedding rows into another input than in the checkpoint, or NULL. */
+/* Returns the name of a changed setting with which a list feature pools its embedding rows into another vector than
+ * in the checkpoint, or NULL. */
 static const char *other_pooling(const struct comparing *g, const struct fit_pair *p)
 {
     const struct hot_changes *c = g->c;
@@ -117,8 +119,8 @@ static const char *other_pooling(const struct comparing *g, const struct fit_pai
         if (schema_other_source(c->now, a->target, c->then, b->target)) return "pool";
         if (a->cfg->attention.activation != b->cfg->attention.activation) return "pool";
     }
-    /* Any pooling but the mean grows with the list. Lists of quite another length than the checkpoint's make another
-     * input, if a changed setting of the feature is the cause. */
+    /* With any pooling but the mean, the pooled vector grows with the list's length. So it counts as changed if a
+     * changed setting of the feature has made the lists much longer or shorter than in the checkpoint. */
     double now = fit_mean_per_row(p->now, a->place), old = fit_mean_per_row(p->old, b->place);
     bool similar_length = now <= LONGER_LISTS * old && old <= LONGER_LISTS * now;
     if (a->pool == POOL_MEAN || similar_length) return NULL;
@@ -144,15 +146,17 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     const char *source = hot_declared_name(g, "table/", table);
     if (!source) source = table;
     if (!strcmp(source, then->table_names[then->features[p->old_feature].table])) return false;
-    /* A new table of vectors does not start near zero, as a trained one does. */
+    /* A table of vectors always counts as a change. A new trained table starts near zero, and so leaves the loaded
+     * layers' input undisturbed at first, but content vectors do not. */
     if (now->tables[now->features[p->feature].table]->vectors.text) return true;
     for (size_t t = 0; t < then->n_tables; t++)
         if (!strcmp(source, then->table_names[t])) return true;
     return false;
 }
 
-/* Whether a feature keeps the checkpoint's statistics, which go with the parameters that were trained on them. So
- * the boundaries of buckets stay in every mode if their embedding rows are loaded: a row never gets another range. */
+/* Whether a feature keeps the checkpoint's statistics, such as its mean or its bucket boundaries. They belong with
+ * the weights that were trained on them. So whenever a bucketed feature's embedding rows are loaded, its boundaries
+ * stay too, or a row would stand for another range of values. */
 static bool keeps_statistics(const struct comparing *g, const struct fit_pair *p)
 {
     const struct hot_start_cfg *h = &g->settings->hot_start;
@@ -188,9 +192,9 @@ static void say_carried(struct comparing *g, struct hot_note *note, const struct
         hot_say(g, note, "mapped", false, "each known level keeps its weights; new levels: %zu", k->new_levels);
 }
 
-/* Decides by its values whether a feature with an unchanged definition keeps its weights. If their scale has moved,
- * it restarts when a changed source explains that, or when its kept statistics are outdated and the user has not
- * declared it to be the same feature. Otherwise its weights are carried over. */
+/* Decides from its values whether a feature with an unchanged definition keeps its weights. It restarts in two
+ * cases: if the values have another scale and their source has changed, or if the kept statistics no longer fit the
+ * values and hot_start.rename does not declare it to be the same feature. Otherwise its weights are carried over. */
 static enum status compare_values(struct comparing *g, const struct fit_pair *p, struct hot_feature *f)
 {
     struct fit_carried carried;
@@ -225,7 +229,8 @@ static enum status compare_values(struct comparing *g, const struct fit_pair *p,
     return ST_OK;
 }
 
-/* Warns if a list whose weights are loaded now skips other items. That changes even a frozen task's scores. */
+/* Warns if a list feature keeps its weights, but now drops other items as missing than in the checkpoint. That
+ * changes the scores even of a frozen task. */
 static void warn_of_skipped_items(struct comparing *g, size_t feature, struct hot_feature *f)
 {
     const struct schema *now = g->c->now;
@@ -284,7 +289,8 @@ static enum status compare_feature(struct comparing *g, size_t i)
 
 /* ---- the whole ---- */
 
-/* A checkpoint that does not record its columns is read with those of the new data. */
+/* Builds the schema of the checkpoint's model from its settings `then`. If the checkpoint does not record its data's
+ * columns, those of the new data are used. */
 static enum status build_old_schema(const struct settings *then, const struct schema *now, struct ckpt *ckpt,
                                     struct schema **out, struct error *err)
 {
@@ -359,8 +365,8 @@ bool hot_is_imported(struct ckpt *ckpt)
     return !ckpt_n_tensors(ckpt) && !ckpt_find_state(ckpt, "columns");
 }
 
-/* Returns one feature of a checkpoint's entry of `features`, which may list several, as an entry of its own, after
- * align_mean(). */
+/* An entry of the checkpoint's `features` may name several features. Returns a copy for just the one at index
+ * `name`, in which align_mean() has hidden a harmless change of `default: mean`. */
 static struct feature_cfg aligned_entry(struct feature_cfg old, size_t name, const struct schema *now,
                                         struct ckpt *ckpt)
 {
@@ -377,9 +383,9 @@ static bool reads_directly(const struct block_cfg *b, const char *name)
     return settings_names_fit(&b->of, name) && !settings_names_fit(&b->except, name);
 }
 
-/* Whether an added or removed feature reaches a block of the configuration that must then restart, or changes what
- * that block gives for the other features. `carries` has room for each block, and says whose output has the feature
- * as a field. */
+/* Whether adding or removing this feature disturbs one of the configured blocks: forces it to restart, or changes
+ * its output for the other features. `carries` is scratch, and marks for each block whether its output still has the
+ * feature in columns of its own. */
 static bool disturbs_block(const struct model_cfg *m, const char *feature, bool *carries)
 {
     for (size_t i = 0; i < m->n_blocks; i++) {
@@ -405,8 +411,8 @@ bool hot_has_feature(const struct settings *s, const char *name)
     return false;
 }
 
-/* Whether a changed dim disturbs blocks that read sequences. These lay items, lists or heads side by side, so a
- * larger dim moves their columns. */
+/* Whether some embedding table has a larger dim in a model with blocks that read sequences. Such blocks concatenate
+ * items, lists or heads, so a larger dim shifts the columns that their loaded weights belong to. */
 static bool disturbs_sequences(const struct schema *now, const struct settings *then)
 {
     bool has_sequences = false;
@@ -421,8 +427,9 @@ static bool disturbs_sequences(const struct schema *now, const struct settings *
     return false;
 }
 
-/* Revises *change if an added or removed feature makes a block restart or compute something else, since one day's
- * rows cannot make up for what the block has lost. Each entry of `features` in `then` has one name. */
+/* Sets *change to CHANGE_OTHER if an added or removed feature makes a block restart or compute something else. The
+ * run must then train on all rows, since one day's new rows cannot make up for what the block has lost. Each entry
+ * of `features` in `then` must have one name. */
 static enum status review_blocks(const struct schema *now, const struct settings *then, enum model_change *change,
                                  struct error *err)
 {
@@ -440,7 +447,8 @@ static enum status review_blocks(const struct schema *now, const struct settings
     return ST_OK;
 }
 
-/* The schema's settings with an entry for each feature, and so without patterns and `except`. The caller checks the arena. */
+/* Returns a copy of the schema's settings in which each feature has its own entry of `features`, with patterns and
+ * `except` expanded. The caller checks the arena for a failed allocation. */
 static struct settings list_features(struct arena *a, const struct schema *s)
 {
     struct settings view = *s->settings;
@@ -457,8 +465,9 @@ static struct settings list_features(struct arena *a, const struct schema *s)
     return view;
 }
 
-/* Revises *change by comparing the checkpoint's schema with the new one. Only these show that another `except` or
- * pattern merely removes features. hot_changes_make() reports an old schema that cannot be built. */
+/* Refines *change by comparing the two models feature by feature, with patterns and `except` expanded. Only that
+ * shows when a changed pattern merely removes features. If the checkpoint's schema cannot be built, *change stays,
+ * and hot_changes_make() reports the error. */
 static enum status review_patterns(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                                    enum model_change *change, struct error *err)
 {
@@ -552,7 +561,7 @@ const struct named_array *hot_past_task(void *past, const char *name)
     const char *task = name + strlen(prefix);
     const char *declared = NULL;
     struct settings *old;
-    struct error unused; /* hot_changes_make() reports a configuration that cannot be read */
+    struct error unused; /* ignored, since hot_changes_make() reports an unreadable configuration */
     if (p->settings->hot_start.rename.n &&
         settings_parse(ckpt_meta(p->ckpt)->config, ckpt_path(p->ckpt), NULL, 0, &old, &unused) == ST_OK) {
         declared = rename_old_name(&p->settings->hot_start, &old->hot_start, "task/", task);

@@ -1,11 +1,11 @@
-/* What the features and tasks of a hot start meant in the checkpoint, compared with what
- * they mean in the new run (docs/spec/hot-start-rules.md). A name alone does not say that old
- * statistics, embedding rows or weights still apply.
+/* Compares what each feature and task of a hot start means in the new run with what it meant in the checkpoint
+ * (docs/spec/hot-start-rules.md). An equal name does not prove that the old statistics, embedding rows or weights
+ * still apply.
  *
- * The comparison runs before the model is built, because it decides the statistics and
- * so the number of one-hot inputs. The plan then applies it to tables and tensors. An
- * entry in hot_start.rename, even of a name to itself, declares that the source or the
- * label is the same, unless the entry is spent (same_meaning.h). */
+ * The comparison runs before the model is built, because it decides which statistics are kept, and these fix the
+ * number of one-hot inputs. The hot start's plan then applies the result to tables and tensors. With an entry in
+ * hot_start.rename, even of a name to itself, the user declares that a feature's source or a task's label still
+ * means the same. An entry that the checkpoint's run has already applied does not count (same_meaning.h). */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
 #define MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
 
@@ -30,8 +30,8 @@ struct hot_task {
     size_t old;        /* index among the checkpoint's tasks; SIZE_MAX: the task is new */
     bool other_labels; /* the labels' definition or scale has changed */
     bool other_output; /* the task's old output layer does not apply */
-    bool other_units;  /* its tower does not apply, having computed in the old label's units */
-    bool is_converted; /* its output is converted to another unit, and fits the labels as before */
+    bool other_units;  /* the label's unit has changed, so the task's whole old tower does not apply */
+    bool is_converted; /* the task's loaded output layer is rescaled to the label's new unit */
     double bias_shift; /* added to the task's output bias */
 };
 
@@ -41,9 +41,9 @@ struct hot_changes {
     struct hot_feature *features; /* [now->n_features] */
     struct hot_task *tasks;       /* [n_tasks] */
     struct hot_note reading;      /* a note on changed settings of how data is read, such as data.values */
-    bool informative;             /* some feature still gives the dense layers the input that they have learned from */
-    /* A regression of the checkpoint whose large labels shaped the shared layers, and no longer
-     * do; or NULL. */
+    bool informative;             /* at least one feature gives the dense layers the same input as in the checkpoint */
+    /* The name of a regression task whose large labels dominated the training of the checkpoint's shared layers, and
+     * that no longer dominates in the new run; or NULL. */
     const char *dominant_task;
     bool *old_input_stays; /* [then->n_features] whether some new feature gives the model each old one's input */
     struct hot_gradients *gradients; /* how the gradients' sizes change (hot_gradients.h) */
@@ -63,9 +63,10 @@ void hot_changes_destroy(struct hot_changes *c);
 /* Whether the checkpoint, whose state is read, has only imported tables and no model. */
 bool hot_is_imported(struct ckpt *ckpt);
 
-/* Classifies how the model differs from the checkpoint's, as settings_model_change() does, but a default that no
- * learnt row has needed is no change. An added or removed feature that disturbs a block gives CHANGE_OTHER. The
- * checkpoint's state must have been read. */
+/* Classifies how the model differs from the checkpoint's, as settings_model_change() does, with two refinements. A
+ * feature's changed default is no change if no learnt row had that feature missing. An added or removed feature
+ * gives CHANGE_OTHER if it makes a block restart or compute something else. The checkpoint's state must have been
+ * read. */
 enum status hot_model_change(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                              enum model_change *out, struct error *err) MUST_USE;
 
@@ -75,7 +76,8 @@ bool hot_has_feature(const struct settings *s, const char *name);
 /* The feature of the new run with this name, or NULL. */
 const struct hot_feature *hot_changes_feature(const struct hot_changes *c, struct text name);
 
-/* For fit_compute(): the statistics of a task in the checkpoint, under its name there. */
+/* The argument of hot_past_task(), the callback by which fit_compute() looks up a task's label statistics in the
+ * checkpoint, also if the task has been renamed since. */
 struct hot_past {
     const struct settings *settings; /* the new run's */
     struct ckpt *ckpt;               /* the earlier run's checkpoint, with its state read */

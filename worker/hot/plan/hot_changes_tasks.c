@@ -18,7 +18,7 @@
 enum {
     MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
     MOVED_SPREAD = 30,   /* factor by which the labels' spread may change; rare large labels make it unsteady */
-    MOVED_SHAPE = 3,     /* factor by which the labels' spread over their mean may change with a new unit */
+    MOVED_SHAPE = 3,     /* if spread / mean changes by this factor, it is more than a change of unit */
     STEADY_LABELS = 20,  /* the effective number of labels from which their mean is no accident */
     DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
 };
@@ -67,8 +67,8 @@ static const char *other_output(struct comparing *g, size_t k, size_t old)
     return g->settings->model.n_blocks ? "model.blocks" : "model.type";
 }
 
-/* Whether the mean target has changed by more than MOVED_LABELS. A mean near 0 of labels with both signs says
- * nothing about their scale. */
+/* Whether the mean target has changed by more than the factor MOVED_LABELS. Where labels may have both signs, a mean
+ * near 0 says nothing about their scale, so such a mean never counts as a change. */
 static bool has_moved(enum loss_kind loss, double from, double to)
 {
     if (loss_outputs_label(loss) && (from <= 0 || to <= 0)) return false;
@@ -76,9 +76,9 @@ static bool has_moved(enum loss_kind loss, double from, double to)
     return to > MOVED_LABELS * fmax(from, least) || from > MOVED_LABELS * fmax(to, least);
 }
 
-/* Compares the mean targets of a task that keeps its output. If a setting has changed which rows
- * are its examples, the output bias is shifted to the new mean. A mean that has moved for no such
- * reason is only warned of. */
+/* Compares the old and new mean target of a task that keeps its output layer. If a setting has changed which rows
+ * are the task's examples, the output bias is shifted to the new mean. If the mean has moved far without such a
+ * reason, there is only a warning. */
 static void compare_base(struct comparing *g, size_t k, size_t old, struct hot_task *t)
 {
     const struct settings *then = g->c->old_settings;
@@ -106,8 +106,8 @@ static bool is_listed(const struct comparing *g, const struct list_cfg *patterns
     return false;
 }
 
-/* Whether the hot start may load task k's output layer. In doubt it says yes, because loaded weights must never get
- * another scale. */
+/* Whether the hot start may load task k's output layer. In doubt it says yes. The task then keeps the checkpoint's
+ * label scale, and loaded weights with a new scale would give wrong predictions. */
 static bool may_load_output(const struct comparing *g, size_t k)
 {
     const struct hot_start_cfg *h = &g->settings->hot_start;
@@ -135,16 +135,17 @@ static void carry_scale(struct comparing *g, size_t k, struct hot_task *t)
                 fitted.spread, kept, t->note.name);
 }
 
-/* Whether a regression task keeps the output layer of the checkpoint, and has labels on the same kind of examples. */
+/* Whether a regression task continues the checkpoint's: the new rows have its labels, its output layer may be
+ * loaded, and no setting has changed which rows are its examples. */
 static bool continues_amount(const struct comparing *g, size_t k, size_t old)
 {
     return label_rules_apply_to(&g->settings->tasks[k]) && fit_labels(g->fit, k) == FIT_LABELS_GIVEN &&
            may_load_output(g, k) && !schema_other_examples(g->c->now, k, g->c->then, old);
 }
 
-/* Whether the loaded output layer is both useless for the new labels and too far from them to be trained there. A
- * rare large label never causes that, because it moves the mean by less than the spread, and leaves few effective
- * labels. */
+/* Whether a regression task's labels have moved so far that its loaded output layer is useless, and training could
+ * not move it there either. One rare huge label does not cause that: it moves the mean by less than the spread, and
+ * lowers the effective number of labels. */
 static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
 {
     const struct task_cfg *t = &g->settings->tasks[k];
@@ -152,7 +153,7 @@ static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
     const double from = fit_base(g->old_fit, old), to = fit_base(g->fit, k);
     const bool is_steady = label_rules_facts(g->fit, k)->n_effective >= STEADY_LABELS;
     const struct label_scale now = fit_label_scale(g->fit, k), then = fit_label_scale(g->old_fit, old);
-    if (!label_scale_is_set(now)) return false; /* the task may have a single label */
+    if (!label_scale_is_set(now)) return false; /* no spread is known, as when the task has only one label */
     const double spread = label_scale_slope(now), kept = label_scale_slope(then);
     const double distance = fabs(to - from);
     const bool was_all_zero = from == 0 && !label_scale_is_set(then);
@@ -161,8 +162,9 @@ static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
     return fmax(fmax(spread, distance) / kept, kept / spread) > MOVED_SPREAD;
 }
 
-/* Whether the labels are the old ones times a large factor. Behind a logarithm, any such factor is a mere shift.
- * Standardised labels must also have kept their shape, which a changed meaning would not. */
+/* Whether a regression task's labels seem to be the old ones in another unit, that is, times a large factor. For a
+ * loss on the labels' logarithm, such a factor shows as a shift of the mean. Standardised labels must also have kept
+ * their ratio of spread to mean, which a label with a new meaning would not. */
 static bool has_other_unit(const struct comparing *g, size_t k, size_t old)
 {
     const struct task_cfg *t = &g->settings->tasks[k];
@@ -204,9 +206,10 @@ static enum status no_labels(struct comparing *g, size_t k, const char *key)
     return error_hint(g->err, ST_MISMATCH, "check the task's `label` and `present`");
 }
 
-/* Decides on a task that the checkpoint has too, under its own name or a declared one. Its output
- * restarts if the loss or the label's definition has changed, which needs labels in the new data.
- * A declared name says that the label still means the same, unless its scale shows otherwise. */
+/* Decides what a task keeps of the checkpoint's task with its name, or with the name that hot_start.rename gives.
+ * Its output layer restarts if the loss or the label's definition has changed, and the new data must then have
+ * labels for it. An entry in hot_start.rename declares that the label still means the same, which is believed unless
+ * its scale has changed. */
 static enum status compare_task(struct comparing *g, size_t k)
 {
     struct hot_changes *c = g->c;
@@ -255,7 +258,7 @@ static enum status compare_task(struct comparing *g, size_t k)
     return ST_OK;
 }
 
-/* The task's weight, relative to the heaviest other task. */
+/* Returns a task's loss weight divided by the largest weight among the other tasks. */
 static double relative_weight(const struct settings *s, size_t task)
 {
     double others = 0;

@@ -1,5 +1,6 @@
-/* What a hot start freezes for its whole run without being asked. worker/learnt/learners.h decides it from the rows, and
- * the plan applies it if the frozen parts are loaded. */
+/* Describes the tasks that a hot start freezes by itself, for its whole run, because the rows would harm them.
+ * worker/learnt/learners.h decides that from the rows. The hot start's plan applies it, provided that the tables and
+ * tensors to freeze are loaded from the checkpoint. */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_FREEZE_H
 #define MTPS_WORKER_HOT_PLAN_HOT_FREEZE_H
 
