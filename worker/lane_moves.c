@@ -172,7 +172,8 @@ static enum status move(struct train_run *r, struct error *err)
     memcpy(m->before, m->order->before, m->table_bytes);
     if (session_follows(r->spec->session)) return ST_OK;
     TRY(trainer_move(r->trainer, m->crew, err));
-    /* The servers answer once the slowest worker has its rows. */
+    /* Waiting for the servers makes the measured time that of the whole move, because they answer only once the
+     * slowest worker has its rows. */
     TRY(trainer_settle(r->trainer, err));
     double seconds = clock_seconds() - start;
     r->train_s += seconds;

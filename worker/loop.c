@@ -24,8 +24,8 @@ enum {
 
 /* ---- periods of time ---- */
 
-/* Whether an early report is due. Before a first period of time has ended, reports come at steps 8, 16, 32 and so
- * on: short runs have curves, too, and as many on any machine. */
+/* Whether an extra progress report is due early in the run. If reports come by time, there are also some at steps 8,
+ * 16, 32 and so on. So even a short run gets a training curve, with the same points on any machine. */
 static bool is_early_report(const struct every_cfg *e, uint64_t step)
 {
     bool by_time = e->seconds > 0;
@@ -47,7 +47,8 @@ static uint32_t due_by_time(const struct train_run *r)
     if (!leads(r)) return 0;
     uint32_t due = 0;
     if (r->spec->session->valid && elapsed(&s->train.eval_every, r->last_valid_s)) due |= WIRE_VALIDATE;
-    /* The full checkpoint that ends a chain may take many intervals: training does not wait. */
+    /* No checkpoint is requested while the last one is still being written or prepared for. A full checkpoint may
+     * take many intervals, and training would have to wait for it. */
     const bool is_busy = r->saving || spares_are_on_their_way(r->spares);
     if (!is_busy && elapsed(&s->checkpoint.every, r->last_commit_s)) due |= WIRE_CHECKPOINT;
     if (elapsed(&s->log.every, r->reported_s)) due |= WIRE_REPORT;
@@ -63,7 +64,8 @@ static void count_skipped(struct train_run *r)
     r->state.skipped = skipped;
     if (!r->skipped_in_row || r->skipped_in_row > LOOP_DIVERGED) return;
     const struct skip_cause now = skip_cause_find(r->trainer, r->spec->session->model);
-    /* Other workers may have had the examples of this step that show the cause. */
+    /* A cause that was found for an earlier skipped step is kept if none is found now. The examples that show it may
+     * have gone to other workers in this step. */
     if (now.task || r->skipped_in_row == 1) r->skip_cause = now;
     if (leads(r))
         notice(NOTICE_STEP_SKIPPED, "step %llu skipped: %s", (unsigned long long)r->state.step,
@@ -174,9 +176,9 @@ static enum status begin_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Returns the limit of the dense weights' running mean: averaged weights lag by a tenth of this many updates. The
- * limit follows the size of the data, so that the lag stays about one retraining however many hot starts follow each
- * other. The epoch of a followed job is a pass, which may be too short to average over. */
+/* Returns the cap on the count of updates in the dense weights' running mean. The averaged weights lag by a tenth of
+ * it. It is proportional to an epoch, so the lag stays about one retraining's data, however many hot starts follow
+ * each other. A followed job gets a minimum, because its epoch is one pass, which may be too short to average over. */
 static uint64_t mean_limit(const struct session *s)
 {
     enum { EPOCHS = 12, LEAST_WHEN_FOLLOWING = 100 };

@@ -29,7 +29,7 @@ struct extent {
 
 struct sample {
     struct extent *inputs;   /* [n_dense] */
-    double *distinct, *uses; /* [n_ids] summed over the sampled stretches of rows */
+    double *distinct, *uses; /* [n_ids] each id feature's distinct ids and occurrences, summed over the sample */
     struct arena arena;
 };
 
@@ -80,7 +80,7 @@ enum cause { NO_CAUSE, SORTED, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSI
 struct suspect {
     enum cause cause;
     const char *feature;
-    double size, trained_size; /* the largest input now and in training; RARE_IDS: share of distinct ids */
+    double size, trained_size; /* the largest input here and in training; for RARE_IDS, distinct ids / occurrences */
 };
 
 static double size_of(struct extent e)
@@ -105,8 +105,8 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     return c;
 }
 
-/* Judges whether an id feature causes the poor loss. A second epoch can memorize ids that hardly repeat, unless
- * their table restarts. */
+/* Judges whether an id feature causes the poor loss by overfitting. If its ids hardly ever repeat, a second epoch
+ * memorises each row's label in its embedding, unless the table is emptied after each epoch. */
 static struct suspect judge_ids(const struct session *s, const struct sample *sample, const struct schema_feature *f)
 {
     const size_t id = f->place;
@@ -181,7 +181,7 @@ static void describe(const struct suspect *c, const struct settings *s, char *ou
  * once. */
 struct warning {
     const struct settings *settings;
-    const struct session *session; /* NULL if the cause of the warning is given */
+    const struct session *session; /* for sampling rows to find the cause; NULL if the cause is known already */
     struct dataset *data;
     const char *what;
     char cause[512];
@@ -215,9 +215,10 @@ static double gain_of_hindsight(const struct metric_result *r)
     return -p * log(predicted) - (1 - p) * log1p(-predicted) - metric_constant_logloss(p);
 }
 
-/* Whether the rows are enough to tell this model from one whose loss is 2 % below that of a constant prediction. A
- * model that gains G in log-likelihood over all rows does so with a variance of about 2 G. Bad luck of Z standard
- * errors costs most at G = Z^2 / 2. */
+/* Whether the rows are enough to rule out that the model is useful, that is, 2 % better in loss than a constant
+ * prediction. A model that truly gains G in log-likelihood over all rows shows that gain with a variance of about 2
+ * G. So the observed gain must be below G - Z sqrt(2 G). That bound is lowest at G = Z^2 / 2, so G is taken as at
+ * least that. */
 static bool rules_out_gain(enum loss_kind kind, const struct metric_result *r, double constant)
 {
     static const double USEFUL = 0.02, Z = 3;
@@ -278,12 +279,14 @@ static void judge(struct warning *w, const struct metric_result *results, uint64
     for (size_t k = 0; k < w->settings->n_tasks; k++) judge_task(w, k, &results[k], steps);
 }
 
-/* Warns of too strong a weight decay. One that was chosen for a small log acts far more often in an epoch of a large
- * one. A task with weak gradients then never starts to learn (tests/bench/studies.md). */
+/* Warns if a task has learnt almost nothing and the weight decay is strong. Decay acts at each step, so a value that
+ * was chosen for a small log shrinks the weights far more in an epoch of a large one. A task with weak gradients
+ * then never starts to learn (tests/bench/studies.md). */
 static void warn_of_decay(const struct settings *s, const char *what, const struct metric_result *results,
                           uint64_t steps)
 {
-    static const double usual = 1.0 / 3, strong = 2; /* -log of what one epoch's decay leaves of a weight */
+    static const double usual = 1.0 / 3,
+                        strong = 2; /* one epoch's decay multiplies a weight by exp(-x), for x = usual or strong */
     const struct train_cfg *t = &s->train;
     const double batches =
         (double)steps / fmax(1, (double)t->epochs) * (double)t->batch_size / (double)t->base_batch_size;

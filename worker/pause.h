@@ -11,7 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The parent's special answers. Any other number is the step of the next pause; 0: train to the end. */
+/* The answers with which the parent process stops a paused training. Any other answer is the step at which to pause
+ * next, or 0 to train to the end. */
 #define PAUSE_SAVE UINT64_MAX       /* stop after a checkpoint */
 #define PAUSE_DROP (UINT64_MAX - 1) /* stop without a checkpoint */
 

@@ -83,7 +83,8 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     json_decref(p.ranks);
     const struct train_cfg *t = &r->settings->train;
     bool last = p.step == p.total_steps;
-    /* During train.fresh_steps workers wait longer than they will afterwards. */
+    /* The first train.fresh_steps steps are synchronous, so workers wait longer than they will afterwards. The cause
+     * of waiting is not logged for them, unless the run ends there. */
     bool fresh = t->staleness && p.step <= shape_fresh_steps(t);
     if (r->waits && (last || !fresh)) wait_times_log(r->waits, last);
     r->reported_rows = sum->rows;

@@ -4,7 +4,8 @@
 
 #include "worker/train_run.h"
 
-/* Collective. Reports the steps since the last report. */
+/* Collective. Gathers all workers' rows, losses and times since the last progress report, and has the leader report
+ * them. */
 enum status progress_report(struct train_run *r, struct error *err) MUST_USE;
 /* Keeps the trainer's counts of rows, losses and times for later reports, before it is destroyed. */
 enum status progress_keep(struct train_run *r, struct error *err) MUST_USE;

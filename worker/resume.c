@@ -101,8 +101,8 @@ static bool misreads_state(struct optimizer_cfg a, struct optimizer_cfg b)
     return a.kind == b.kind && a.lr != b.lr && optim_other_meaning(&a, &b);
 }
 
-/* Whether an optimiser of `b` would misread the state that `a` has stored. Of the tables, it compares only those that
- * `a` lists. */
+/* Whether some optimiser of the settings `b` would misread the state that was stored under `a`, so that the weights
+ * would jump. Among the embedding tables, it compares only those that `a` configures by name. */
 static bool moves_weights(const struct settings *a, const struct settings *b)
 {
     for (const struct table_cfg *t = a->tables; t < a->tables + a->n_tables; t++)
@@ -137,7 +137,8 @@ static enum status read_facts(const struct settings *then, const struct settings
     char *idle = NULL;
     size_t n_idle = 0;
     if (out->is_finished) TRY(settings_diff_part(then, now, DIFF_NEEDS_STEPS, &idle, &n_idle, err));
-    /* A pretraining and the first training of data.holdout leave this warning to the main training. */
+    /* A run may have several trainings. Only the main one warns of a change without effect, and not a pretraining or
+     * the first training of data.holdout. */
     if (n_idle && !now->split_by && !now->made_of)
         log_line(LOG_WARN, "train",
                  "the run has finished, so this change has no effect: %s; "
@@ -149,8 +150,9 @@ static enum status read_facts(const struct settings *then, const struct settings
                  "checkpoint was trained with %s",
                  precision_name(now), precision_name(then));
     mem_free(idle);
-    /* The first training of data.holdout is exempt: its config.yaml must say for which settings its figures were
-     * asked. */
+    /* A finished run keeps its stored settings if the new ones would change nothing. The first training of
+     * data.holdout takes the new ones all the same, because its config.yaml must say which settings its test metrics
+     * were requested for. */
     out->keeps_settings = out->is_finished && (state.step > last || n_idle) && !now->split_by;
     return ST_OK;
 }
@@ -163,8 +165,8 @@ static void warn_of_ignored_source(const char *from)
              from);
 }
 
-/* Warns if hot_start.from now leads to another model. Two paths may be one place only because a link has changed
- * since the run began. */
+/* Warns if hot_start.from now leads to another model than the run began from, although it names the same place as
+ * the stored path. That happens if a symbolic link has been changed since the run began. */
 static void warn_of_changed_link(const struct settings *then, const struct settings *now)
 {
     const char *had = then->hot_start.from, *wanted = now->hot_start.from;
@@ -203,9 +205,11 @@ static enum status keep_hot_start(const struct settings *then, struct settings *
     char *diff;
     size_t n;
     TRY(settings_diff_part(then, now, DIFF_HOT_START, &diff, &n, err));
-    /* An absent hot_start.relearn is compared as false, but means something else. */
+    /* The comparison of settings treats an absent hot_start.relearn as false, but the two behave differently, so its
+     * presence is compared too. */
     const bool differs = n || wanted->has_relearn != had->has_relearn;
-    /* Leaving hot_start out of the configuration does not ask for another start, so it gets no warning. */
+    /* A resume ignores a changed hot_start, and warns of that. Merely leaving hot_start out asks for nothing else,
+     * so it gets no warning. */
     if (differs && wanted->given && !now->split_by) warn_of_hot_start(had, wanted, diff, n);
     mem_free(diff);
     return differs ? restore_hot_start(now, config, err) : ST_OK;
@@ -278,7 +282,8 @@ static enum status replace(const struct resume_spec *spec, const char *path, str
     struct ckpt **ckpt = spec->ckpt, *damaged = *ckpt;
     TRY(ckpt_open(path, false, ckpt, err));
     enum status st = saver_check_fallback(damaged, *ckpt, err);
-    /* The job has been built for the steps from the newest change of batch settings on. */
+    /* The job was set up with the batch settings of the damaged checkpoint. So an older checkpoint can replace it
+     * only if it is not from before their last change. */
     if (st == ST_OK && ckpt_meta(*ckpt)->step < spec->session->shape_step) {
         error_set(err, ST_MISMATCH,
                   "checkpoint %s is damaged, and the older %s cannot replace it: "
@@ -363,7 +368,8 @@ static enum status load_servers(const struct resume_spec *spec, struct train_sta
 {
     if (*spec->ckpt) return resume(spec, start, err);
     TRY(spec->hot->plan ? load_hot(spec, start, err) : saver_init(spec->session, spec->client, err));
-    /* The journal of a followed job says which files of its side tables count. */
+    /* A followed job loads its tables of vectors later, from the side table files that its journal names, and not
+     * from those that are on disk now. */
     return session_follows(spec->session) ? ST_OK : vectors_start(spec->session, spec->client, err);
 }
 

@@ -17,11 +17,12 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
 struct resume_facts {
     struct run_shape shape; /* the checkpoint's batch settings */
     bool is_finished;       /* the settings leave the run no step to take */
-    bool keeps_settings;    /* the run is finished, and the settings have a change that no step has used */
+    bool keeps_settings;    /* the run is finished, so it keeps its stored settings in place of the changed ones */
 };
-/* Checks that the settings can resume the checkpoint: ST_MISMATCH, with each difference, if it has another
- * configuration. Its lists of files are left to the data's digest. Warns of each change that has no effect, and
- * gives the printed configuration the checkpoint's hot_start and weights. */
+/* Checks that the checkpoint can be resumed with the settings `now`. ST_MISMATCH lists each difference that forbids
+ * it. The lists of data files are not compared here, but later by the data's digest. It warns of each change that
+ * has no effect. It also copies the checkpoint's hot_start and task weights into `now`, so that config.yaml goes on
+ * saying how the run began. */
 enum status resume_check_settings(struct settings *now, const char *path, struct resume_facts *out,
                                   struct error *err) MUST_USE;
 

@@ -36,7 +36,9 @@ uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt)
     uint64_t n = has_rows ? *(const uint64_t *)rows->data : 0;
     double epochs = auto_epochs_for(s, n);
     if (new_rows_continue(ckpt)) epochs = auto_epochs_continued(s, epochs);
-    if (s->data.one_pass) n = (uint64_t)((double)n / meta->epoch); /* such a checkpoint stores only the rows so far */
+    if (s->data.one_pass)
+        n = (uint64_t)((double)n /
+                       meta->epoch); /* estimates all rows, since the checkpoint has only those read so far */
     uint64_t steps = meta->shapes && n ? shape_history_end(*meta->shapes, n, epochs)
                                        : epochs_steps(epochs, (uint64_t)round((double)meta->step / meta->epoch));
     return steps < limit ? steps : limit;
@@ -247,7 +249,8 @@ enum status resume_changes_take_rates(const struct settings *then, const struct 
     char *changes;
     size_t n;
     TRY(settings_diff_part(then, now, DIFF_RATES, &changes, &n, err));
-    /* The first training of data.holdout has finished while its run still has steps to take. */
+    /* A finished run cannot obey new learning rates, so they are refused. The first training of data.holdout is
+     * exempt: it may be finished while the second one still has steps to take with the new rates. */
     const enum status st = n && is_finished && !now->split_by ? refuse_rates(now, changes, err)
                                                               : record_rates(now, ckpt, n ? changes : NULL, err);
     mem_free(changes);

@@ -12,7 +12,8 @@ uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt);
  * settings, and chooses the best checkpoint again if it is damaged or early stopping has changed. */
 enum status resume_changes_apply(struct train_run *r, struct error *err) MUST_USE;
 
-/* The decision that lists all changes of a run's learning rates. Its checkpoints store the text. */
+/* The name of the decision (in decisions.json) that lists how resumes have changed a run's learning rates. The run's
+ * checkpoints store its text. */
 #define RATE_CHANGES "train.rate_changes"
 
 /* Leader. Records the changes of learning rates that the checkpoint lists, and those from `then` to `now`.

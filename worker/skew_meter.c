@@ -16,15 +16,16 @@
 enum {
     RUN_ROWS = SAMPLE_ROWS,
     PASS_ROWS = 512,
-    /* A sample comes from stretches of at most PLACE_ROWS rows. One worker reads them all, so they
-     * cover only a small share of the data. */
+    /* The sample is drawn from up to MOST_PLACES stretches of the data, each of at most PLACE_ROWS rows. They cover
+     * only a small share of the data, because a single worker reads them all. */
     MOST_PLACES = 128,
     PLACES_APART = 32 * PAGE_ROWS,
     PLACE_ROWS = PAGE_ROWS,
     HALF_LIFE_ROWS = 4 * PASS_ROWS /* sampled rows after which earlier passes count half */
 };
 
-/* An estimate of unknown ids from learnt rows is too high, and useless above this share. */
+/* Without held-out rows, the share of unknown ids that requests will have is estimated from the learnt rows. That
+ * estimate runs too high, so one above this share is dropped. */
 #define MOST_ESTIMATED_SHARE 0.25
 
 struct meter {
@@ -33,10 +34,11 @@ struct meter {
     struct sample *sample;
     size_t n;                    /* the rows in the sample so far */
     double weights[SAMPLE_ROWS]; /* how many rows each sampled row stands for */
-    /* Of the `span` rows in the current stretch of the data, those at i * span / wanted are sampled. */
+    /* The current stretch of the data has `span` rows, of which `wanted` are sampled: those at i * span / wanted.
+     * `seen` counts its rows so far, and `taken` the sampled ones. */
     uint64_t span, wanted, seen, taken;
-    float *logits; /* of the sample */
-    float *labels; /* of one row */
+    float *logits; /* the model's logits for the sampled rows */
+    float *labels; /* scratch for the labels of one row */
     struct arena arena;
 };
 
@@ -208,8 +210,9 @@ static void meter_destroy(struct meter *m)
 
 /* ---- runs and passes ---- */
 
-/* Returns the held-out rows, or NULL. Evaluation rows are preferred, since they usually come later in time, as
- * requests do. With data.one_pass they are opened only after the last checkpoint. */
+/* Returns the held-out rows on which to measure unknown ids and scores, or NULL. data.eval is preferred to
+ * data.valid, since its rows usually come later in time, as requests do. It cannot be used with data.one_pass, where
+ * it is opened only after the last checkpoint. */
 static struct dataset *held_out_rows(const struct session *s)
 {
     if (s->eval && dataset_rows(s->eval) && !s->spec.settings->data.one_pass) return s->eval;

@@ -20,7 +20,7 @@ struct train_run {
     /* The steps of the run and of an epoch. Both are TRAINER_NO_END for a followed log. With data.one_pass, the
      * first is a limit until the end of the data is known, and the second is an estimate. */
     uint64_t total_steps, steps_per_epoch;
-    int64_t step_shift; /* makes step numbers count as if the batch settings had never changed (step_shapes_shift()) */
+    int64_t step_shift;       /* added to a step, counts it as if the batch settings had always been the present ones */
     uint64_t expected_end;    /* the step that reports name as the last; 0 = none */
     uint64_t start_rows;      /* rows that had been trained on at spec->start */
     bool pass_is_over;        /* data.one_pass has come to the end of the data */
@@ -36,7 +36,7 @@ struct train_run {
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
     struct skip_cause skip_cause;  /* why the latest consecutive steps were skipped */
-    struct metric_result *results; /* of the last evaluation: evaluator.h */
+    struct metric_result *results; /* the metrics of the last evaluation (evaluator.h) */
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
     uint64_t factor_step; /* the step at which the leader last measured the regressions' correction factors */

@@ -49,8 +49,8 @@ static bool freezes_old_tasks(const struct train_run *r)
     return rates && rates->ramp_from >= r->total_steps;
 }
 
-/* Whether a task that early stopping watches is trained on labels that are all alike, as after a broken day. That
- * ruins the task. */
+/* Whether early stopping watches a task whose training labels are all equal, as after a day of broken logs, and that
+ * is not frozen. Training on such labels ruins the task. */
 static bool watches_equal_labels(const struct train_run *r)
 {
     const struct settings *s = r->settings;
@@ -60,8 +60,9 @@ static bool watches_equal_labels(const struct train_run *r)
     return false;
 }
 
-/* Gives *s another rule of early stopping, and says so once. A hot start's rule was written for the old rows, and
- * the new ones may lack the labels that it needs. `names` are the watched scores, none of which has a value. */
+/* Makes early stopping in *s watch another task and metric, and logs that once; returns whether it did. It is for a
+ * hot start, whose rule was written for the old rows: the new validation rows may lack the labels that the rule
+ * needs. `names` lists the watched scores, none of which has a value. */
 static bool replace_rule(struct train_run *r, struct settings *s, const char *names)
 {
     if (!s->hot_start.from || s->hot_start.mode == HOT_COLD || watches_equal_labels(r)) return false;
@@ -89,8 +90,9 @@ static bool replace_rule(struct train_run *r, struct settings *s, const char *na
     return true;
 }
 
-/* Gives the value in r->results that early stopping watches, and in *s a copy of the settings with the rule that it
- * follows. Tasks without a value are left out of a mean, and named in the log once. */
+/* Gives the value in r->results that early stopping watches. *s gets a copy of the settings, in which another rule
+ * replaces the configured one if that has no value. A task without a value is left out of a mean over tasks, and is
+ * named in the log once. */
 static enum status watch(struct train_run *r, struct settings *s, double *value, struct error *err)
 {
     char names[512];
@@ -233,7 +235,8 @@ static enum status compete(struct train_run *r, uint64_t step, bool *better, str
         const double stand_in = early_stop_stand_in(&s, has_factors(r), r->results, trains);
         if (isfinite(stand_in)) value = stand_in;
     }
-    /* A value that only frozen tasks decide is no reason to stop the others. */
+    /* If the watched value is exactly unchanged because only frozen tasks decide it, the new model counts as better.
+     * Otherwise early stopping would end the training of the other tasks. */
     const bool is_replaced = s.train.early_stop_task != r->settings->train.early_stop_task ||
                              s.train.early_stop_metric != r->settings->train.early_stop_metric;
     const bool is_frozen = (trains || is_replaced) && value == r->state.best;
@@ -280,8 +283,9 @@ static bool result_is_scored(const struct train_run *r)
            spec->publisher || spec->sequel.run;
 }
 
-/* Loads the run's resulting checkpoint, or only verifies it. One that nothing scores only has to be intact. Servers
- * find that out sooner than the leader would, because each loads only its own rows. */
+/* Loads the checkpoint that is the run's result. If nothing will score it, it only has to be verified, and a single
+ * process just checks its files. With remote servers it is loaded all the same, which verifies it faster, because
+ * each server reads only its own rows. */
 static enum status take_result(const struct train_run *r, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
@@ -340,8 +344,9 @@ static enum status load_earlier_best(const struct train_run *r, uint64_t step, b
     return ST_OK;
 }
 
-/* Validates the earlier best checkpoint again, and lets it compete. Its metrics are not reported, since a step back in
- * metrics.jsonl stands for a restart. */
+/* Evaluates the earlier best checkpoint again under the present early stopping, and keeps it as the best if it beats
+ * the resumed model. Its metrics are not written to metrics.jsonl, because readers take a line with an earlier step
+ * for a restart. */
 static enum status judge_earlier_best(struct train_run *r, uint64_t step, struct error *err)
 {
     struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
@@ -436,6 +441,6 @@ void validation_warn(const struct train_run *r, uint64_t step)
     else
         loss_warn_held_out(s, s->valid, "data.valid", results, step);
     if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
-    if (r->spec->held_out) return; /* the first training of data.holdout has given the other warnings */
+    if (r->spec->held_out) return; /* data.holdout's first training has already given the warnings below */
     hint_at_group(r->settings);
 }

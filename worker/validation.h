@@ -10,8 +10,9 @@
 enum status validation_measure(struct train_run *r, struct dataset *data, const char *kind, uint64_t step,
                                struct error *err);
 
-/* After a step. At a few steps, it reports the metrics on the test rows, or else on data.valid, as a line of the kind
- * "curve" with the "seconds" that this took. It changes nothing that the run decides. */
+/* Records the test curve; call it after each step. At a few steps, it evaluates the model on the test rows, or else
+ * on data.valid, and writes the metrics to metrics.jsonl as a line of the kind "curve", with the "seconds" that this
+ * took. No decision of the run depends on it. */
 enum status validation_trace(struct train_run *r, struct error *err) MUST_USE;
 
 /* Evaluates the model on data.valid. *better says that the value which early stopping
@@ -36,8 +37,9 @@ enum status validation_rejudge(struct train_run *r, uint64_t earlier_best, struc
 enum status validation_calibrate(struct train_run *r, struct calibration **out, struct error *err) MUST_USE;
 /* Gives the session the calibration of the checkpoint that is the run's result. */
 enum status validation_load_calibration(struct train_run *r, struct error *err) MUST_USE;
-/* Measures the calibration of a run without data.eval: r->calibrated gets its effect on data.valid, and r->results
- * the calibrated metrics. Otherwise validation_measure() gives these on data.eval. */
+/* For a run without data.eval, measures on data.valid what the calibration changes. r->calibrated gets the metrics
+ * before and after it, and r->results the calibrated ones. With data.eval, validation_measure() does that on the
+ * test rows instead. */
 enum status validation_compare(struct train_run *r, struct error *err) MUST_USE;
 
 /* Leader, after validation_compare(). Gives the warnings about the metrics on data.valid, unless data.eval has given

@@ -4,10 +4,7 @@
 #include "data/feature/cell_parts.h"
 #include "serve/infer/row_parser.h"
 
-enum {
-    VALUE_STEPS = 50,
-    COMPOSED_BYTE_STEPS = 25
-}; /* the cost of a value, and of a byte of built text, against a request's limit on work */
+enum { VALUE_STEPS = 50, COMPOSED_BYTE_STEPS = 25 }; /* work counted for a value, and for a byte of built text */
 
 static enum status misfit(const struct loaded_column *c, const struct mtps_value *v, struct error *err)
 {

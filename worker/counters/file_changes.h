@@ -1,14 +1,15 @@
-/* Classifies the files of data.train against those that the last run of `mtps retrain` had, and decides how they are
- * read. These are pure functions: counted_files.h gathers the facts, and applies the decision.
+/* Compares the files of data.train with those that the last run of `mtps retrain` had, and decides how the counters
+ * read them. These are pure functions: counted_files.h gathers the facts, and applies the decision.
  *
  * The decision keeps these invariants:
  *
- *   1. A file stays unread only if no old file has changed, and no task has a use for it.
- *   2. Files stay unread only if all new rows come after the summed-up ones, since lists and gaps depend on the order.
- *   3. Counting starts from zero only if the files still hold every period and every outcome column that was counted.
- *      So deleting a file or a label's column never lowers a count.
- *   4. A list that has lost a file stays incomplete.
- *   5. A repair need not keep a file's name. */
+ *   1. An old file stays unread only if no old file has changed, and no task needs its rows.
+ *   2. Old files stay unread only if all new rows come after those already summed up in the counters' states, because
+ *      histories and times since the last event depend on the order of the rows.
+ *   3. Counting starts from zero only if the files still hold every span of time and every label column that was
+ *      counted. So deleting a file or a label's column never lowers a count.
+ *   4. Once a counted file is lost, the list of counted files stays marked as incomplete.
+ *   5. A repaired file is recognised even under another name. */
 #ifndef MTPS_WORKER_COUNTERS_FILE_CHANGES_H
 #define MTPS_WORKER_COUNTERS_FILE_CHANGES_H
 

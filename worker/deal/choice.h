@@ -1,15 +1,15 @@
-/* Decides when lanes move between workers, and where to. The decision is a function of the
- * samples that it is given; it reads no clock.
+/* Decides when lanes move between workers, and where to. The decision is a function of the timing samples that it is
+ * given; it reads no clock.
  *
  * Lanes move when all of this holds for some window of the newest samples:
- *  - Another table would have shortened the steps by a twentieth, beyond the samples' noise. A
- *    short window needs a larger gain, so a clear case takes three samples.
+ *  - Another assignment of lanes would have shortened the steps by a twentieth, beyond the samples' noise. A short
+ *    window needs a larger gain, so a clear case takes three samples.
  *  - The time that was lost in the window is more than a move costs.
  *  - The rest of the run repays the move.
- * Each move doubles the length of samples, and a long calm halves it. So a host whose speed
- * keeps changing causes ever fewer moves.
+ * Each move doubles the length of samples, and a long time without a move halves it. So a host whose speed keeps
+ * changing causes ever fewer moves.
  *
- * Every worker keeps a lane, by which its speed stays known. */
+ * Every worker keeps at least one lane, so that its speed can still be measured. */
 #ifndef MTPS_WORKER_DEAL_CHOICE_H
 #define MTPS_WORKER_DEAL_CHOICE_H
 

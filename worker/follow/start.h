@@ -46,7 +46,8 @@ enum start_state {
     /* Another run's journal is replayed, but its first records are gone. So the stage must start from a checkpoint
      * of that run. */
     START_REPLAY,
-    /* The journal's next record erases ids, so the checkpoint must be rewritten without them. */
+    /* An erasure of ids comes next in the journal, after all of the checkpoint's passes. The checkpoint must be
+     * rewritten without those ids. */
     START_ERASE,
 
     /* Outcomes that end the job. */
@@ -88,11 +89,7 @@ struct start {
     bool precedes_erasure; /* the stage stops at the journal's next erasure of ids */
     size_t lanes;
     size_t first, end; /* the range of the journal's events that the stage goes through */
-    enum {
-        THEN_FOLLOW,
-        THEN_NEXT_STAGE,
-        THEN_FINISH
-    } then; /* what the job does after repeating the journal's passes */
+    enum { THEN_FOLLOW, THEN_NEXT_STAGE, THEN_FINISH } then; /* what comes after the journal's passes */
 };
 
 struct start start_decide(const struct start_facts *f);

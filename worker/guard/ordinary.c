@@ -9,7 +9,8 @@
 
 /* After so many missing periods, the model is out of date. */
 enum { LONG_GAP = 2 };
-/* If a feature's share of known ids falls below this fraction of its usual share, the ids may be spelt in a new way. */
+/* If the raw files cannot show how a feature's ids are spelt, its unknown ids count as new users or items only if
+ * its share of known ids is at least this fraction of the usual one. Ids that a fault has respelt leave less. */
 static const double LEAST_KNOWN = 0.1;
 /* A feature's ids count as completely replaced if its share of known ids falls below this fraction of the usual
  * share. It is above 0 because newly hashed ids hit some known ones by chance. */

@@ -59,7 +59,7 @@ struct reading {
     size_t feature;               /* RULE_KNOWN, RULE_PAIRS: the feature's index */
     double known_rows;            /* RULE_KNOWN: the rows of the pass that have a known id */
     enum replacement replacement; /* RULE_KNOWN: what has become of the feature's usual ids */
-    bool has_effect;              /* RULE_KNOWN: the model's scores are worse too, which counts as proof */
+    bool has_effect;              /* RULE_KNOWN: the model's scores are worse too, so less evidence is needed */
     uint32_t gap;                 /* periods that are missing before the pass, during which any measurement may drift */
     bool is_explained;            /* an ordinary change of the log explains it, so it breaks no rule */
 };

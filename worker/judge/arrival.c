@@ -5,11 +5,11 @@
 
 #include "common/base/order.h"
 
-/* A share of arrived labels between these bounds counts as a delay. A smaller shortfall is within the change from
- * day to day, and a larger one is a change of the label's unit. */
+/* Labels count as delayed only if the share that has arrived is between these bounds. A share above MOST_SHARE is
+ * within the usual change from day to day. One below LEAST_SHARE is taken for a change of the label's unit. */
 static const double MOST_SHARE = 0.9, LEAST_SHARE = 0.05;
-/* The limit on an earlier test's mean label at its time, over that of the same rows now. Rows that have lost more
- * labels since are broken, and show nothing. */
+/* An earlier test is ignored if its mean label at the time was at least so many times that of the same rows now.
+ * Rows that have lost so many labels since are broken, and say nothing about delays. */
 static const double MOST_RATIO = 1.5;
 
 /* Sorts the values between 0 and `most` to the front, and returns their number. */
@@ -22,8 +22,9 @@ static size_t sort_known(double *v, size_t n, double most)
     return n_known;
 }
 
-/* The factor by which the test's weights make up for missing labels. A class weight does not, because it boosts the
- * complete days of the log as much. */
+/* Returns the factor by which the test's row weights already make up for labels that have not arrived: how much more
+ * they favour positives than those of the older log do. A constant class weight gives 1, because it favours the
+ * positives of complete days just as much. */
 static double compensation(struct label_arrival *a)
 {
     const size_t n = a->boosts ? sort_known(a->boosts, a->n_parts, INFINITY) : 0;
@@ -32,8 +33,8 @@ static double compensation(struct label_arrival *a)
 }
 
 /* Estimates the share of the test's labels that has arrived. A day whose labels were logged twice looks like one
- * whose late labels have filled in. So each median is rounded away from that, and one earlier test with one stretch
- * of the log proves nothing. */
+ * whose late labels have come in, and would suggest a delay. So each median of an even count takes the value that
+ * suggests less delay, and one earlier test with one stretch of the log is too little evidence. */
 double arrival_share(struct label_arrival *a)
 {
     const size_t n_parts = sort_known(a->parts, a->n_parts, INFINITY);

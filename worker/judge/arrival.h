@@ -1,8 +1,9 @@
-/* How complete the labels of the newest rows are. Likes and purchases may arrive days after their view, and a test
- * that lacks them favours whichever model predicts too few.
+/* Estimates how complete the labels of a retraining's test rows are, which are the log's newest. Likes and purchases
+ * may arrive days after their view, and a test that lacks them favours whichever model predicts too few.
  *
- * The test alone cannot tell missing labels from a real drop, nor from a model that has learnt doubled ones. So two
- * things must agree: earlier tests have gained labels since, and tonight's has fewer than the log. */
+ * The test alone cannot tell missing labels from a real drop, nor from a model that predicts too many because it has
+ * learnt duplicated labels. So two signs must agree: the rows of earlier tests have gained labels since, and the
+ * current test has fewer labels than the older log. */
 #ifndef MTPS_WORKER_JUDGE_ARRIVAL_H
 #define MTPS_WORKER_JUDGE_ARRIVAL_H
 
@@ -15,11 +16,13 @@ struct label_arrival {
     double tonight; /* the test's mean label */
     double *parts;  /* [n_parts] the mean label of each stretch of the log, each as large as the test */
     size_t n_parts;
-    /* For each earlier test: its mean label then, over that of the same rows now. */
+    /* [n_earlier] For each earlier retraining's test rows: their mean label at that time, divided by their mean
+     * label now. Below 1, labels have arrived since. */
     double *earlier;
     size_t n_earlier;
-    /* The mean row_weight of the labels, over that of the rows whose label is 0. `boost` is the test's. `boosts` is
-     * NULL, or has one for each of the n_parts stretches of the log. */
+    /* The mean row_weight of the positive labels, divided by that of the rows whose label is 0. It shows weights
+     * that make up for missing labels. `boost` is that of the test rows. `boosts` is NULL, or has one for each of
+     * the n_parts stretches of the log. */
     double boost, *boosts;
 };
 

@@ -13,8 +13,8 @@ static const double MOST_BIAS = 1.5; /* the largest tolerated ratio of scores to
 static const double MOST_HARM = 10;
 /* A floor that is added to every recall, so that a model that finds nothing can still be compared. */
 static const double RECALL_FLOOR = 1e-4;
-/* Scores are kept this far from 0, and probabilities from 1. They are floats, which come no nearer to 1, and little
- * nearer to 0. */
+/* Before a score is converted to a logit, a probability is kept LEAST_SHARE from 0 and 1, and a positive amount
+ * LEAST_AMOUNT from 0. Scores are floats, which cannot come nearer to 1, and little nearer to 0. */
 static const double LEAST_SHARE = 1e-7, LEAST_AMOUNT = 1e-30;
 
 /* ---- losses ---- */
@@ -144,7 +144,8 @@ void task_evidence_add_level(struct task_evidence *e, const struct model_task *t
     e->variance += fmax(error * error, weight * weight * least);
 }
 
-/* Returns one row's term of task_evidence.movement, for a binary task. */
+/* Returns how far one row's score of a binary task has moved between the two models, as the log loss that this
+ * change would add if it were pure noise. It is the row's term of task_evidence.movement. */
 static double movement(const struct scored_row *r)
 {
     const double after = (double)r->after, before = (double)r->before;

@@ -15,8 +15,8 @@ enum { EVIDENCE_LEAST_ROWS = 20 }; /* rows or users that any verdict needs */
 /* One labelled row, for one task. */
 struct scored_row {
     float target, weight; /* as common/math/target.h defines them */
-    /* Logits: of the model that stands for the served one, of the new one while it was learning or
-     * else NaN, and of the new one. */
+    /* The row's logits: `before` by the served model, or the one that stands for it; `late` by the new model during
+     * training, just before it learnt the row, or NaN; and `after` by the finished new model. */
     float before, late, after;
 };
 
@@ -26,28 +26,30 @@ struct task_evidence {
     struct loss_pair learnt;   /* the losses of the new model and of the served one */
     struct loss_pair skill;    /* the losses of the model on rows that it had not learnt, and of a constant */
     struct loss_pair worth;    /* the losses of the new model and of a constant */
-    double agreement;          /* correlation of the new model's scores and the targets, in standard deviations */
+    double agreement;          /* the correlation of the new model's scores with the targets, as a z-score */
     /* The sums of the targets and of the served and the new model's predictions, and the variance of after - labels.
      * They are 0 if they were not measured. */
     double labels, before, after, variance;
-    double movement; /* the loss that the new model would add if its changes of the scores were pure noise */
-    bool is_recall;  /* the loss pairs come from loss_pair_add_recalls() */
+    double movement; /* how far the scores have moved: the loss that this would add if it were pure noise */
+    bool is_recall;  /* a retrieval task: the loss pairs hold recalls (loss_pair_add_recalls()) */
 };
 
 /* ---- losses ---- */
 
-/* The output that predicts this score, which is a share if the task has a duration. A score that the
- * loss cannot predict, such as a probability of 0, counts as one just inside its range. */
+/* Converts a predicted score back to the model's raw output (logit). For a task with a duration, the score is a
+ * share of that duration. A score outside the range of the task's loss, such as a probability of 0, is first moved
+ * just inside it. */
 double task_logit(const struct model_task *task, double score);
 /* What training minimises, without the row's weight. */
 double task_loss(const struct model_task *task, double logit, const struct scored_row *r);
 /* The logit of the mean of n targets. */
 double task_constant_logit(const struct model_task *task, double mean, double n);
-/* Returns the cap on how much one row's loss may count as worse than under the earlier model. The losses of real
- * labels have no natural unit, so the mean of these `losses` of n rows under the earlier model is taken as one. */
+/* Returns the most by which one row's loss may count as worse than under the earlier model. For a loss in nats it is
+ * a constant. Other losses have no natural unit, so it is a multiple of the earlier model's mean loss, `losses` / n. */
 double task_most_harm(const struct model_task *task, double losses, double n);
-/* Adds a row's losses under two logits to the pair. It counts as worse by at most `most`. Otherwise the few rows on
- * which a diverged model is wrong by far would pass for noise. */
+/* Adds one row's losses under two models' logits to the pair. The own loss counts as worse than the other by at most
+ * `most`. Without that cap, the few huge losses of a diverged model would inflate the variance so much that the
+ * difference would pass for noise. */
 void loss_pair_add(struct loss_pair *p, const struct model_task *task, const struct scored_row *r, double own_logit,
                    double other_logit, double most);
 /* Adds the recalls that two rankers have for one user. A higher recall is better, unlike a loss, so the two are
@@ -59,7 +61,8 @@ double loss_pair_other(const struct loss_pair *p, bool is_recall);
 /* The standard deviation of own - other. */
 double loss_pair_deviation(const struct loss_pair *p);
 
-/* Adds a row to e->labels, before, after and variance. */
+/* Adds a row to the sums that show whether the mean prediction matches the mean label: e->labels, before, after and
+ * variance. */
 void task_evidence_add_level(struct task_evidence *e, const struct model_task *task, const struct scored_row *r);
 /* Computes the evidence on the new model from a small sample of scored rows. The sums of labels and predictions are
  * measured only for a binary task. */
@@ -70,8 +73,8 @@ void task_evidence_of(const struct model_task *task, const struct scored_row *ro
 
 /* By how many standard deviations a difference must exceed 0. */
 enum certainty {
-    CERTAIN_FOR_PROOF = 2, /* where the model has to prove itself */
-    CERTAIN_DAILY = 3,     /* five tasks that are tested daily fail by chance twice a year */
+    CERTAIN_FOR_PROOF = 2, /* for a model that must prove to be as good as the served one */
+    CERTAIN_DAILY = 3,     /* for a daily test: with five tasks, chance fails it twice a year */
     CERTAIN_ALWAYS = 4     /* for a test that is repeated all day */
 };
 

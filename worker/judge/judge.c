@@ -14,13 +14,13 @@ enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
 
 /* Indexes of the sums that one sweep over the rows keeps in a judge_tally. */
 enum { NOT_ZERO };
-enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* sums over the sampled rows */
+enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* unweighted sums over the sampled rows */
 enum {
     ALL_ROWS = NOT_FINITE + 1,
     WEIGHT,
     WEIGHTED_TARGETS,
     LOSSES
-}; /* sums over the rows that the sample stands for */
+}; /* sums in which each sampled row counts for all the rows that it stands for */
 enum { PAIR_SUMS = 6 };
 enum {
     LEARNT,
@@ -122,8 +122,9 @@ static void take_means(struct judging *j, const struct judge_tally *t)
 
 /* ---- the losses ---- */
 
-/* Adds a row that stands for n rows to the sums of a loss_pair, which begin at index `first` of the tally. The sum
- * `squares` includes the noise of the sampling, and `noise` is that of the whole test's labels. */
+/* Adds a sampled row, which stands for n rows, to the sums of a loss_pair at index `first` of the tally. `squares`
+ * is scaled by n * n, so that it includes the error of the sampling. `noise` is scaled by n, and so is the label
+ * noise of the whole test. */
 static void add_pair(const struct judging *j, const struct scored_row *r, double n, double other, size_t first,
                      struct judge_tally *t)
 {
@@ -176,7 +177,9 @@ static void take_losses(struct task_evidence *e, const struct judge_tally *t)
     e->variance = total(t, LEVEL_VARIANCE);
 }
 
-/* Sets j->signal. Without a signal, 2 AUC - 1 has the variance 1 / (3 n p (1 - p)), and a correlation has 1 / n. */
+/* Sets j->signal: how well each model orders the labels of a binary task, as an estimate of 2 AUC - 1. It rescales
+ * the correlation of logits and labels, whose variance under chance is 1 / n. That of 2 AUC - 1 is 1 / (3 n p (1 -
+ * p)), where p is the positive rate. */
 static void take_signal(struct judging *j, const struct judge_tally *t)
 {
     const double n = j->evidence.worth.rows, targets = total(t, TARGET_SQUARES);
@@ -189,7 +192,8 @@ static void take_signal(struct judging *j, const struct judge_tally *t)
 
 /* ---- visits ---- */
 
-/* Converts a row's scores to logits. A new task has no served model, so its own scores tell which rows are outliers. */
+/* Converts a row's label and the two models' scores to a target and logits. Outliers are found by the served model's
+ * loss. A new task has no served model, so the candidate's score takes its place. */
 static struct scored_row score_row(const struct judging *j, const struct judged_row *row)
 {
     const enum loss_kind loss = j->task->loss;
@@ -211,7 +215,7 @@ void judge_add(const struct judging *j, const struct judged_row *row, struct jud
     const struct scored_row r = score_row(j, row);
     double loss = task_loss(j->task, (double)r.before, &r);
     if (!isfinite(loss) && j->has_served) return;
-    if (!isfinite(loss)) loss = 0; /* the row stays, and counts against the new task */
+    if (!isfinite(loss)) loss = 0; /* a new task's non-finite score is no outlier, and so counts against it */
     const double n = (double)row->stands_for;
     const double weighted = n * (double)r.weight * loss;
     if (j->visit == FINDING_ODD_ROWS) {

@@ -50,8 +50,8 @@ struct judging {
     bool has_served;                 /* if false, the task is new, and is only compared with a constant (`worth`) */
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
     double arrived;
-    struct task_evidence evidence; /* the result */
-    struct label_signal signal;    /* also a result */
+    struct task_evidence evidence; /* the result: both models' losses */
+    struct label_signal signal;    /* the result: how well each model orders the labels */
     /* What the earlier sweeps over the rows have found. */
     size_t visit;
     double odd_loss, constant, most_harm, mean_logit, mean_target;
@@ -78,8 +78,8 @@ enum judge_verdict { JUDGE_TOO_FEW, JUDGE_OK, JUDGE_WORSE };
  * guard.tolerance. */
 enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served, double tolerance);
 
-/* Whether the new model ranks the rows' labels correctly, but the labels are fewer or smaller than it predicts, and
- * the served model predicts less. That is how labels look that are still arriving. */
+/* Whether the labels look as if some had not arrived yet. The new model then ranks the rows correctly, but predicts
+ * more than the labels show, while the served model predicts less and so has an unfair advantage. */
 bool judge_labels_seem_incomplete(const struct task_evidence *e);
 
 #endif

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The sizes of a sample: it has one to two times SAMPLE_ROWS ordinary rows, and SAMPLE_LABELS labels of each kind,
- * if the test has them. */
+/* The sizes of the sample on which two models are compared. It has one to two times SAMPLE_ROWS ordinary rows. For
+ * each task it also has SAMPLE_LABELS labels of 0 and as many other labels, as far as the test has them. */
 enum { SAMPLE_ROWS = 500000, SAMPLE_LABELS = 50000 };
 enum { SAMPLE_MOST_TASKS = 64 };
 

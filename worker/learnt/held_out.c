@@ -19,7 +19,7 @@
 #include "worker/state/part_functions.h"
 
 struct finding {
-    const char *name; /* of the rows */
+    const char *name; /* what messages call these held-out rows */
     bool is_checked, is_told;
     struct learnt_overlap overlap;
     char note[256];
@@ -57,7 +57,8 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
         memcpy(into->positives.v, a->data, a->rows * sizeof *into->positives.v);
     }
     if (ckpt_meta(ckpt)->step) return ST_OK;
-    /* The run's own rows count as learnt only from its first step on. */
+    /* A checkpoint of step 0 has not learnt its own run's rows yet, so only those of earlier runs stay in the
+     * record. */
     if (into->n_samples > into->n_earlier_samples && !into->passes)
         learnt_sample_close(&into->samples[--into->n_samples]);
     into->n_files = into->n_earlier;
@@ -78,8 +79,9 @@ static enum status begin(struct session *s, struct ckpt *from, struct error *err
     return from ? read_record(from, s->learnt, err) : ST_OK;
 }
 
-/* Collective. Gives each learnt file its old split into training and validation rows. A training without earlier
- * runs has had these very files. */
+/* Collective. Makes each file that an earlier run has learnt keep its split into training and validation rows, so
+ * that no learnt row becomes a validation row. A training without earlier runs needs nothing, since its record has
+ * these very files. */
 static enum status keep_split(struct session *s, struct error *err)
 {
     const struct learnt none = {0};
@@ -131,7 +133,8 @@ static enum status check(struct session *s, struct dataset *d, struct finding *f
     if (!d || f->is_checked) return ST_OK;
     f->is_checked = true;
     if (leads(s)) record = *s->learnt;
-    /* A training never learns the validation rows that it splits off itself. */
+    /* Validation rows that are split off the training files are checked only against earlier runs. This run's own
+     * record lists those files, but it never learns these rows. */
     bool is_split_off = d == s->valid && !s->spec.settings->data.valid.source.files.n;
     if (is_training(s) && is_split_off) record = learnt_earlier(s->learnt);
     TRY(overlap_find(&record, d, true, &f->overlap, err));
@@ -217,7 +220,8 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
     if (st == ST_OK && leads(s) && loads_weights(s->spec.settings)) st = read_record(hot, record, err);
     st = team_agree(s->team, st, err);
     if (st == ST_OK) st = overlap_find(record, s->eval, false, &overlap, err);
-    /* In a growing log, the rows just before the test rows were yesterday's newest training rows. */
+    /* Validation rows that data.valid.where selects are checked too. In a growing log they lie just before the test
+     * rows, and so may have been the newest training rows of yesterday's run. */
     bool has_period = s->valid && s->spec.settings->data.valid.where.text;
     if (st == ST_OK && has_period && !is_spoilt(&overlap)) st = overlap_find(record, s->valid, false, &overlap, err);
     learnt_destroy(record);
@@ -296,7 +300,7 @@ enum status held_out_learn_pass(struct session *s, const struct pass_record *pas
 struct start {
     struct learnt_plan plan;
     bool has_sample;
-    bool is_undecided; /* so far, train.max_steps was 0 */
+    bool is_undecided; /* no step has run (train.max_steps was 0), so the rows are yet to be chosen */
 };
 
 static void tell_start(void *record, void *start)
@@ -358,8 +362,9 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     return held_out_check(s, err);
 }
 
-/* Leader. Adapts the earlier run's record of learnt rows to a hot start. A followed job keeps its passes through any
- * change, because its guard must know them. */
+/* Leader. Turns the earlier run's record of learnt rows into that of the hot start, dropping what no longer holds. A
+ * followed job that only changes its configuration keeps the record of its passes, because its guard needs that to
+ * recognise repeated rows. */
 static enum status hand_on(struct session *s, struct ckpt *from, struct error *err)
 {
     struct learnt *l = s->learnt;
@@ -405,8 +410,8 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     if (positives->n) state_arrays_copy(out, &hashes, 1);
     double times[2];
     const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
-    /* Until its first learnt pass, a followed job stores the time range of the rows that its hot start had learnt.
-     * An erasure needs that range. */
+    /* Stores the range of times of the learnt rows, which an erasure of ids needs. A followed job that has not
+     * learnt a pass yet stores the range that its hot start's source had learnt. */
     const struct learnt *learnt = state->session->learnt;
     const bool awaits_pass =
         session_follows(state->session) &&

@@ -21,8 +21,8 @@ enum status held_out_check_model(struct session *s, const char *path, const char
 /* Counts the learnt rows of data.train for held_out_add_json(), after held_out_check_model(). They are usual, so it
  * does not warn. */
 enum status held_out_count_train(struct session *s, struct error *err) MUST_USE;
-/* Whether a hot start from the leader's checkpoint would know some of the test rows, or of those
- * of data.valid.where. */
+/* Whether the checkpoint `hot`, which only the leader needs, has learnt some of the test rows, or of the validation
+ * rows that data.valid.where selects. A hot start from it could then not be measured fairly. */
 enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out, struct error *err) MUST_USE;
 
 /* ---- at the leader ---- */

@@ -17,11 +17,11 @@
 #include "worker/hot/plan/hot_names.h"
 
 enum {
-    MANY_LABELS = 25,     /* chance does not explain the lack of so many labels */
-    MANY_POSITIVES = 100, /* a quiet day of a rare task does not explain the lack of so many */
-    FAR_FEWER = 20,       /* the factor by which a class has shrunk if it counts as gone */
+    MANY_LABELS = 25,     /* if so many expected labels are missing, that is no chance */
+    MANY_POSITIVES = 100, /* so many missing positives are more than a rare task's quiet day */
+    FAR_FEWER = 20,       /* a class counts as gone if it has shrunk by this factor */
     FEW_NEW = 100,        /* if under one row in so many is new, the new rows cannot keep the old tasks from drifting */
-    LONG_STRETCH = 10     /* a stretch of rows is long if it has more than 1 / LONG_STRETCH of the labels */
+    LONG_STRETCH = 10     /* the first rows are judged only if they have over 1 in so many of the labels */
 };
 
 /* The checkpoint's rate of labelled rows and its mean label; NULL if it lacks the task. */
@@ -64,16 +64,18 @@ static void add_labels(const struct tally *t, const struct tally_entry *e, size_
     to->n_positive += (double)e->sums[SLOT_POSITIVE * width + 1 + task];
 }
 
-/* Returns by how many positives the first rows fall short of the rate of all rows, beyond a few stray ones; 0 unless
- * they are a long stretch. */
+/* Returns how many positives the first rows lack, compared with the positive rate of all rows. Each positive that
+ * they do have counts FAR_FEWER times, so the result is above 0 only if they have hardly any. It is 0 if the first
+ * rows are only a small share of all. */
 static double lack_of(struct labels first, struct labels all)
 {
     if (LONG_STRETCH * first.n <= all.n) return 0;
     return all.n_positive * first.n / all.n - FAR_FEWER * first.n_positive;
 }
 
-/* Returns the number of labels in a first stretch of time that lacks its positives, or 0. The order of files says
- * nothing, so without times that stretch is the rows that the checkpoint has learnt. */
+/* Detects a label that was not logged at first, and reads as 0 there. Returns the number of labels in an initial
+ * stretch of time with hardly any positives, or 0 if there is none. Without times, the order of files proves
+ * nothing, so the stretch is the rows that the checkpoint has learnt. */
 static double count_early_zeros(const struct tally *t, size_t task, bool has_clock)
 {
     struct labels all = {0}, first = {0}, worst = {0};
@@ -87,7 +89,8 @@ static double count_early_zeros(const struct tally *t, size_t task, bool has_clo
     return lack_of(worst, all) >= MANY_LABELS ? worst.n : 0;
 }
 
-/* Refuses a task whose first n labels lack their positives, unless n is 0. */
+/* Fails with ST_DATA if n is not 0: the task's n oldest labels then have hardly any positive, as if the label had
+ * not been logged yet. `present: true` turns the check off. */
 static enum status check_early_zeros(const struct task_cfg *cfg, double n, struct error *err)
 {
     if (n == 0 || (cfg->present.text && !strcmp(cfg->present.text, "true"))) return ST_OK;
@@ -108,9 +111,10 @@ static bool lacks_negatives(const double *past, struct labels now)
     return now.n * (1 - past[1]) - FAR_FEWER * (now.n - now.n_positive) >= MANY_LABELS;
 }
 
-/* Collective. Sets *why if the new rows cannot teach an old task. They count as a whole, since a file may hold one
- * class. A day without labels is normal for a loaded task, unless the hot start also adds a task. So is a day
- * without positives if hot_start.relearn is set, as in a retraining, whose test judges the day. */
+/* Collective. Sets *why if training on the new rows would ruin an old task, because they lack its labels or one of
+ * its classes. The rows are judged all together, since a single file may hold one class. Having no labels is
+ * tolerated, unless the hot start adds a task or loads only embeddings. Having no positives is tolerated if
+ * hot_start.relearn is set and no task is added, as in `mtps retrain`, whose own test catches a harmed model. */
 static enum status why_untaught(const struct session *s, const struct learner_facts *f, size_t task, const char **why,
                                 struct error *err)
 {
@@ -122,7 +126,7 @@ static enum status why_untaught(const struct session *s, const struct learner_fa
     if (now.n == 0 && needs_labels && past[0] * (double)f->n_new >= MANY_LABELS) *why = "no label";
     if (now.n == 0 || !loss_is_binary(s->spec.settings->tasks[task].loss)) return ST_OK;
 
-    double mean_positive = 1; /* a soft label counts for both classes, as in the checkpoint's mean */
+    double mean_positive = 1; /* a label between 0 and 1 counts partly as positive, partly as negative */
     if (lacks_negatives(past, now)) TRY(soft_labels_mean(s->train, task, &mean_positive, err));
     now.n_positive *= mean_positive;
     if (lacks_negatives(past, now))
@@ -158,8 +162,8 @@ static bool user_decides(const struct settings *s)
            h->lr_scale.n || h->n_perturb;
 }
 
-/* Refuses a new network on loaded embeddings. It would learn to trust those that have memorised these rows, frozen
- * or not. */
+/* Refuses to train a fresh dense network on loaded embeddings that have already learnt these rows. The embeddings
+ * have memorised the labels, so the network would learn to rely on them too much, even if they are frozen. */
 static enum status check_network_is_loaded(const struct session *s, uint64_t n_rows, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -223,8 +227,9 @@ enum status learners_choose(const struct session *s, const struct learner_facts 
     return ST_OK;
 }
 
-/* Refuses a changed model that would mostly repeat learnt rows. New weights need those, and loaded ones overfit on
- * them. Only a test could tell which matters more. */
+/* Refuses a hot start of a changed model if most of its training rows were learnt before. The new weights need those
+ * rows, but the loaded weights would overfit on them. Only a test could tell which matters more, so the user must
+ * choose. */
 enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -266,18 +271,18 @@ static enum status count_pass_labels(const struct session *s, struct pass_labels
     return st;
 }
 
-/* Returns the number of labels before the first positive one in a followed job's first pass, if there are
- * suspiciously many, or else 0. That pass waits for a positive label, so it includes all older files with only
- * zeros. Its rows have lost their times, so their order is used instead. Rows that are sorted by their label have
- * only positives after the zeros. */
+/* Detects a label that was not logged at first, in a followed job's first pass. Returns the number of labels before
+ * the first positive one if that is suspiciously large, and else 0. The first pass waits for a positive label, so it
+ * includes all older files with only zeros. Its rows no longer have times, so their order is used. Rows that are
+ * merely sorted by label are not suspect: after their zeros come mostly positives. */
 static double count_leading_zeros(struct pass_labels l)
 {
     const bool is_sorted = 2 * l.all.n_positive > l.all.n - l.first.n;
     return !is_sorted && 3 * l.first.n >= l.all.n && lack_of(l.first, l.all) >= MANY_LABELS ? l.first.n : 0;
 }
 
-/* Refuses a first pass without negative labels of the task. A job without an end cannot freeze a task for the sake
- * of one pass. */
+/* Refuses a followed job's hot start whose first pass has hardly any negative label of the task, which would ruin
+ * it. An ordinary run would freeze the task instead, but a job without an end would then never train it again. */
 static enum status refuse_first_pass(const struct task_cfg *task, struct error *err)
 {
     error_set(err, ST_DATA, "hot start: the first pass has next to no negative label of task %s, so it would ruin it",

@@ -17,7 +17,7 @@ struct learner_facts {
     uint64_t n_rows;
     uint64_t n_new;     /* rows that the old tasks have not learnt */
     bool is_same_model; /* the model is loaded whole, and has at most gained tasks and features */
-    bool is_reordered;  /* learnt rows are among the new ones, and cannot be told from them */
+    bool is_reordered;  /* the data has learnt rows in another order, so they cannot be told from new ones */
 };
 
 /* The tasks (learnt_task_bit()) that the session's hot start adds to a trained model. */

@@ -1,5 +1,6 @@
-/* Chooses the rows that a hot start learns (new_rows.h). The record of learnt rows keeps what was to be skipped and
- * the periods of earlier runs, so a resume needs no earlier checkpoint. */
+/* Chooses the rows that a hot start learns (new_rows.h). Checkpoints record which periods (days or files) the
+ * earlier runs had learnt, and whether this run skips them. So a resume can choose the same rows without the
+ * checkpoint that the hot start began from. */
 #include "worker/learnt/new_rows.h"
 
 #include <inttypes.h>
@@ -95,10 +96,10 @@ static enum status forget_periods(struct session *s, struct error *err)
     return slots_set_tasks(&l->before, s->spec.settings, err);
 }
 
-/* Whether the recorded periods of learnt rows outlast this change of the model. A run of incremental training keeps
- * them, since its result may be the model that it has loaded. For that it must compute their checksums anew. With
- * data.one_pass it does so only if it may skip rows. A run without steps would leave that to its resume, which does
- * not know of the change. */
+/* Whether the record of learnt periods (days or files) is kept across this change of the model. Incremental training
+ * keeps it through any change, because a retraining may end up with the model that it loaded. Keeping it means
+ * computing the periods' checksums anew, and with data.one_pass that is done only if rows may be skipped. A run
+ * without steps drops the record: it would leave that work to its resume, which does not know of the change. */
 static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
     if (change == CHANGE_NONE) return true;
@@ -121,8 +122,9 @@ static bool ends_in_first_epoch(struct ckpt *ckpt)
     return has_epochs;
 }
 
-/* Gives frozen_tasks() for the session's run, which starts from the checkpoint. A configuration that cannot be read is
- * reported by the plan of the hot start. */
+/* Returns the tasks that are frozen during the first n_rows rows of the session's run (frozen_tasks()), with renamed
+ * tasks taken into account. If the checkpoint's configuration cannot be parsed, renames are ignored here, and the
+ * hot start's plan reports the error. */
 static uint64_t frozen_in_run(const struct session *s, struct ckpt *from, uint64_t n_rows)
 {
     const struct settings *now = s->spec.settings;
@@ -176,17 +178,17 @@ struct choice {
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
     enum model_change change;
     bool lacks_learnt_files;
-    bool replaces_sums;    /* the change of the model may have made the checksums of learnt rows stale */
-    bool has_lost_feature; /* a feature that the checksums of learnt rows cover is gone */
-    struct learnt *files;  /* the checkpoint's own record of learnt files, for `tasks_of_files` */
+    bool replaces_sums;    /* the model has so changed that the learnt rows' checksums must be recomputed */
+    bool has_lost_feature; /* the learnt rows' checksums include a feature that the model no longer has */
+    struct learnt *files;  /* the files that the checkpoint's run has learnt, to recover missing checksums */
     struct buffer message;
     uint64_t *listed;
     bool may_mask, starts_over;
     bool was_cut_short;          /* the earlier run took steps, but did not finish an epoch */
-    bool needs_old_rows;         /* an added feature needs the learnt rows too; it outlasts starts_over */
+    bool needs_old_rows;         /* an added feature must train on the learnt rows too; kept after starts_over is set */
     struct min_hashes positives; /* the checkpoint's min-hashes of its positive rows */
     struct tally tally;
-    struct learnt_verdict verdict, partial; /* which rows are new: for all tasks, and for a chosen set of them */
+    struct learnt_verdict verdict, partial; /* which rows can be skipped: by all tasks; by the tasks last asked about */
 };
 
 static enum status share_record(struct choice *c, struct error *err)
@@ -226,7 +228,8 @@ static enum status judge(const struct choice *c, uint64_t tasks, struct learnt_v
     return team_agree(s->team, st, err);
 }
 
-/* Compares the training rows with the recorded periods of learnt rows. A task with the weight 0 learns nothing. */
+/* Computes the checksums of the training rows by period (day or file), and compares them with those that the
+ * checkpoint has recorded as learnt. Tasks with the weight 0 are ignored, since they learn nothing. */
 static enum status compare_listed(struct choice *c, struct tally spec, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -255,8 +258,9 @@ static bool renames_more_than_tasks(const struct hot_start_cfg *h)
     return false;
 }
 
-/* Finds whether a change of the model makes the checksums of learnt rows stale. If so, they cover the new features
- * from now on. The boundaries of chunks of rows (slots.h) depend on hashes of the former features, and are dropped. */
+/* Finds whether a change of the model's features makes the stored checksums of learnt rows useless. If so, the
+ * checksums cover the new features from now on. The stored chunk boundaries (slots.h) are then dropped too, because
+ * they were chosen by hashes of the old features. */
 static void review_features(struct choice *c)
 {
     const struct schema *s = c->session->schema;
@@ -303,8 +307,9 @@ static enum status recover_sums(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
     TRY(list_files(c, c->files, err));
-    /* A rolling export leaves none of the earlier run's files, so only a complete sample of the learnt rows
-     * recognises them. With data.one_pass that sample is partial. */
+    /* If the log's files are rewritten every day, none of the earlier run's files is left. Its rows can then be
+     * recognised only by its stored sample of row hashes, and only if that covers all rows, which it does not with
+     * data.one_pass. */
     const struct learnt none = {0};
     if (!c->listed && !s->spec.settings->data.one_pass)
         TRY(overlap_list_by_samples(c->files->needs_stamps ? &none : c->files, s->train, &c->listed, err));
@@ -318,8 +323,9 @@ static enum status recover_sums(struct choice *c, struct error *err)
 
 /* ---- telling ---- */
 
-/* Collective. Looks for training rows among the stored samples of learnt rows. These also recognise rows that the
- * periods' checksums do not, but can only give a warning. */
+/* Collective. Looks for training rows in the checkpoint's samples of the rows that it has learnt. The samples also
+ * find learnt rows that the checksums of whole periods miss. They cannot name every such row, so the result is only
+ * a warning, and nothing is skipped. */
 static enum status look_for_repeats(const struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -327,7 +333,8 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
     struct learnt_overlap o;
     TRY(overlap_find(&earlier, s->train, false, &o, err));
     if (team_self(s->team) || !s->learnt) return ST_OK;
-    /* The samples of a run that ended within its first epoch also have rows that it never learnt. */
+    /* If the earlier run stopped within its first epoch, its sample includes rows that it never trained on, so a
+     * match proves nothing. */
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
     if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
@@ -354,8 +361,9 @@ static uint64_t count_unchecked(const struct choice *c)
     return c->verdict.n_unlisted;
 }
 
-/* Leader. Counts the rows that are learnt again by the periods' checksums. After a change of the model these may
- * know more than the samples of learnt rows, which depend on the features too. */
+/* Leader. After a change of the model, counts the rows that are learnt a second time, using the checksums of the
+ * learnt periods. These may find more than the samples of learnt rows do, because the samples' hashes depend on the
+ * features, which may have changed. */
 static enum status add_repeats_of_change(const struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -461,8 +469,9 @@ static size_t count_features_of_log(const struct schema *s)
     return n;
 }
 
-/* Logs the limits that the record of learnt rows has reached. It cannot tell whether they have changed the choice of
- * rows. A sound job may meet them every day, so only a run that learns nothing warns. */
+/* Logs that the record of learnt rows has reached one of its size limits, such as on features or files. Rows may
+ * then have been skipped or repeated wrongly, but that cannot be known. A sound job may reach a limit every day, so
+ * it is a warning only if the run learns nothing. */
 static void log_limits_of_record(const struct choice *c)
 {
     const struct learnt_slots *record = &c->before;
@@ -495,8 +504,9 @@ static bool has_old_labels(const struct choice *c)
     return false;
 }
 
-/* Whether the checksums of learnt rows can recognise rows. If all features come from side tables, the checksums of
- * rows without times and without old tasks' labels only count those rows. */
+/* Whether the checksums of learnt rows depend on the rows' contents at all. They cover the log's own features, the
+ * times and the old tasks' labels. Without any of these, as when all features come from side tables, they only count
+ * rows, and new rows could pass for learnt ones. */
 static bool can_recognise_rows(const struct choice *c)
 {
     return c->listed || c->before.features[0] || seen_clock(&c->session->spec.settings->data) || has_old_labels(c);
@@ -507,14 +517,16 @@ static enum status find_repeats(struct choice *c, struct error *err)
     TRY(judge(c, ~c->plan->new_tasks, &c->partial, err));
     const bool sums_agree = c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
     c->session->repeats_rows = sums_agree && can_recognise_rows(c);
-    /* Learnt labels may be masked task by task, unless only the added tasks have anything new to learn. The hot
-     * start's plan then decides whether the old tasks train. */
+    /* A task may have its learnt labels masked, so that it does not learn them again along with another task's new
+     * ones. That is not done if only the added tasks have anything new: the hot start's plan then decides whether
+     * the old tasks train at all. */
     c->may_mask = !c->session->spec.settings->data.one_pass && (!sums_agree || c->partial.has_news);
     return ST_OK;
 }
 
-/* Whether some training rows are new. If the data has only a part of the learnt rows, it may cut through the
- * recorded time slots at its ends. The rows of those slots do not count as new if all rows are trained then. */
+/* Whether some training rows are new. If the data is a subset of the learnt rows, its first and last span of time
+ * may be incomplete, so their checksums differ (n_cut). Those rows do not count as new, unless hot_start.relearn is
+ * set. */
 static bool has_new_rows(const struct settings *s, const struct learnt_verdict *v)
 {
     return v->n_skipped + (s->hot_start.has_relearn ? 0 : v->n_cut) < v->n_rows;
@@ -541,9 +553,10 @@ static enum status decide(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* Records the tasks that stay frozen. Whether a freeze outlasts the first epoch is known only once the rows are
- * chosen. This changes what is recorded, and not what is skipped. A task that the rows cannot teach must never catch
- * up on them. */
+/* Notes which tasks stay frozen for the whole run, so that the rows are not recorded as learnt by them. That is
+ * known only once the rows are chosen, because a freeze may end within the first epoch. It does not change which
+ * rows are skipped. A task that these rows would harm is recorded as having learnt them, so that no later run trains
+ * it on them. */
 static enum status record_frozen(struct choice *c, struct error *err)
 {
     const struct session *s = c->session;
@@ -567,8 +580,8 @@ static uint64_t tasks_tied_to(const struct settings *s, size_t task)
     return learnt_task_bit(task);
 }
 
-/* Warns if the tasks beyond the first MOST_MASKED_TASKS learn periods again. They all skip the same rows, so if
- * there are several, one may repeat rows for the sake of another. */
+/* Only the first MOST_MASKED_TASKS tasks can each mask the labels that they have learnt. This warns if the remaining
+ * tasks learn some periods again, which happens when another task has new labels in them. */
 static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -583,8 +596,9 @@ static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* Masks the labels that a task has learnt. It would overfit if it learnt a period again for the sake of another task
- * (tests/bench/studies.md). Tasks that skip the same rows share a mask. */
+/* Masks, for each task, its labels in the periods (days or files) that it has already learnt. Such a period is
+ * trained again if another task has new labels in it, and this task would overfit on it (tests/bench/studies.md).
+ * Tasks that skip the same rows share a mask. */
 static enum status mask_learnt_labels(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -631,9 +645,9 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
-/* Decides whether a changed model that keeps its weights skips the learnt rows, as an unchanged one does. It does
- * only if it gets both new and learnt rows, or if it gains features together with a task. Otherwise it is trained on
- * all rows, like any changed model. */
+/* Decides whether a model that has changed but keeps its loaded weights skips the learnt rows, as an unchanged one
+ * does. It does if the data has new rows besides the learnt ones, or if the model gains features together with a
+ * task, unless an added feature needs the old rows. Otherwise it is trained on all rows. */
 static enum status review_change(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
@@ -651,8 +665,9 @@ static enum status review_change(struct choice *c, struct error *err)
     return team_agree(s->team, s->learnt ? forget_periods(s, err) : ST_OK, err);
 }
 
-/* Collective. Finds whether rows without times are those of the checkpoint in another order, and records this run's
- * rows for the next such check. */
+/* Collective. In a log without times, finds whether the training rows are mostly the checkpoint's learnt rows in
+ * another order, which checksums do not recognise. It compares min-hashes of the positive rows, and stores this
+ * run's for the next such check. */
 static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *out, struct error *err)
 {
     const struct session *s = c->session;
@@ -664,12 +679,14 @@ static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *ou
     if (!c->was_cut_short) TRY(min_hashes_repeat(s->train, &today, &c->positives, out, err));
     if (!*out) return ST_OK;
     TRY(judge(c, 0, &c->partial, err));
-    *out = 10 * (c->partial.n_rows - c->partial.n_skipped) > 9 * n_trained; /* skipped rows are known by checksum */
+    *out = 10 * (c->partial.n_rows - c->partial.n_skipped) >
+           9 * n_trained; /* only if the checksums have recognised under a tenth of the rows */
     return ST_OK;
 }
 
-/* Collective. Chooses the tasks that learn, once the rows are selected. The samples of learnt rows also recognise a
- * part of a period or a file, which its checksum does not. */
+/* Collective. Once the rows are selected, chooses which tasks learn and which are frozen. To count the rows that are
+ * new to the old tasks, it also uses the samples of learnt rows. These recognise a part of a learnt period or file,
+ * which a checksum of the whole does not. */
 static enum status choose_learners(struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -685,7 +702,8 @@ static enum status choose_learners(struct choice *c, bool may_skip, struct error
                               c->partial.n_rows - c->partial.n_skipped,
                               .is_same_model = may_skip && !(c->plan->new_tasks & ~added),
                               is_reordered};
-    if (may_skip && !f.n_new && !s->repeats_rows) f.n_new = n_rows; /* the checksums only count rows */
+    if (may_skip && !f.n_new && !s->repeats_rows)
+        f.n_new = n_rows; /* the checksums could not tell rows apart, so all count as new */
     if (added && f.n_new && !c->was_cut_short && !c->partial.n_skipped) {
         const struct learnt earlier = learnt_earlier(s->learnt);
         struct learnt_overlap o;
@@ -695,7 +713,8 @@ static enum status choose_learners(struct choice *c, bool may_skip, struct error
     return team_agree(s->team, learners_choose(s, &f, &s->freeze, err), err);
 }
 
-/* Whether the loaded weights are frozen for the whole run, so that the rows are new to all weights that learn. */
+/* Whether the loaded weights stay frozen for the whole run. If so, rows that were learnt before do no harm, because
+ * they are new to all weights that train. */
 static bool freezes_loaded(const struct choice *c)
 {
     const struct settings *s = c->session->spec.settings;
@@ -719,8 +738,8 @@ static enum status tell_choice(const struct choice *c, bool may_skip, struct err
     return team_agree(s->team, st, err);
 }
 
-/* Collective. Tells whether the rows are worth comparing with the record of learnt rows. With data.one_pass that
- * reads the files a second time, so it is done only if there may be rows to skip or old tasks to protect. */
+/* Collective. Tells whether to compare the training rows with the record of learnt rows. With data.one_pass that
+ * costs an extra reading of the files, so it is done only if it may find rows to skip, or old tasks to freeze. */
 static enum status is_worth_reading(const struct choice *c, bool may_skip, bool *out, struct error *err)
 {
     const struct session *s = c->session;
@@ -784,8 +803,8 @@ enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan 
     return st;
 }
 
-/* Whether the checkpoint's run continues a model. If its record of learnt rows cannot be read, the start of the run
- * reports that. */
+/* Whether the checkpoint's run gave an unchanged model only new rows. An unreadable record of learnt rows gives
+ * false here, and is reported when the run starts. */
 bool new_rows_continue(struct ckpt *ckpt)
 {
     struct learnt *l;

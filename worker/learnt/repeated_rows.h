@@ -8,13 +8,13 @@
 struct repeated_rows {
     uint64_t n_learnt, n_rows;
     bool is_all;
-    bool is_for_change;   /* an unchanged model would have skipped the repeated rows */
+    bool is_for_change;   /* the rows are learnt again only because the model has changed */
     bool is_unknown;      /* the change of the model has made rewritten files unrecognisable */
-    uint64_t n_unchecked; /* skipped rows in which the model's change may hide corrected labels */
+    uint64_t n_unchecked; /* skipped rows whose labels could not be checked for changes, as the model has changed */
 };
 
-/* Warns if the repeated rows are most of the rows, or are repeated because the model has changed. It also warns of
- * the unchecked rows. */
+/* Warns if rows that were learnt before are most of the training rows, or are learnt again only because the model
+ * has changed. It also warns of skipped rows whose labels may have been corrected unnoticed (n_unchecked). */
 void repeated_rows_warn(const struct settings *s, struct repeated_rows repeats);
 
 #endif

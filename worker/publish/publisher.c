@@ -31,7 +31,7 @@ struct publication {
     struct version_contents contents;
     enum version_rows rows;
     uint64_t *server_counts; /* [n_servers, n_tables] how many rows each server has listed */
-    uint64_t *counts;        /* [n_tables] of the rows that the leader writes */
+    uint64_t *counts;        /* [n_tables] how many embedding rows the leader itself writes */
     uint64_t n_rows;
     char slice_folder[PATH_MAX]; /* a temporary folder for the rows that servers write; empty if there is none */
     struct row_queue queue;
@@ -49,10 +49,10 @@ struct publisher {
     uint64_t requested;    /* the highest version number requested so far */
     uint64_t failed;       /* the last version that could not be written */
     _Atomic uint64_t newest;
-    uint64_t compared_rows; /* embedding rows that publisher_compare() has already written for the next version */
+    uint64_t compared_rows; /* how many embedding rows of the next version publisher_compare() has written */
     bool slices_fail;       /* the servers could not write their own rows of the last version */
     struct publication current;
-    enum status status; /* of the last version */
+    enum status status; /* the outcome of writing the last version */
     struct error err;
 };
 
@@ -280,8 +280,9 @@ static enum status copy_dense(struct publication *v, const struct publish_reques
     return arena_status(&v->arena, "parameters to publish", err);
 }
 
-/* Has the servers list the version's embedding rows. Those that cannot tell what has changed, as after loading a
- * checkpoint or moving buckets, list all keys and compare their rows with the published ones. */
+/* Has the servers list the embedding rows that the version needs, usually those changed since the last one. After
+ * loading a checkpoint or moving buckets, the servers do not know what has changed. They then list all keys, and
+ * drop those whose rows equal the published ones. */
 static enum status choose_rows(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct publication *v = &p->current;
@@ -400,9 +401,9 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
     return ST_OK;
 }
 
-/* Returns a number that identifies the erasures of ids from the model, or 0 without any. Only a followed job numbers
- * its erasures. In any other run, an id may have been erased again since the served version, so the new version does
- * not build on that one's files. */
+/* Returns a number that identifies which erasures of ids the model has had, or 0 without any. Versions share files
+ * only if this number is equal. Only a followed job numbers its erasures. Any other run gets ERASURES_UNNAMED and
+ * shares nothing, because an id may have been erased again since the served version. */
 static uint64_t name_erasures(const struct publish_request *r)
 {
     const struct carried *carried = r->session->spec.carried;
@@ -412,8 +413,8 @@ static uint64_t name_erasures(const struct publish_request *r)
     return hash_bytes(r->job, strlen(r->job), hash_pair(r->erasure, n_ids)) >> 1 | 1;
 }
 
-/* Gives the run's id as an export of this step has it. Each start of the job has its own id, and an earlier start
- * may have written the step's checkpoint. */
+/* Gives the run id for the version's model card: the same that an export of this step's checkpoint would have. Each
+ * start of the job has its own id, so if an earlier start has written that checkpoint, the id is read from there. */
 static void name_run(const struct publish_request *r, char out[SERVED_JOB])
 {
     char path[PATH_MAX];

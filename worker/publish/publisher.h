@@ -26,8 +26,8 @@ enum status publisher_open(const char *place, const char *run_dir, const char *m
 /* Waits for the version that is being written, and frees the publisher. NULL is fine. */
 void publisher_close(struct publisher *p);
 
-/* From now on a version is written only once the mirror has the journal with its record, and no later start of the
- * job has taken the mirror over. The mirror is borrowed, and may be NULL. */
+/* Makes every later version wait until the mirror has the journal's record of that version. It is not written if a
+ * later start of the job has taken the mirror over. The mirror is borrowed, and may be NULL. */
 struct mirror;
 void publisher_await_mirror(struct publisher *p, struct mirror *mirror);
 
@@ -45,7 +45,7 @@ const struct served_version *publisher_served(struct publisher *p);
 
 /* The model to publish. Everything is borrowed only during the call. */
 struct publish_request {
-    struct session *session; /* its histories note what has been published */
+    struct session *session; /* not const, because its users' histories track what has been published */
     struct client *client;
     /* The version's number; 0: the next. One that is not above the folder's newest is skipped. */
     uint64_t version;
@@ -71,8 +71,8 @@ enum status publisher_lead(const struct session *session, packing_work *work, vo
 /* Begins to publish the model as a version. Call it while the servers have no step to do (trainer_settle). It fails
  * only if a server is lost. Any other failure is a notice, which lasts until a version is written. */
 enum status publisher_publish(struct publisher *p, const struct publish_request *r, struct error *err) MUST_USE;
-/* Writes the model as publisher_publish() does, but only to score rows with it and with the served version. It
- * returns when that is done. The next version reuses the embedding rows that it has written. */
+/* Writes the model to a temporary version, scores the rows of `c` with it and with the served version, and returns
+ * when that is done. Nothing is published. The next real version reuses the embedding rows that were written for it. */
 enum status publisher_compare(struct publisher *p, const struct publish_request *r, const struct served_comparison *c,
                               struct error *err) MUST_USE;
 /* For an idle job: frees the in-memory copies of a version that has been written, and finishes merging published

@@ -70,8 +70,9 @@ static bool lacks_served(const struct metric_result *m)
     return m->retrieval.users && isnan(m->retrieval.served[0].recall);
 }
 
-/* Whether users may take the same items again often enough to measure that. The workers know the share of such
- * repeats only if their recommendations leave out all of a user's items. */
+/* Whether users may return to the same items often enough for the recall on such repeats to be worth measuring. The
+ * evaluation has counted the repeats only if its lists leave out all of a user's seen items. Otherwise their share
+ * is unknown, and the answer is yes. */
 static bool may_repeat(const struct settings *s, const struct metric_result *results)
 {
     const struct metric_retrieval *r = &results[s->n_ranking_tasks].retrieval;

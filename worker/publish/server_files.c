@@ -33,7 +33,7 @@ static void get_part(struct wire_reader *r, struct chain_part *part)
 struct files_request {
     enum action action;
     const char *folder;
-    struct row_chain chain; /* the published files to compare rows with; only for SUBTRACT */
+    struct row_chain chain; /* the published files, for a request to drop the rows that equal theirs */
 };
 
 static void put_request(const void *request, struct buffer *b)

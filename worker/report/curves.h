@@ -17,7 +17,8 @@ enum status curves_read(const char *run_dir, json_t **out, struct error *err) MU
  * resumed: they remain valid as long as the configuration is the same. */
 enum status curves_read_valid(const char *run_dir, json_t **out, struct error *err) MUST_USE;
 
-/* Gives the lines of the kind "curve" (validation_trace()), and the evaluation, in the order of steps. */
+/* Gives the test curve from metrics.jsonl, in the order of steps: the metrics that validation_trace() has measured
+ * during training (lines of the kind "curve"), and the final evaluation. */
 enum status curves_read_traced(const char *run_dir, json_t **out, struct error *err) MUST_USE;
 
 /* Gives the lines of the kind "pass" (pass_report.h) in their order. Those that a restart or a

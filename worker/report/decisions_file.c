@@ -171,8 +171,8 @@ static void add_rows(struct text_table *t, const struct decision *d, const char 
     }
 }
 
-/* The order of the decisions: what changes the model or its rows comes first, then the training, and last what
- * changes no result. */
+/* The groups in which a run's decisions are listed: first those that change the model or its rows, then those on
+ * training, and last those that change no result, such as on checkpoints and logs. */
 enum { OF_MODEL_OR_ROWS, OF_TRAINING, OF_OPERATION, N_GROUPS };
 
 static int group_of(const char *name)

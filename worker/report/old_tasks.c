@@ -86,9 +86,10 @@ static json_t *main_entry(const char *task, const json_t *before, json_t *after)
     return NULL;
 }
 
-/* Lists an entry for each task's main metric, with its ranking metrics and its mean score under "further". Scripts
- * take entry k for that of the old task k, and compare its values. A pcoc would hide a worse ranking from them, so
- * the xauc of such a task is an entry of its own, at the end. */
+/* Builds the list "old_tasks", with one entry for each task's main metric before and after the hot start; its other
+ * metrics go under "further". Scripts assume that entry k is that of the old task k, and compare only its values. If
+ * the main metric is pcoc, they would miss a worse ranking, so that task's xauc gets an extra entry at the end of
+ * the list. */
 static json_t *list_entries(json_t *before, const json_t *after)
 {
     json_t *entries = json_array(), *last = json_array(), *then;

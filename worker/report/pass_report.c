@@ -21,7 +21,7 @@ struct pass_report {
     struct prometheus *prometheus;
     const struct settings *settings;
     uint64_t version; /* the last version that was reported */
-    bool is_news;     /* no earlier start of the job has reported the current pass */
+    bool is_news;     /* the current pass is reported for the first time, also across restarts */
     struct buffer text;
     uint64_t n_lost; /* passes in a row in which the feed has lost to what is popular lately */
 };
@@ -244,8 +244,9 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p, enu
     if (!b->failed) log_line(level, "metrics", "%s", b->text);
 }
 
-/* Warns if the feed keeps losing to the items that are popular lately. A young model loses for some passes, and so
- * may any model by chance. With a named score, the pass's recall is not that of the feed. */
+/* Warns once the model's recall has been below that of the recently popular items in PATIENCE passes in a row. Fewer
+ * prove little: a young model loses for some passes, and any model may by chance. There is no warning with a named
+ * score, because the served lists then differ from those measured here. */
 static void warn_of_losing(struct pass_report *r, const struct pass_summary *p)
 {
     enum { PATIENCE = 12 };
@@ -269,7 +270,8 @@ void pass_report_resume(struct pass_report *r, uint64_t pass, double time, const
     struct prometheus *p = r->prometheus;
     set_withheld(r, review);
     count_in_a_row(r, PROM_HELD_IN_A_ROW, !review->fit);
-    /* The Prometheus metrics that an earlier start of the job has left tell which passes it reported, so they stay. */
+    /* If an earlier start of the job has left Prometheus metrics, they are kept. Their pass number tells which
+     * passes were already reported, so that none counts twice. */
     if (prometheus_get(p, PROM_PASS) > 0) return;
     prometheus_set(p, PROM_PASS, "", (double)pass);
     prometheus_set(p, PROM_PASS_TIME, "", time);

@@ -16,7 +16,7 @@ struct pass_summary {
     const char *file;   /* the pass's first file */
     uint64_t backlog;   /* complete files that wait */
     double time, lag_s; /* when the pass ended, and how old its newest file was by then */
-    bool replayed;      /* a replayed pass has no lag */
+    bool replayed;      /* the pass is repeated from the journal, so lag_s does not apply */
     bool accepted;      /* the pass had been set aside */
     struct event_tallies events;
     json_t *calibrated; /* the pass's scores before and after calibration, or NULL */
@@ -31,7 +31,8 @@ enum status pass_report_open(struct report *report, struct prometheus *prometheu
                              struct pass_report **out, struct error *err) MUST_USE;
 void pass_report_close(struct pass_report *r);
 
-/* Tells a new report where the job was, in case metrics.prom does not know. */
+/* Gives a newly opened report the job's last pass, with its time and the guard's review. The pass and its time are
+ * used only if an earlier start of the job has left no Prometheus metrics. */
 void pass_report_resume(struct pass_report *r, uint64_t pass, double time, const struct review *review);
 void pass_report_add(struct pass_report *r, const struct pass_summary *p);
 /* Reports a version that was published between passes, as after a rollback. It does nothing

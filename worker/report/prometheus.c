@@ -58,9 +58,9 @@ static const struct {
 struct prometheus {
     const struct settings *settings;
     const struct publisher *publisher;
-    char run_dir[PATH_MAX];               /* an absolute path */
-    json_t *values;                       /* {family: {label: value}} */
-    uint64_t counted[N_NOTICE_KINDS];     /* the notices of this process that the values include */
+    char run_dir[PATH_MAX];           /* an absolute path */
+    json_t *values;                   /* the value of every series, as {metric family: {label: value}} */
+    uint64_t counted[N_NOTICE_KINDS]; /* for each kind, how many of this process's notices are in `values` already */
     double earlier_since[N_NOTICE_KINDS]; /* when each kind of wait began, if the last process ended during it */
     bool changed, warned;
     double written_s;
@@ -105,8 +105,9 @@ void prometheus_clear_tasks(struct prometheus *p)
     p->changed = true;
 }
 
-/* Updates the series of notices. These are counted from the start of this process, but their series go on from
- * earlier ones. So only what is new is added, and the time of a kind stays until it occurs again. */
+/* Updates the Prometheus series of notices. notice_count() counts from the start of this process, while the series
+ * continue those of earlier processes. So only the notices since the last update are added, and a kind keeps its
+ * stored time until it occurs again. */
 static void take_notices(struct prometheus *p)
 {
     for (enum notice_kind kind = 0; kind < N_NOTICE_KINDS; kind++) {
@@ -116,8 +117,8 @@ static void take_notices(struct prometheus *p)
         double last = count.total ? count.last : value_of(p, PROM_NOTICE_TIME, name);
         prometheus_set(p, PROM_NOTICES, name, value_of(p, PROM_NOTICES, name) + news);
         prometheus_set(p, PROM_NOTICE_TIME, name, last);
-        /* A job that cron restarts keeps the start time of a wait, if this is its first wait of that
-         * kind. */
+        /* If the last process ended while waiting, and this is the first wait of the same kind, it counts as the
+         * same wait. Otherwise a job that cron restarts would never seem to wait long. */
         bool goes_on = count.since > 0 && count.total == 1 && p->earlier_since[kind] > 0;
         prometheus_set(p, PROM_WAITING_SINCE, name, goes_on ? p->earlier_since[kind] : count.since);
         p->counted[kind] = count.total;
@@ -224,7 +225,8 @@ enum status prometheus_open(const struct settings *s, const struct publisher *pu
     }
     *p = (struct prometheus){.settings = s, .publisher = publisher, .values = values, .changed = true};
     if (!realpath(s->run_dir, p->run_dir)) snprintf(p->run_dir, sizeof p->run_dir, "%s", s->run_dir);
-    /* A new run has these series from its start, and the counters of passes begin with each process. */
+    /* The general series are created with 0 if the run has none yet. The counts of passes and rows are reset to 0
+     * with each process. */
     for (enum prometheus_family family = 0; family < PROM_AUC; family++) prometheus_add(p, family, 0);
     for (enum prometheus_family family = PROM_LEARNT; family <= PROM_ROWS; family++) prometheus_set(p, family, "", 0);
     for (enum notice_kind kind = 0; kind < N_NOTICE_KINDS; kind++)

@@ -6,7 +6,8 @@
 static const char SHARE[] = "repeats";
 
 struct contest_names {
-    const char *feed, *rival, *error; /* names of metrics, each to be followed by K */
+    const char *feed, *rival,
+        *error; /* the metric names, up to K, of the model's recall, the baseline's and the error */
     const char *title, *rival_title;
 };
 

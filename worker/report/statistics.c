@@ -10,7 +10,8 @@ struct order {
     const char *name;
 };
 
-/* Sets the standard error of a metric. k is 0 for a metric without one. */
+/* Adds the standard error of a metric to the JSON, as METRIC_error or METRIC@k_error. k is 0 for a metric that has
+ * no cutoff K. */
 static void set_error(struct order o, const char *metric, size_t k, double value, double error)
 {
     char at[TOP_NAME_BYTES] = "", key[256];

@@ -46,10 +46,9 @@ struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers, siz
     }
     for (size_t i = 0; i < n_servers; i++)
         if (servers[i].busy_s > servers[busiest].busy_s) busiest = i;
-    /* Divides the waiting time among its causes. The slowest worker is to blame for the time that the
-     * others wait longer than it does. Its own wait goes to the busiest server, up to that server's
-     * busy time, and the rest to the network. The largest part wins, if it exceeds MIN_SHARE of the
-     * time. */
+    /* Divides the waiting time among its causes. Whatever the others wait longer than the slowest worker is blamed
+     * on that worker. Its own wait is blamed on the busiest server, up to that server's busy time, and the rest on
+     * the network. The cause with the most time is reported, if that exceeds MIN_SHARE of all time. */
     due[WAIT_NOTHING] = MIN_SHARE * all;
     due[WAIT_READING] = workers[slowest].read;
     due[WAIT_WORKER] = waited - workers[slowest].wait;
@@ -59,7 +58,8 @@ struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers, siz
     for (enum wait_cause c = WAIT_NOTHING; c < WAIT_CAUSES; c++)
         if (due[c] > due[most]) most = c;
     if (most == WAIT_NOTHING) return (struct wait_diagnosis){most, all > 0 ? waited / all : 0, 0};
-    /* In a short period, the slowest worker may have measured more time than the others. */
+    /* Over a short interval, the slowest worker may have measured more time than the others. Taking the larger total
+     * keeps the share at most 1. */
     all = fmax(all, working(&workers[slowest]) + workers[slowest].wait);
     return (struct wait_diagnosis){most, due[most] / all, most == WAIT_SERVER ? busiest : slowest};
 }
@@ -191,7 +191,7 @@ static size_t finer_lanes(const struct wait_times *w)
 
 static void advise_on_worker(const struct wait_times *w, char *out, size_t size)
 {
-    enum { FEW = 4 }; /* so few lanes for each worker cannot be divided by the workers' speeds */
+    enum { FEW = 4 }; /* with fewer lanes for each worker, they cannot be shared out by speed */
     size_t lanes = w->settings->train.lanes, n = w->crew->n_workers;
     bool has_one = lane_table_count(w->lane_table, lanes, w->diagnosis.index) <= 1;
     if (lanes < FEW * n && finer_lanes(w) > lanes)
@@ -301,7 +301,8 @@ void wait_times_log(struct wait_times *w, bool last)
     w->before = cause;
     if (!due) return;
     wait_times_line(w, line);
-    /* Whoever starts several ranks on one host tries them out, and does not do it for speed. */
+    /* If all ranks are on one host, the user is probably trying them out and not after speed. The advice is then
+     * logged only as a detail, unless reading the data is the cause. */
     bool needs_action = cause == WAIT_READING || (cause != WAIT_NOTHING && !on_one_host(w->crew->net));
     log_line(needs_action ? LOG_INFO : LOG_DETAIL, "job", "%s", line);
     w->logged = cause;

@@ -95,7 +95,8 @@ static enum status rewrite_histories(struct erasure e, const struct settings *s,
     for (size_t i = 0; st == ST_OK && i < h.n; i++) {
         size_t n = h.v[i].groups.n;
         st = histories_remove(&h.v[i], &erased, err);
-        /* The erased groups of a counter with times are counted where the counters' states are erased. */
+        /* Only the erased histories of counters without times are counted here. Those with times are counted when
+         * the counters' states are erased, and would count twice. */
         if (counter_is_untimed(h.v[i].cfg)) *n_groups += n - h.v[i].groups.n;
     }
     histories_pack(&h, out);

@@ -38,8 +38,9 @@ static bool select_alike(const struct source_cfg *a, const struct source_cfg *b)
     return x && y ? !strcmp(x, y) : x == y;
 }
 
-/* Prepares to find the rows that the earlier run has read too, in a log without times. A user's second row with an
- * item then looks like the first, so rows are only taken for repeated if the two runs share a file. */
+/* For a log without times, prepares to find the rows that the earlier run has read too. Without times, a user's new
+ * row with an item looks just like an old one. So rows are taken for repeats only if the two runs have a file in
+ * common. */
 static enum status prepare_untimed(struct session *s, struct inheritance *h, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -61,8 +62,9 @@ static enum status prepare_untimed(struct session *s, struct inheritance *h, str
     return histories_merge(&h->histories, histories, HISTORIES_OWN_TURNS, err);
 }
 
-/* Finds the rows that the earlier run has read too, by the checkpoint's record of learnt rows. The session's own
- * record lacks the rows that only the catalogue has, as in mode cold. */
+/* Finds the rows that the earlier run has read too. It reads the record of learnt rows from the checkpoint, because
+ * the session's own copy may have dropped it: with hot_start.mode cold the weights forget those rows, but the
+ * inherited catalogue has still counted them. */
 enum status inheritance_find_repeats(struct session *s, struct inheritance *h, struct error *err)
 {
     struct learnt *record;
@@ -120,14 +122,15 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     taken->n_lacking = taken->new_column ? taken->n_items : 0;
     TRY(catalogue_merge(s->catalogue, earlier, how, err));
     if (session_follows(s)) return ST_OK;
-    /* An item that returns to the catalogue may bring rows that the earlier run has counted. */
+    /* Items that the earlier run had dropped from its catalogue are put back into this copy of it. Such an item may
+     * return in the new run, with rows that were counted already. */
     TRY(catalogue_relist(earlier, true, err));
     TRY(prepare_untimed(s, h, err));
     return earlier_rows_open(&h->rows, err);
 }
 
-/* Decides for each history which of the earlier run's histories it continues. Seen items depend only on their own
- * definition. */
+/* Decides for each user history (a list counter) whether it continues one of the earlier run's histories, or starts
+ * empty. The list of seen items is skipped here: it continues whenever its own definition is unchanged. */
 static enum status continue_lists(struct session *s, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -185,8 +188,8 @@ static enum status list_earlier_items(const struct session *s, const struct cata
     return ST_OK;
 }
 
-/* Gives the earlier run's items their values in the new columns. These come from the catalogue `read`, which begins
- * with those items. */
+/* Fills the catalogue columns that the earlier run lacked, for the items inherited from it. The values come from
+ * `read`, a catalogue collected from the new rows, whose first items are the inherited ones in the same order. */
 static enum status copy_new_cells(struct session *s, const struct catalogue *earlier, const struct catalogue *read,
                                   struct error *err)
 {

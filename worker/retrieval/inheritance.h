@@ -5,7 +5,8 @@
 #include "data/prepared/items/earlier_rows.h"
 #include "worker/session/session.h"
 
-/* What is kept of the earlier run while the session collects its rows. A zeroed struct is that of a cold start. */
+/* What a hot start keeps of the earlier run's catalogue and histories while it collects its own from the new rows. A
+ * zeroed struct stands for a run from scratch. */
 struct inheritance {
     struct earlier_rows rows;   /* the earlier run's rows; their catalogue is owned here, and NULL if not inherited */
     struct settings *settings;  /* the earlier run's settings */
@@ -17,11 +18,13 @@ struct inheritance {
 enum status inheritance_take(struct session *s, struct inheritance *out, struct error *err) MUST_USE;
 void inheritance_close(struct inheritance *h);
 
-/* Collective, before the catalogue collects rows without times. Finds in the checkpoint's record of learnt rows
- * which of them the earlier run has read too. */
+/* Collective. In a log without times, finds the training rows that the earlier run has read too, so that the
+ * catalogue does not count them twice. It uses the checkpoint's record of learnt rows. Call it before the catalogue
+ * collects the rows. */
 enum status inheritance_find_repeats(struct session *s, struct inheritance *h, struct error *err) MUST_USE;
 
-/* Returns the earlier run's rows for struct collection, or NULL if no catalogue is inherited. */
+/* Returns what the collecting of the catalogue (struct collection) must know of the earlier run's rows, or NULL if
+ * no catalogue is inherited. */
 static inline struct earlier_rows *inheritance_rows(struct inheritance *h)
 {
     return h->rows.catalogue ? &h->rows : NULL;

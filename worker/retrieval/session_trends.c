@@ -6,8 +6,9 @@
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/retrieval/popularity.h"
 
-/* Whether the session's items get trends in popularity. Unshuffled rows need none, since training then ends on the
- * newest. A run whose catalogue keeps no latest rows resumes without them, as it began. */
+/* Whether training corrects for the items' trends in popularity. Unshuffled rows need no correction, because
+ * training then ends on the newest rows. Trends need the catalogue's list of latest rows, so a run that began
+ * without that list also resumes without trends. */
 static bool has_trends(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;

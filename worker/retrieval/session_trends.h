@@ -5,8 +5,8 @@
 
 #include "worker/session/session.h"
 
-/* Both functions below are collective, and come after session_renew_items(). There are no trends without the items'
- * biases, or without data.shuffle. */
+/* Both functions below are collective, and must be called after session_renew_items(). They do nothing if the
+ * retrieval task has no item biases, or if data.shuffle is off. */
 
 /* Computes the items' trends in popularity from the training rows of a finished log. */
 enum status session_trends_of_log(struct session *s, struct error *err) MUST_USE;

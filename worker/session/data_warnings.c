@@ -173,7 +173,8 @@ void warn_ungrouped(const struct settings *s, const struct metric_result *result
 
 void warn_class_weights(const struct settings *s, const struct metric_result *results, const char *what)
 {
-    /* data.negatives.sampled lowers the weighted mean by up to this factor, and rightly so. */
+    /* With data.negatives.sampled, negatives are weighted up on purpose. That lowers the weighted mean label by up
+     * to this factor, which is no reason to warn. */
     const double sampling = (double)negatives_file_weight(&s->data.negatives);
     for (size_t k = 0; k < s->n_ranking_tasks; k++) {
         const struct metric_result *r = &results[k];

@@ -13,8 +13,9 @@ void warn_bad_rows(const struct bad_rows *b);
  * its key. `what` names the data, such as "data.train". */
 void warn_empty(const struct dataset *d, const char *what);
 
-/* Reports tasks whose training rows give no base rate, a row_weight that goes with the
- * label, and labels that contradict the funnel. The labels of the `spared` tasks (learnt_task_bit()) harm nothing. */
+/* Warns of tasks whose training labels give no base rate, of a row_weight that correlates with the label, and of
+ * labels that contradict the funnel. `spared` has a learnt_task_bit() for each task whose labels can do no harm in
+ * this run, and so need no such warning. */
 void warn_labels(const struct fit *fit, const struct settings *s, uint64_t spared);
 
 /* Reports features whose `standardize` rests on a few extreme values. */

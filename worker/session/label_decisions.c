@@ -10,7 +10,8 @@
 #include "data/feature/label_rules.h"
 #include "data/feature/task_boost.h"
 
-/* Ratios between the weighted losses of two tasks. */
+/* The limits for a warning on unbalanced tasks. A task's weighted loss drowns the others if it is DROWNS times the
+ * largest of theirs, and the task starves if its loss is STARVES times smaller. */
 enum { DROWNS = 20, STARVES = 2000 };
 
 static void record_scale(const struct settings *s, const struct fit *fit, size_t k)
@@ -91,15 +92,17 @@ static void record_placeholders(const struct settings *s, const struct fit *fit,
                       (double)fit_limits(fit, k)->label);
 }
 
-/* The task's weight in training, where 1 is a weight that suits its labels. */
+/* Returns the task's effective loss weight: its weight in training, divided by the weight that would compensate for
+ * the scale of its labels. So 1 means a balanced task. */
 static double strength(const struct settings *s, const struct fit *fit, size_t k)
 {
     const double balanced = label_rules_balanced_factor(fit, k);
     return balanced > 0 ? fit_task_weight(fit, k) / balanced : s->tasks[k].weight * lists_gain(&s->tasks[k]);
 }
 
-/* Returns the largest effective weight (strength()) among the tasks other than k. Another unscaled loss may be as
- * large as that of task k, so each counts as its configured weight at most. */
+/* Returns the largest effective loss weight (strength()) among the tasks other than k. Each is capped at its
+ * configured weight, or at 1 if that is larger. Otherwise two regressions with huge unscaled losses would hide each
+ * other. */
 static double strongest_other(const struct settings *s, const struct fit *fit, size_t k)
 {
     double most = 0;
@@ -110,8 +113,9 @@ static double strongest_other(const struct settings *s, const struct fit *fit, s
     return most;
 }
 
-/* Returns the effective weight that regression tasks should have: that of the tasks whose losses need no scaling, or
- * 1 if there is none. A weight above 1 favours its task, and counts only if that task would drown the regressions. */
+/* Returns the effective loss weight to advise for regression tasks: the largest among the tasks whose losses need no
+ * scaling, such as binary ones, or 1 if there is none. A configured weight above 1 is meant to favour its task, so
+ * it counts as 1, unless that task would then drown the regressions. */
 static double fitting_strength(const struct settings *s, const struct fit *fit)
 {
     double usual = 0, most = 0;
@@ -124,7 +128,8 @@ static double fitting_strength(const struct settings *s, const struct fit *fit)
     return most > DROWNS * usual ? most : usual;
 }
 
-/* Whether the task already has `standardize: true` and the advised weight, which the warning rounds to two digits. */
+/* Whether the task already has `standardize: true` and the advised weight. It allows 5 %, because the warning prints
+ * that weight with only two digits. */
 static bool follows_advice(const struct task_cfg *t, double weight)
 {
     const bool is_open = t->standardize_is_auto && auto_weight_depends_on_standardize(t);
@@ -136,13 +141,14 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
     const struct task_cfg *t = &s->tasks[k];
     const double own = strength(s, fit, k), other = strongest_other(s, fit, k);
     if (own == 0 || other == 0 || label_rules_balanced_factor(fit, k) == 0) return;
-    /* Another weight would not help a loss that is small only because its labels are rare. */
+    /* A task is not reported as starved if its loss is small only because its positive labels are rare. Another
+     * weight would not help it. */
     const bool is_rare = !loss_outputs_label(t->loss) && t->weight >= 1;
     const bool drowns = own > DROWNS * other;
     if (!drowns && (is_rare || STARVES * own >= other)) return;
     const double fitting = fitting_strength(s, fit);
     const double advised = label_rules_weight_to_write(fit, k, fitting);
-    if (follows_advice(t, advised)) return; /* the weight of another regression task is at fault */
+    if (follows_advice(t, advised)) return; /* this task is set well, so another regression's weight is at fault */
     log_line(LOG_WARN, "data",
              "task %s: with weight %g, its loss counts %.3g times as much as suits its labels, so %s; "
              "write `standardize: true` and `weight: %.*g` to balance it",
@@ -150,8 +156,9 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
              advised < 99 ? 2 : 6, advised < 99 ? advised : round(advised));
 }
 
-/* Warns of a rare task under mgda. A boost does not suffice, because a lane without a positive still has a tiny
- * gradient. */
+/* Warns if model.balance is mgda and some task has rare positives. MGDA favours the task with the smallest gradient,
+ * which holds the others back. Multiplying the rare task's loss does not prevent that, because a lane without a
+ * positive still has a tiny gradient. */
 static void warn_of_mgda(const struct settings *s, const struct fit *fit)
 {
     const char *rarest = NULL;

@@ -8,8 +8,8 @@
 #include "worker/checks/list_lengths.h"
 #include "worker/checks/list_runs.h"
 
-/* The sample consists of long stretches of consecutive rows, so that it has several rows of an item even if items
- * are short-lived. */
+/* The checks sample a few long stretches of consecutive rows, and not single rows. So the sample has several rows of
+ * the same item even if items are short-lived. */
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
 
 struct row_checks {

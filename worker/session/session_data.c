@@ -76,7 +76,7 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
     snprintf(text, sizeof text, "%s  %.0f%%  %llu rows%s", phase, 100 * part, (unsigned long long)rows,
              team_size(s->team) > 1 ? " at this worker" : "");
     if (done && done < total) snprintf(left, sizeof left, "%s left", duration_text(took * (1 - part) / part, time));
-    if (done >= total) s->preparing_since = clock_seconds(); /* another phase may follow */
+    if (done >= total) s->preparing_since = clock_seconds(); /* restarts the clock for the next phase of preparing */
     if (done < total || log_shows_details()) {
         log_share(done, total);
         log_progress("prepare", left, "", text);
@@ -133,14 +133,15 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
     if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
     error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text, outcome,
               (unsigned long long)n_rows);
-    if (use != USE_EVAL) /* without held-out rows, the run skips the first training of data.holdout */
+    if (use != USE_EVAL) /* the run then goes on without the first training of data.holdout */
         decisions_put(s, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "it %s", outcome);
     return error_hint(err, ST_DATA,
                       "change it so that it holds for a part of the rows, such as the last day, "
                       "or set data.holdout=null; it sees only the rows that data.train.where keeps");
 }
 
-/* Whether counting the source's rows is the same as counting those of data.train, if it has the same files. */
+/* Whether a data source is parsed with the same settings as data.train. If it also has the same files, the counters
+ * then get the same rows from both. */
 static bool is_read_like_training(const struct settings *s, const struct source_cfg *source)
 {
     const struct source_cfg *train = &s->data.train;
@@ -152,13 +153,14 @@ static bool is_read_like_training(const struct settings *s, const struct source_
     return !memcmp(&form, &training_form, sizeof form);
 }
 
-/* Opens a data set. The first one that counts the training files also gives the counters' states after them. */
+/* Opens a data set. The first data set for which the counters run over the training files also saves the counters'
+ * final states, for the checkpoints. */
 static enum status open_rows(const struct session *s, const struct dataset_spec *spec, struct bad_rows *bad,
                              struct dataset **out, struct error *err)
 {
     struct carried *c = s->spec.carried;
-    /* A training always resolves the limits of newest() in its filters itself, even if its configuration file is
-     * that of an earlier run. */
+    /* The first data set of a training computes the time limits of newest() in its filters from the present files.
+     * It never reuses limits that the configuration has stored, since that may be an earlier run's config.yaml. */
     const bool begins_training = c && !s->train && !s->valid && !s->eval;
     if (c && is_read_like_training(s->spec.settings, spec->source)) c->past.keeper = &c->keeper;
     enum status st = newest_resolve(spec, begins_training, err);
@@ -167,9 +169,9 @@ static enum status open_rows(const struct session *s, const struct dataset_spec 
     return st;
 }
 
-/* Hints at the options with which a hot start learns all its rows, since it often keeps cutoffs that lie before
- * them. Test and validation rows of the same files must go too, or they would be learnt. False if no condition is to
- * blame. */
+/* Adds a hint to the error of a hot start whose filters leave no rows, usually because it has kept the earlier run's
+ * date conditions. The hint names the options that remove them. These also remove the test and validation sets from
+ * the same files, whose rows would otherwise be learnt. False if no condition is to blame. */
 static bool hint_at_old_cutoffs(const struct session *s, enum use use, struct error *err)
 {
     const struct data_cfg *d = &s->spec.settings->data;
@@ -308,8 +310,8 @@ static enum status build_schema(struct session *s, struct error *err)
 
 /* ---- all of them ---- */
 
-/* The leader gathers the statistics of each join that gives lists of items, unless the model stores that side table
- * itself. */
+/* The leader computes the statistics of the lists in each joined side table that gives lists of items. A join that
+ * already has stored statistics (`kept`) is skipped. */
 static enum status count_lists(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -329,7 +331,7 @@ bool session_keeps_states(const struct session *s, const struct counter_cfg *cfg
     const char *seen = settings->retrieve ? settings->retrieve->seen.text : NULL;
     if (counter_is_untimed(cfg)) return false;
     if (schema_computes(s->schema, cfg->name)) return true;
-    /* A named score may read any counter. */
+    /* With any named score, the counter's states are kept, since such a score may read any counter. */
     const struct raw_columns columns = schema_columns(s->schema);
     bool is_read = settings->ranking.scores.n || (seen && !strcmp(seen, cfg->name));
     is_read |= counter_adds_candidates(settings, cfg->name);
@@ -395,7 +397,8 @@ static enum status check_eval(const struct session *s, struct error *err)
     return st;
 }
 
-/* Whether this data set holds out the newest training file, as a part that is smaller than the rest. */
+/* Whether this test or validation set takes rows from the newest of the training files, and is no larger than the
+ * training set. It is then normal that training has no row of that file. */
 static bool holds_out_newest(const struct session *s, const struct dataset *d, enum use use, bool by_time)
 {
     const char *unused;
@@ -436,7 +439,8 @@ enum status session_open_data(struct session *s, struct error *err)
     TRY(build_schema(s, err));
     struct finished_counts_states states = {0};
     TRY(expect_states(s, &states, err));
-    /* With data.one_pass training starts at once, so data.eval is only checked now and is opened later. */
+    /* With data.one_pass, training should start at once. So data.eval is only checked for mistakes now, and is
+     * prepared after training. */
     if (data->one_pass && uses & SESSION_TRAIN)
         TRY(team_agree(s->team, check_eval(s, err), err));
     else

@@ -78,7 +78,8 @@ enum status load_statistics(struct run_parts *state, struct ckpt *from, struct e
     return upgrade_recount_labels(s, &stored, err);
 }
 
-/* Refuses features that would make a model wrong. A hot start keeps those that it loads. */
+/* Refuses features that would silently spoil the model, such as one that reads a task's own label. A hot start is
+ * not refused for features that its checkpoint already had. */
 static enum status check_features(const struct session *s, struct error *err)
 {
     if (!s->changes) TRY(own_label_check_columns(s->schema, s->tables->graph, err));
@@ -117,8 +118,9 @@ static struct layer1_form_choice form_choice(const struct session *s, size_t fea
                                        .mean_per_row = fit_mean_per_row(s->fit, f->place)};
 }
 
-/* Chooses how the first layer computes each feature, by how often its ids repeat in a lane: repeated ids may be
- * projected once each. A preliminary model tells whether there is such a layer; without one, nothing is projected. */
+/* Chooses how the first layer computes each id feature: by gathering each example's embedding, or by multiplying
+ * each distinct id's embedding by the weights only once (*projecting*). The latter pays if ids repeat often within a
+ * lane. A throwaway model is built to learn whether there is such a layer; without one, nothing is projected. */
 enum status inherit_forms(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -152,8 +154,8 @@ static bool has_training_only(const struct settings *s)
 enum status load_forms(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
-    /* Scoring does not need to know how training computed each feature in the first layer, and may have fewer
-     * features. */
+    /* A session that only scores may lack the training-only features, so the stored choice for each feature would
+     * not fit it. It does not need that choice, which changes only speed and rounding. */
     if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings)) return ST_OK;
     const struct named_array *forms = ckpt_find_state(from, "layer1_project");
     if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)

@@ -3,8 +3,9 @@
 #include "model/assemble/count.h"
 #include "model/assemble/describe.h"
 
-/* Each list feature is assumed to bring so many ids that are new to its lane. The statistics of the rows depend on
- * the batch settings, so the choice of these cannot use them. */
+/* When the batch size and lanes are chosen, each list feature is assumed to add so many distinct ids for each
+ * example. The true number cannot be used, because the rows' statistics are computed only after that choice, and
+ * depend on it. */
 enum { LIST_IDS = 8 };
 
 static size_t count_row_floats(const struct settings *settings, const struct schema *schema)
@@ -23,8 +24,8 @@ static size_t count_row_floats(const struct settings *settings, const struct sch
     return floats;
 }
 
-/* Counts the model's dense parameters. One that cannot be built without the levels of its one_hot features counts as
- * small. */
+/* Counts the model's dense parameters, before the data's statistics exist. If the model cannot be built without
+ * knowing the values of its one_hot features, the count is 0, so it is treated as small. */
 static enum status count_params(const struct settings *settings, const struct schema *schema, size_t *params,
                                 struct error *err)
 {
@@ -50,9 +51,9 @@ static struct shape_facts facts_of_rows(const struct session *s)
                                 .continues_model = s->continues_model};
 }
 
-/* Chooses a smaller batch. A trained network needs fewer steps than a new one, and the noise of small batches raises
- * its log loss. So a hot start of an unchanged model halves the batch at most once, and only if its checkpoint had a
- * small one. */
+/* Chooses a smaller batch for a small data set, to get enough steps. A trained network needs fewer steps than a new
+ * one, and the noise of small batches raises its log loss. So a hot start of an unchanged model goes no lower than
+ * half the usual base batch, nor lower than its checkpoint's. */
 enum status session_small_batch(const struct session *s, const struct settings *settings, size_t workers,
                                 struct run_shape shape, struct small_batch *out, struct error *err)
 {

@@ -45,8 +45,9 @@ uint64_t shape_history_first_epoch(const struct session *s)
     return p.epoch_step == s->shape_step ? p.epoch_step : p.end_step;
 }
 
-/* Returns the step at which so many epochs end. The first batch settings that were in use until then decide, so a
- * finished run stays finished. */
+/* Returns the step at which so many epochs of n rows end. It goes through the run's batch settings in order, and
+ * stops at those under which that end was reached. So a later change of the batch size cannot give a finished run
+ * more steps. */
 uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
 {
     uint64_t end = 0;
@@ -89,7 +90,8 @@ static enum status stored_shapes(const struct ckpt *from, struct step_shapes *ou
     return ST_OK;
 }
 
-/* Whether the model has ids. Numbers and their buckets do not count, since they cannot memorise examples. */
+/* Whether the model has an id feature, whose embeddings can memorise examples. Bucketed numbers have embeddings too,
+ * but cannot, and so do not count. */
 static bool has_ids(const struct schema *schema)
 {
     for (size_t i = 0; i < schema->n_features; i++)

@@ -1,6 +1,7 @@
-/* The batch settings, or *shapes*, of a run's steps (common/base/step_shapes.h). A job has one shape, that of its
- * settings. If the checkpoint that it resumes has another, the list grows by one at that step. A followed job
- * changes only between passes, and has its journal in place of the list. */
+/* Keeps the list of the batch settings, or *shapes*, that a run's steps have had (common/base/step_shapes.h). Each
+ * start of the job trains with one shape, that of its settings. If it resumes a checkpoint with another shape, the
+ * list gets a new entry at that step. A followed job needs no list: it changes its shape only between passes, and
+ * its journal records that. */
 #ifndef MTPS_WORKER_SESSION_SHAPE_HISTORY_H
 #define MTPS_WORKER_SESSION_SHAPE_HISTORY_H
 

@@ -11,7 +11,7 @@
 enum { MOST_PLACES = 128 }; /* places in the data that are sampled, each with up to PAGE_ROWS rows */
 
 struct counting {
-    struct skew_profile profile; /* knows what a missing value is */
+    struct skew_profile profile; /* only used to tell whether a feature's value is missing */
     struct side_gaps gaps;
 };
 

@@ -19,7 +19,8 @@ enum status state_arrays_status(const struct state_arrays *list, struct error *e
     return list->failed ? mem_error(err, what, list->n * sizeof *list->v) : ST_OK;
 }
 
-/* Adds borrowed arrays. They differ in their names, so each is compared only with those from before. */
+/* Adds borrowed arrays, each replacing an earlier one of its name. The n new arrays have distinct names, so each is
+ * compared only with those that the list had before. */
 void state_arrays_lend(struct state_arrays *list, const struct named_array *v, size_t n)
 {
     size_t n_before = list->n;

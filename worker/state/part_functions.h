@@ -7,8 +7,9 @@
 
 /* Adds the checkpoint arrays of one part of a run's state, if the run has that part. */
 typedef enum status part_store(const struct run_parts *state, struct state_arrays *out, struct error *err);
-/* Starts one part of a run's state from a checkpoint, whose state has been read. An `inherit` function also begins
- * that part for a run from scratch, and then gets NULL. */
+/* Initialises one part of a run's state, such as its counters, from a checkpoint whose state has been read. A `load`
+ * function does so for a resume, and an `inherit` function for a hot start. The latter is also called for a run from
+ * scratch, with `from` NULL. */
 typedef enum status part_start(struct run_parts *state, struct ckpt *from, struct error *err);
 typedef void part_describe(const struct run_parts *state, struct state_notes *out);
 /* Erases ids from one part of a run's state, by replacing or dropping its arrays. */

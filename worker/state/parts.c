@@ -20,7 +20,7 @@ struct part {
     part_start *inherit;     /* for a hot start; NULL: this part of a new run's state begins empty */
     const char *why_restart; /* the reason that a hot start's plan gives for beginning empty, or NULL */
     part_describe *describe;
-    part_erase *erase; /* NULL: `mtps forget` leaves this part of the state as it is */
+    part_erase *erase; /* removes erased ids from this part; NULL: `mtps forget` leaves it as it is */
 };
 
 /* The parts of a run's state, in the order in which they are loaded, so a part may need those above it. All workers
@@ -46,8 +46,8 @@ static const struct part PARTS[] = {
      .inherit = inherit_log,
      .erase = erase_log},
 
-    /* The record of learnt rows leaves those out of the test rows, so it comes before the catalogue reads the test
-     * rows. */
+    /* This part drops the rows that the model has learnt from the test set. So it must come before the catalogue,
+     * which reads the test rows. */
     {.name = "learnt files",
      .arrays = STATE_OF_LEARNT,
      .moment = STATE_BEFORE_SHAPE,
@@ -56,8 +56,9 @@ static const struct part PARTS[] = {
      .inherit = inherit_learnt,
      .describe = describe_learnt},
 
-    /* Every start finds the layout anew, except for the run's earlier batch settings. Exports and later runs read
-     * it. */
+    /* The layout is the batch size and lanes, the number of rows and the data's columns. It is stored for exports
+     * and later runs. A resume works these out anew, and loads only the run's earlier batch settings and its
+     * learning rate for later epochs. */
     {.name = "layout",
      .arrays = STATE_OF_LAYOUT,
      .moment = STATE_BEFORE_MODEL,
@@ -71,7 +72,8 @@ static const struct part PARTS[] = {
      .load = load_calibration,
      .describe = describe_calibration},
 
-    /* A hot start's plan describes the statistics with their features and tasks. */
+    /* This part has no `describe` function, because a hot start's plan reports each statistic with its feature or
+     * task. */
     {.name = "statistics",
      .arrays = STATE_OF_STATISTICS,
      .moment = STATE_BEFORE_MODEL,
@@ -93,7 +95,7 @@ static const struct part PARTS[] = {
      .load = load_forms,
      .inherit = inherit_forms},
 
-    /* One reading of the rows collects both the catalogue and the seen items. */
+    /* The catalogue and the seen items are one part, because a single reading of the rows collects both. */
     {.name = "catalogue and seen items",
      .arrays = STATE_OF_ITEMS,
      .moment = STATE_BEFORE_MODEL,
@@ -110,7 +112,8 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
-    /* The leader reads the changes of learning rates when it compares a resume's settings with the checkpoint's. */
+    /* This part has no `load` function. The leader reads it earlier, when it compares a resume's settings with the
+     * checkpoint's. */
     {.name = "changes of learning rates",
      .arrays = STATE_OF_RATE_CHANGES,
      .moment = STATE_AFTER_MODEL,

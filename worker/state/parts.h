@@ -32,14 +32,14 @@ struct run_parts {
 /* The moments, in order, at which a starting run loads parts of its state. Each says who calls state_start(), and
  * which members of struct run_parts that caller sets. */
 enum state_moment {
-    STATE_BEFORE_DATA,   /* the leader calls state_start(), with `settings` and `carried` */
-    STATE_BEFORE_INTAKE, /* the leader of a followed job calls state_start(), with `settings` and `log` */
-    STATE_BEFORE_SHAPE,  /* all workers call state_start() collectively, also for scoring, with `session` */
-    STATE_BEFORE_MODEL,  /* all workers call state_start() with `session`, once the batch and lanes are settled */
-    STATE_AFTER_MODEL,   /* each worker calls state_start(), with `session` and `plan` */
-    STATE_WITH_WEIGHTS,  /* the leader calls state_start(), with `progress` and `plan` */
-    STATE_BEFORE_STEPS,  /* each worker calls state_start(), with `session` and `dwa` */
-    STATE_BEFORE_PASSES /* a followed job's leader calls state_start(), with `session`, `skew`, `verdicts`, `renewal` */
+    STATE_BEFORE_DATA,   /* before the data is opened; the leader, with `settings` and `carried` */
+    STATE_BEFORE_INTAKE, /* before passes are prepared; a followed job's leader, with `settings` and `log` */
+    STATE_BEFORE_SHAPE,  /* before the batch size is chosen; all workers collectively, also to score, with `session` */
+    STATE_BEFORE_MODEL,  /* once the batch and lanes are settled; all workers, with `session` */
+    STATE_AFTER_MODEL,   /* once the model is built; each worker, with `session` and `plan` */
+    STATE_WITH_WEIGHTS,  /* while the weights are loaded; the leader, with `progress` and `plan` */
+    STATE_BEFORE_STEPS,  /* before the first step; each worker, with `session` and `dwa` */
+    STATE_BEFORE_PASSES  /* before any pass; a followed job's leader, with `session`, `skew`, `verdicts`, `renewal` */
 };
 
 /* What a run starts from. With neither checkpoint, it starts from scratch. */
@@ -81,7 +81,7 @@ struct state_erasing {
     const struct erasure *ids;
     struct ckpt *ckpt;
     struct settings *settings;  /* the checkpoint's settings */
-    struct state_arrays arrays; /* the result, which borrows from the checkpoint */
+    struct state_arrays arrays; /* the state without the erased ids; it borrows from the checkpoint */
     uint64_t n_groups;          /* the states of counters that were removed */
 };
 /* Erases the ids from all of the run's state beside its weights, into e->arrays. Close those also after a failure. */

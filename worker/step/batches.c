@@ -10,7 +10,7 @@ struct batches {
     const struct model_tables *tables;
     struct stream *stream;
     size_t first_lane, n_lanes, n_slots;
-    size_t slot;                /* of the step that was reached last */
+    size_t slot;                /* the ring slot of the step that batches_reach() was last called for */
     struct batch_view *views;   /* [n_slots, n_lanes] */
     const struct batch **built; /* [n_slots, n_lanes] */
 };

@@ -11,7 +11,7 @@
 #include "common/net/wire.h"
 
 enum {
-    MAX_NODES = 2 * 32, /* the tree over the lanes gives at most two on each level */
+    MAX_NODES = 2 * 32, /* a range of lanes has at most two maximal subtrees on each of 32 levels */
     PIECE = 1024,       /* floats that go through all additions while they are in the cache */
     LINE_FLOATS = 16
 };
@@ -25,7 +25,7 @@ struct dense_sums {
     struct dense_sums_spec spec;
     struct arena arena;
     size_t next_lane;
-    struct wire_node nodes[MAX_NODES]; /* the maximal subtrees of the lanes before next_lane */
+    struct wire_node nodes[MAX_NODES]; /* the largest subtrees of the summation tree that the lanes so far complete */
     float *sums[MAX_NODES];
     size_t n_nodes;
     float **unused; /* a stack of free vectors, so that the next lane gets one that is in the cache */

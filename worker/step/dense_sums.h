@@ -14,7 +14,7 @@ struct dense_sums_spec {
     struct range lanes;
     size_t wave; /* the lanes that are computed at once; the last such wave may have fewer */
     size_t n_params;
-    bool bf16;               /* sums and their terms are rounded */
+    bool bf16;               /* the lanes' gradients and their sums are rounded to bf16 */
     struct threads *threads; /* borrowed */
 };
 

@@ -3,8 +3,9 @@
 #include "data/prepared/learnt/stand_in.h"
 #include "data/prepared/read/dataset_stats.h"
 
-/* A pass uses its own share of labelled rows if that exceeds the first pass's by this factor, with at least so many
- * labels. Chance then hardly ever doubles a share. */
+/* A task's loss is divided by its share of labelled rows, normally that of the job's first pass. A later pass uses
+ * its own share if that is LEAST_FACTOR times as large, and it has at least LEAST_LABELS labels. With so many
+ * labels, chance hardly ever doubles a share. */
 enum { LEAST_FACTOR = 2, LEAST_LABELS = 50 };
 
 enum status label_shares_find(const struct session *s, double *shares, struct error *err)

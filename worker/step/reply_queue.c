@@ -12,8 +12,9 @@ struct reply_queue {
     struct step_reply *ring; /* [depth] */
     size_t depth;
     uint64_t n_sent, n_received;
-    uint64_t next_pull, end;          /* the steps [next_pull, end) still need their rows pulled */
-    struct step_reply *restored_rows; /* [n_restored] from the checkpoint */
+    uint64_t next_pull, end; /* the steps [next_pull, end) still need their rows pulled */
+    struct step_reply
+        *restored_rows; /* [n_restored] stand-ins for replies, with the stale rows that the checkpoint stores */
     size_t n_restored;
     struct arena arena;          /* owns the arrays */
     struct arena restored_arena; /* owns what restored_rows point to */
@@ -79,8 +80,8 @@ uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates)
     return end < q->end ? end : q->end;
 }
 
-/* Frees the part of the checkpoint that the steps from this one on do not need. This worker's
- * own embedding rows were copied before the first message. */
+/* Frees the stale parameters from the resumed checkpoint, as far as the steps from this one on no longer need them.
+ * Its merged embedding rows can go at once, because this worker has copied its own before the first message. */
 static void free_restored(struct reply_queue *q, uint64_t step)
 {
     const struct staleness *s = &q->spec.staleness;
@@ -194,7 +195,7 @@ enum status reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
         .n_params = q->spec.n_params, .n_tables = q->spec.n_tables, .dim = q->spec.dim, .n_steps = (size_t)s->rows};
     TRY(stale_state_create(&shape, out, err));
     for (size_t i = 0; i < shape.n_steps; i++) {
-        /* A worker without lanes has no keys. */
+        /* keys() gives NULL on a worker without lanes, which has pulled no rows. */
         const struct wire_keys *pulled = keys(arg, step + i);
         const float *const *rows = reply_queue_rows(q, step + i);
         for (size_t t = 0; pulled && t < shape.n_tables; t++)
@@ -210,7 +211,8 @@ enum status reply_queue_copy_network(const struct reply_queue *q, uint64_t step,
     const struct staleness *s = &q->spec.staleness;
     const uint64_t oldest = staleness_version(step, s->network, s->warmup);
     const size_t n = (size_t)(step - oldest), bytes = state->n_params * sizeof(float);
-    /* Without dense parameters, a checkpoint stores one zero in place of each older copy of them. */
+    /* For a model without dense parameters, each stale copy of them is stored as a single zero instead of an empty
+     * array. */
     state->network = bytes ? mem_huge(n, bytes) : mem_zeroed(n, sizeof(float));
     if (!state->network) return mem_error(err, "stale dense parameters", n * bytes);
     state->n_network = n;

@@ -41,7 +41,8 @@ void reply_queue_end_at(struct reply_queue *q, uint64_t end);
  * of `updates` steps; NO_STEP when there is none. Pulls continue past the last step as far as a longer run would
  * need them, so that the final checkpoint can be resumed. */
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates);
-/* Returns one past the last step whose batches must be built before the next message is sent. */
+/* Returns one past the last step whose batches must be built before the next message is sent, so that the message
+ * can pull their embedding rows. Its reply will include the updates of `updates` steps. */
 uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates);
 /* Records a message that is about to be sent. pull_step comes from reply_queue_next_pull(). */
 void reply_queue_push(struct reply_queue *q, const struct wire_step *m, uint64_t pull_step);

@@ -96,7 +96,8 @@ static enum status send_to(const struct stale_state *state, const struct crew *c
                            struct error *err)
 {
     if (receivers.first == receivers.end) return ST_OK;
-    /* Workers are numbered host by host, so the last receiver is on another host if any is. */
+    /* The size of a piece depends on whether it leaves the host. Workers are numbered host by host, so if any
+     * receiver is on another host, the last one is. */
     const int farthest = crew->topology->worker_rank[receivers.end - 1];
     struct sending s = {.crew = crew,
                         .receivers = receivers,
@@ -111,9 +112,10 @@ static enum status send_to(const struct stale_state *state, const struct crew *c
 /* The embedding rows that one worker sends: a sorted list for each coming step and table. */
 struct row_stream {
     struct wire_reader piece;
-    /* For each list, how many embedding rows have yet to arrive after those in `run`. */
+    /* For each list (one for each coming step and table), how many embedding rows have yet to arrive, not counting
+     * those in `run`. */
     size_t *unread;
-    /* The embedding rows of the current list that are here, but not merged yet. */
+    /* The embedding rows that have arrived for the step and table being merged, and are not merged yet. */
     struct stale_rows run;
 };
 

@@ -78,7 +78,8 @@ static const struct named_array *find(struct ckpt *ckpt, const char *name, enum 
     return a->type == type && a->cols == cols ? a : NULL;
 }
 
-/* Points the rows of each step and table into the checkpoint's arrays. */
+/* Sets state->rows, the stale embedding rows of each coming step and table, to point into the checkpoint's
+ * concatenated `keys` and `rows`. `counts` gives the length of each. ST_NOINPUT if the lengths do not add up. */
 static enum status split_rows(struct stale_state *state, const uint64_t *counts, const struct named_array *keys,
                               const struct named_array *rows)
 {
@@ -174,8 +175,8 @@ enum status load_stale(struct run_parts *state, struct ckpt *from, struct error 
     return read_state(from, &shape, &state->stale, err);
 }
 
-/* Drops the older parameters that the checkpoint stores for staleness, since they may include rows of the erased
- * ids. Without them, a run resumes as it does when train.staleness is first set. */
+/* When ids are erased, drops the older parameters that the checkpoint stores for staleness, because they may include
+ * those ids' embedding rows. The run then resumes as if train.staleness had just been turned on. */
 enum status erase_stale(struct state_erasing *e, UNUSED struct error *err)
 {
     state_arrays_drop(&e->arrays, "late_");

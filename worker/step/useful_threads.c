@@ -29,7 +29,7 @@ static double keys_per_example(const struct session *s)
  * most work decides. */
 size_t useful_worker_threads(const struct session *s, size_t n_lanes)
 {
-    if (s->items) return SIZE_MAX; /* the work on negatives grows with the catalogue */
+    if (s->items) return SIZE_MAX; /* a retrieval task has no limit: its work on negatives grows with the catalogue */
     const double rows = (double)session_lane_rows(s->spec.settings);
     const double params = (double)model_n_params(s->model);
     const double by_params = fmax(rows * params / THREAD_PRODUCTS, params / THREAD_PARAMS);

@@ -5,7 +5,8 @@
 
 #include "worker/session/session.h"
 
-/* The fewest threads that count as useful. So few wake quickly, and they also load and save the tables. */
+/* Up to so many threads always count as useful, however small the step. So few cost little to wake, and they also
+ * speed up loading and saving the tables. */
 enum { LEAST_WORKER_THREADS = 16, LEAST_SERVER_THREADS = 8 };
 
 /* Returns the useful threads of a worker that has so many lanes. The session has its model. */

@@ -48,7 +48,7 @@ static enum status add_vector(struct bringing *b, const struct raw_field *field,
 {
     const size_t dim = b->cfg->dim, n_before = b->seen.n;
     float *row = b->rows + b->n_pending * dim;
-    /* Preparing the rows has reported the bad vectors. */
+    /* A malformed vector is skipped silently, because it was reported when the rows were prepared. */
     if (vector_of_sent_field(&b->session->spec.settings->data.values, b->cfg, field, row, NULL) != ST_OK ||
         vector_is_missing(row, dim))
         return ST_OK;

@@ -1,5 +1,6 @@
-/* The rows that a run scores may bring their own vectors. Each distinct one then has a key of its own
- * (vector_feature_key() in data/feature/vector_tables.h), under which the servers hold it. */
+/* Lets the rows that a run scores carry their own content vectors in a column, instead of an id to look up in a side
+ * table. Each distinct vector gets a key of its own (vector_feature_key() in data/feature/vector_tables.h), under
+ * which it is put on the servers. */
 #ifndef MTPS_WORKER_VECTORS_BROUGHT_H
 #define MTPS_WORKER_VECTORS_BROUGHT_H
 

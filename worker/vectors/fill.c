@@ -17,7 +17,7 @@
 
 #define KEEPS_OWN "the trained model scores with its own vectors, so new ids have none"
 
-/* The work on one table. */
+/* The state of filling one table of vectors on the servers from a side table's files. */
 struct filling {
     const struct vector_fill *fill;
     struct vector_source source;
@@ -27,7 +27,7 @@ struct filling {
     struct wire_keys *pulls; /* [tables->n] */
     float **pulled;          /* [tables->n] */
     float *stored, *mean;
-    uint64_t *listed; /* the keys of the files */
+    uint64_t *listed; /* the keys of all ids that the side table's files have had so far */
     size_t n_listed, max_listed;
     struct arena arena;
 };
@@ -48,7 +48,8 @@ static enum status list_keys(struct filling *f, struct wire_keys keys, struct er
     return ST_OK;
 }
 
-/* Finds the mean by which a table is centred. The first vectors fix it, so that later ones change no other row. */
+/* Finds the mean that is subtracted from a table's vectors. If the servers already have one, it stays, so that
+ * adding vectors later changes no existing row. Otherwise it is computed from the files. */
 static enum status find_mean(struct filling *f, struct error *err)
 {
     const struct wire_keys key = {1, &(const uint64_t){VECTOR_MEAN_KEY}};

@@ -13,7 +13,7 @@ struct vector_fill {
     struct client *client;
     size_t join;
     const struct join_cfg *files;
-    bool is_whole;       /* `files` has all files of the side table */
+    bool is_whole;       /* `files` has all of the side table's files, not just changed ones */
     bool keeps_unlisted; /* even with is_whole, an id that the files lack keeps its vector */
     /* The erased ids, which get no vectors. NULL: those that the session's run has stored. */
     const struct erased_ids *erased;

@@ -1,9 +1,11 @@
-/* Weights that should hold in the next period too. The best fit to one period is sure of much that
- * changes, such as which half-life of demand suits it. So two steps follow that fit:
+/* Fits the weights of a ranking score so that they also hold in the next period. The best fit to one period relies on
+ * things that change, such as which half-life of popularity works best. So two steps follow that fit:
  *
- *   1. A term of the item that adds little to the others gets the weight 0, unless it is the last one.
- *   2. The model and the terms of the item each order the new items alone. The weights of the side
- *      with the lower recall are halved, so that the blend stays near the better one. */
+ *   1. A term about the item, such as its popularity, gets the weight 0 if it adds little to the others, unless it is
+ *      the last such term.
+ *   2. The items that are new to a user are ranked once by the model's predictions alone, and once by the terms about
+ *      the item alone. The weights of the set with the lower recall are halved, so that the score stays near the
+ *      better one. */
 #ifndef MTPS_SERVE_SCORE_BLEND_CAUTIOUS_H
 #define MTPS_SERVE_SCORE_BLEND_CAUTIOUS_H
 

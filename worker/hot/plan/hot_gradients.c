@@ -15,17 +15,18 @@
 enum { LARGE_INPUT = 100 }; /* an input of this size dominates the layers that read it */
 static const double SMALLEST_MEAN = 1e-4;
 
-/* The operations that divide by the length of a vector, so that their gradients can have any size. */
+/* Flags for the operations in a task's blocks that divide by the length of a vector. Behind one of these, a gradient
+ * can have any size. */
 enum normaliser { BY_COSINE = 1, BY_NORM_BLOCK = 2, BY_LAYER_NORM = 4 };
 
 struct task_gradient {
     double size;           /* of the task's gradient; 1 for a balanced binary label of weight 1 */
-    bool may_be_larger;    /* the gradient may be larger than `size` by any factor */
+    bool may_be_larger;    /* `size` is only a lower estimate, and the true size may be any multiple */
     double gain;           /* the product of the constant factors of the task's blocks */
-    unsigned normalisers;  /* enum normaliser */
+    unsigned normalisers;  /* the normalising operations in the task's blocks (enum normaliser) */
     struct text_set parts; /* the tables and blocks that the task trains */
-    /* The task's gradient relative to the same task in the checkpoint. For a task of the checkpoint, this is what
-     * its removal does. */
+    /* For a task of the new run, the size of its gradient relative to that in the checkpoint's run. For a task of
+     * the checkpoint, the factor that applies if the new run no longer has it. */
     struct hot_factor factor;
 };
 
@@ -146,21 +147,23 @@ static bool has_raw_units(const struct task_cfg *cfg, const struct fit *fit, siz
     return loss_grows_with_label(cfg->loss) && !is_scaled(fit, task);
 }
 
-/* The task's weight, without what makes up for the scale of its label. */
+/* Returns the task's effective loss weight. A weight that only compensates for the scale of the task's labels counts
+ * as 1. */
 static double weight_of(const struct task_cfg *cfg, const struct fit *fit, size_t task)
 {
     return fit_task_weight(fit, task) * task_boost(fit, task) *
            (is_scaled(fit, task) ? fit_loss_unit(fit, task) / FIT_EVEN_LOSS : loss_unit(cfg, fit_base(fit, task)));
 }
 
-/* Returns the typical derivative of a task's loss. Of labels with a unit, such as seconds, only the mean is known,
- * so they get a cautious lower estimate. */
+/* Estimates the typical size of the derivative of a task's loss by its logit. For labels with a unit, such as
+ * seconds, only the mean is known, so the estimate is a cautious lower one. */
 static double size_of_loss(const struct task_cfg *cfg, const struct fit *fit, size_t task)
 {
     double mean = fmax(fabs(fit_base(fit, task)), SMALLEST_MEAN), size = 1;
     if (loss_is_binary(cfg->loss)) size = 2 * sqrt(mean * fmax(1 - mean, SMALLEST_MEAN));
     if (has_raw_units(cfg, fit, task)) size = fmin(mean, 1);
-    /* A loss is a mean over the labelled rows, so each of few such rows counts more. */
+    /* The loss is a mean over the labelled rows. So the fewer rows have a label, the more each one counts, and the
+     * larger the gradient is. */
     double labelled = cfg->row_weight.text ? 1 : fmin(fit_presence(fit, task), 1);
     return labelled > 0 ? size / sqrt(labelled) : size;
 }
@@ -201,7 +204,8 @@ static const char *changed(const struct estimating *e, size_t task, const char *
     return arena_printf(e->arena, "%s of task %s changed", what, e->g->now.settings->tasks[task].name);
 }
 
-/* Returns the factor on a gradient when a term of unknown size goes, or comes, or both. */
+/* Returns bounds on how a gradient changes when a term of unknown size is removed from it (`goes`), is added to it
+ * (`comes`), or both. Removing may shrink it to 0, and adding may raise it without limit. */
 static struct hot_factor replaced(bool goes, bool comes, const char *cause)
 {
     return (struct hot_factor){goes ? 0 : 1, comes ? (double)INFINITY : 1, cause};
@@ -282,8 +286,9 @@ static void compare_inputs(const struct estimating *e)
     }
 }
 
-/* Finds how an example's share of a batch has changed. Sampling keeps a share of the log's rows, so a batch stands
- * for more of them. The kept negatives are weighted up, which makes the gradient noisier. */
+/* Finds by what factor each row of the log counts more or less in a batch's gradient than in the checkpoint's run.
+ * Both the batch size and the sampling of negatives matter: with sampling, a batch stands for more of the log's
+ * rows, but the kept negatives are weighted up, which makes the gradient noisier. */
 static void compare_batches(const struct estimating *e)
 {
     struct hot_gradients *g = e->g;
@@ -341,8 +346,9 @@ void hot_gradients_close(struct hot_gradients *g)
 
 /* A sum over the gradients of tasks. They count as independent, so their squares add up. */
 struct task_sum {
-    double then, low, high; /* sums of squared sizes */
-    /* The lowest and highest factors of change among the tasks whose gradients may dominate the sum. */
+    double then, low, high; /* the summed squared gradient sizes: in the checkpoint, and bounds for the new run */
+    /* The lowest and highest factor by which a task's gradient has changed, among the tasks whose gradients may
+     * dominate the sum. */
     double dominant_low, dominant_high;
     double least; /* the lowest factor by which any old task's gradient has changed */
     struct hot_factor most_changed;
@@ -366,7 +372,8 @@ static void add_old_task(const struct hot_gradients *g, const struct hot_gradien
     struct hot_factor f = t->factor;
     for (size_t k = 0; k < g->now.n_tasks; k++)
         if (g->changes->tasks[k].old == old && trains(&g->now, k, part->name)) f = g->now.tasks[k].factor;
-    if (part->has_task_columns && f.high == 0) return; /* the task's column no longer learns */
+    if (part->has_task_columns && f.high == 0)
+        return; /* a column that only this task trained gets no gradient now, and is ignored */
     const double square = t->size * t->size;
     sum->then += square;
     sum->low += square * f.low * f.low;
@@ -403,8 +410,8 @@ struct hot_factor hot_gradients_factor(const struct hot_gradients *g, const stru
             add_new_task(&g->now.tasks[k], &sum);
     struct hot_factor f = {fmin(sqrt(sum.low / sum.then), sum.dominant_low),
                            fmax(sqrt(sum.high / sum.then), sum.dominant_high), sum.most_changed.cause};
-    /* The optimiser's sum of squared gradients is not raised for a new or heavier task, since that would keep the
-     * task from learning. */
+    /* A new or more heavily weighted task makes the gradient larger, but the optimiser's sum of squared gradients is
+     * not scaled up for that. A larger sum means smaller steps, which would keep that task from learning. */
     if (part->is_summed) f.low = fmin(f.low, fmax(1, sum.least));
     return hot_factor_times(f, g->of_all);
 }

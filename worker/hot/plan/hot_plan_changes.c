@@ -29,8 +29,8 @@ void hot_restart_block(struct planning *pl, struct hot_target *t, const char *re
     *is_noted = true;
 }
 
-/* Marks a feature's change to be reported. The plan tells of a change only if it touches something that would be
- * loaded. */
+/* Marks a feature's change to be reported in the hot start's plan. It is called only when the change affects a table
+ * or tensor that would otherwise be loaded, so other changes are not reported. */
 static void note_feature(struct planning *pl, const struct hot_feature *f)
 {
     assert((size_t)(f - pl->changes->features) < pl->changes->now->n_features);
@@ -51,8 +51,9 @@ static bool reads(const struct schema *s, size_t feature, const char *table)
     return f->kind == FEATURE_ID && !strcmp(s->table_names[f->table], table);
 }
 
-/* Whether the checkpoint's table `source` holds ids that apply to a feature which did not read it then. The numbers
- * of a numeric feature's buckets mean nothing without their boundaries. */
+/* Whether the rows of the checkpoint's table `source` are valid for a feature that did not read that table in the
+ * checkpoint. Trained rows are not if either feature is a bucketed number, because a bucket's index means nothing
+ * under other boundaries. */
 static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *source, bool declared)
 {
     bool buckets = c->now->features[feature].cfg->bucketize, known = false;
@@ -66,9 +67,8 @@ static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *
     return !known; /* a table that no known feature has read was imported */
 }
 
-/* Whether the rows of the table's source in the checkpoint still mean something for a feature
- * that reads the table now. `declared` says that the user has named that source in
- * hot_start.rename. */
+/* Whether the embedding rows that the table `t` would load from the checkpoint are still valid for a feature that
+ * reads `t` now. `declared` says that the user has named the checkpoint's table in hot_start.rename. */
 static bool rows_apply(const struct planning *pl, const struct hot_target *t, size_t feature, bool declared)
 {
     const struct hot_changes *c = pl->changes;
@@ -76,8 +76,8 @@ static bool rows_apply(const struct planning *pl, const struct hot_target *t, si
     const char *source = model_tables_source(t->source + strlen("table/"));
     bool read_it_before = f->old != SIZE_MAX && reads(c->then, f->old, source);
     if (!read_it_before || f->other_ids) return has_ids_of(c, feature, source, declared);
-    /* Embedding rows outlast another pooling of the same ids. Rows with a weight per task
-     * do not: they are the feature's weights, and restart with it. */
+    /* Embedding rows stay valid if only the feature's pooling has changed. Rows that hold one linear weight for each
+     * task do not: they act as the feature's weights, and restart when those do. */
     return !f->other_input || !hot_is_by_task(&pl->now, t->name);
 }
 
@@ -88,8 +88,8 @@ static bool is_renamed(const struct planning *pl, const char *name)
     return false;
 }
 
-/* Whether embedding rows give the logit directly, as the unweighted pairs of a factorization machine with one task
- * do. */
+/* Whether the embedding rows determine the logit with no dense weights in between. That is so in a factorization
+ * machine with one task, whose logit sums the dot products of pairs of rows. */
 static bool rows_are_output(const struct planning *pl)
 {
     const struct hot_graph *g = &pl->now.graph;
@@ -97,8 +97,8 @@ static bool rows_are_output(const struct planning *pl)
     return g->graph->n_tasks == 1 && fm && g->blocks[fm->index].output_of == 0;
 }
 
-/* Restarts a table or tensor that belongs to one task alone if own_dim has changed, and tells whether it did. Other
- * dimensions have other layers, so nothing can be padded or cut. */
+/* Restarts a table or tensor that belongs to one task alone if that task's setting own_dim has changed, and returns
+ * whether it did. Another own_dim gives the task other layers, so the old weights cannot be padded or cut to fit. */
 static bool restart_other_own_dim(struct planning *pl, struct hot_target *t)
 {
     if (!hot_is_own(t->name)) return false;
@@ -119,8 +119,8 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     if (hot_is_own(t->name)) declared |= is_renamed(pl, hot_text(pl, "table/%s", table));
     for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX; i = pl->next_reader[i]) {
         bool own = rows_apply(pl, t, i, declared);
-        /* If a restarted feature's embedding rows are loaded all the same, its change is not reported here: it loses
-         * nothing in this table. */
+        /* A feature's change is not reported for this table if the feature only restarts its dense weights. Its
+         * embedding rows are still loaded, so it loses nothing here. */
         if (!own || !c->features[i].other_input) note_feature(pl, &c->features[i]);
         applies |= own;
     }
@@ -153,9 +153,9 @@ static void change_feature(struct planning *pl, struct hot_target *t, struct tex
         t->inputs = f->inputs;
 }
 
-/* Applies to a dense tensor the changes of the features that it reads. A tensor that does not say what its rows and
- * columns stand for has its features in its name. Rows stand for a feature's inputs in w/F, w/F/G and v/F. In cross
- * layers, columns do in w/G/F, u/F and b/F. */
+/* Applies the changes of features to a dense tensor that reads them. If the tensor does not record which features
+ * its rows and columns stand for, its name tells. With F and G for features, the rows stand for F in w/F, w/F/G and
+ * v/F. In cross layers, the columns stand for F in w/G/F, u/F and b/F. */
 static void change_features(struct planning *pl, struct hot_target *t)
 {
     const struct model_axis *rows = &t->tensor->of_rows, *cols = &t->tensor->of_cols;
@@ -209,7 +209,7 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
         bool weighs_products = is_of(t, &block_fm) || (output && is_tower && graph_starts_as_sum(t->block));
         t->zero |= weighs_products && !hot_is_bias(t->name);
     } else if (t->tensor->init == TENSOR_CONSTANT && hot_is_bias(t->name)) {
-        /* If a logit has several terms, only the bias of one is shifted. */
+        /* If the logit is a sum of several terms with biases, only one bias is shifted, or the shifts would add up. */
         if (t->block ? t->block->base_task == task : !hot_is_own(t->name)) t->shift = k->bias_shift;
     }
 }
@@ -277,7 +277,8 @@ void hot_change_tensors(struct planning *pl)
 
 /* ---- notes ---- */
 
-/* Chains the features that read the same table. */
+/* Builds, for each embedding table, a linked list of the features that read it, in pl->first_reader and
+ * pl->next_reader. */
 static enum status link_readers(struct planning *pl)
 {
     const struct schema *s = pl->changes->now;
@@ -294,7 +295,7 @@ static enum status link_readers(struct planning *pl)
     return ST_OK;
 }
 
-enum { MOST_SINGLE_NOTES = 23 }; /* the pairs of name and action that hot_note_once() gets */
+enum { MOST_SINGLE_NOTES = 23 }; /* the most notes that hot_note_once() can add to a plan */
 
 enum status hot_begin_changes(struct planning *pl)
 {

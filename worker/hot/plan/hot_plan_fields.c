@@ -21,9 +21,9 @@ static const struct model_axis *field_axis(const struct model_tensor *m)
     return m->of_rows.field ? &m->of_rows : m->of_cols.field ? &m->of_cols : NULL;
 }
 
-/* Finds the checkpoint's tensor for one input (field) of a block. A block's first input has the tensor STEM, and the
- * others STEM/FIELD. So an input's tensor has another name after an input is added or removed before it. STEM also
- * goes to an input that has replaced the old one. */
+/* Finds the checkpoint's tensor that holds a block's weights for one of its inputs (fields). The tensor of a block's
+ * first input is named STEM, and those of the others STEM/FIELD. So the name changes when an input becomes the first
+ * or ceases to be. A new first input that replaces the old one gets the old STEM. */
 size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t by_name)
 {
     const struct model_axis *axis = field_axis(t->tensor);
@@ -153,8 +153,9 @@ static bool reads_the_same(struct planning *pl, const struct block *now, const s
 
 /* ---- rows ---- */
 
-/* Maps a tensor to the checkpoint's if its input is a block without tensors. The meaning of such a block's columns
- * follows from its own inputs. */
+/* Matches a tensor's rows with the checkpoint's when its input comes from a block without weights. What that block's
+ * output columns mean depends on its own inputs. If those have changed, the columns of a `pairs` block are matched
+ * pair by pair, and for any other block the tensor restarts. */
 static void follow_input(struct planning *pl, struct hot_target *t, const struct model_tensor *old)
 {
     const struct block *maker = hot_graph_find(&pl->now.graph, t->tensor->of_rows.field);
@@ -167,8 +168,9 @@ static void follow_input(struct planning *pl, struct hot_target *t, const struct
         hot_restart(pl, t, hot_text(pl, "its input %s is computed from other fields", maker->name));
 }
 
-/* Maps a senet's tensor to the checkpoint's fields. Its first layer reads a number for each field, its last gives
- * one, and their count decides the width in between. */
+/* Matches the rows and columns of a `senet` block's tensor with the checkpoint's. The first layer has a row for each
+ * input field and the last layer a column, and these are matched by field. The hidden width in between follows the
+ * number of fields, and is matched by position. */
 static void follow_senet(struct planning *pl, struct hot_target *t, const struct block *old)
 {
     const int *fields = map_fields(pl, &t->block->in, &old->in);
@@ -179,8 +181,8 @@ static void follow_senet(struct planning *pl, struct hot_target *t, const struct
 
 /* ---- columns ---- */
 
-/* Maps to the checkpoint's a tensor that has the columns of a layer once for each value of a one-hot feature.
- * `layer` maps the columns of one value. */
+/* Matches the columns of a tensor with the checkpoint's, for a layer that has separate weights for each value of a
+ * one-hot feature. The values are matched by that feature, and the columns within one value by the map `layer`. */
 static void follow_levels(struct planning *pl, struct hot_target *t, const struct model_tensor *old, const int *layer)
 {
     const struct hot_feature *f = feature_named(pl, t->tensor->of_cols.feature);
@@ -219,8 +221,9 @@ static void follow_outputs(struct planning *pl, struct hot_target *t, const stru
 
 /* ---- the whole ---- */
 
-/* Whether the block's tensors span several input fields without saying which. Cross layers, and blocks that cover
- * all tasks, have the fields in their tensors' names. */
+/* Whether the block's tensors mix several input fields without recording which rows belong to which, so that loaded
+ * weights cannot follow a field that moves. Cross layers, and blocks that cover all tasks, are not opaque, because
+ * their tensors' names give the fields. */
 static bool is_opaque(const struct planning *pl, const struct block *b)
 {
     bool names_fields = b->kind == &block_cross || (b->kind->flags & BLOCK_ALL_TASKS);

@@ -3,8 +3,10 @@
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/hot/plan/rates.h"
 
-/* Whether freezing this table or tensor keeps the old tasks as they were. An added feature has no effect at first.
- * It goes on learning from all tasks, which is safe only if the rows can teach them. */
+/* Whether the hot start leaves this table or tensor so that the old tasks score as in the checkpoint, which makes
+ * freezing them worthwhile. That holds if it is loaded unchanged. It also holds for the new weights of an added
+ * feature, which have no effect at first. But those go on learning from all tasks, so they pass only if the rows
+ * would harm no old task. */
 static bool is_as_loaded(const struct hot_plan *p, const struct hot_target *t, const struct hot_freeze *freeze)
 {
     if (t->action == HOT_LOADED) return !t->resized;

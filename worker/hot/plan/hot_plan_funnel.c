@@ -5,7 +5,7 @@
 
 #include "worker/hot/plan/hot_plan_impl.h"
 
-/* Such a shift of a logit changes small scores by about a fifth. */
+/* The shift of an old task's output bias that is worth a warning. It changes small probabilities by about a fifth. */
 static const double NOTABLE_SHIFT = 0.2;
 
 static bool couples_steps(const struct graph *g)
@@ -47,7 +47,7 @@ static const char *other_steps(struct planning *pl, size_t task)
                             step, step);
         are_same = are_same && tasks[now.v[i]].old == then.v[i];
     }
-    /* A restarted output has its own warning. */
+    /* A task whose output layer restarts is skipped here, because it gets a warning of its own. */
     if (are_same || tasks[task].other_output || !couples_steps(pl->then.graph.graph)) return NULL;
     return "it now follows other steps of model.funnel, which changes its scores even if it is frozen";
 }

@@ -18,8 +18,8 @@ static bool fits_loaded(const struct planning *pl, const char *pattern)
     return false;
 }
 
-/* Warns of `perturb` patterns that match nothing loaded. A user who sets hot_start.mode on the command line means to
- * turn off the file's settings that depend on it. */
+/* Warns of patterns in hot_start.perturb that match nothing that is loaded. If hot_start.mode was set on the command
+ * line, patterns from the configuration file get no warning: the user has then turned them off on purpose. */
 static void note_perturb(struct planning *pl)
 {
     const bool is_mode_typed = value_is_typed(config_node(pl->now.settings, "hot_start.mode"));
@@ -39,8 +39,9 @@ static bool has_new_expert(const struct hot_target *gate)
     return false;
 }
 
-/* Warns of `new_task` settings without effect. A file may keep them for the day on which the model grows. If no gate
- * is loaded, the general check of settings already reports those for gates. */
+/* Warns of hot_start.new_task settings that were given on the command line and have no effect. A configuration file
+ * may keep them for the day on which a task is added. Those for gates are skipped if no gate is loaded, because
+ * common/config/needs already reports that case. */
 static void note_new_task(struct planning *pl)
 {
     static const char no_task[] = "the model has no task that the checkpoint lacks; remove it";
@@ -64,7 +65,7 @@ static void note_new_task(struct planning *pl)
 void hot_note_idle_keys(struct planning *pl)
 {
     if (pl->now.settings->follow.enabled) return;
-    /* If nothing is to be loaded, the general check of settings already reports `perturb`. */
+    /* If the hot start loads nothing at all, common/config/needs has already warned that `perturb` has no effect. */
     if (pl->h->mode != HOT_COLD || pl->h->include.n) note_perturb(pl);
     note_new_task(pl);
 }

@@ -19,7 +19,8 @@ static bool is_product(const struct block *b)
            b->kind == &block_scale;
 }
 
-/* Whether the block's old columns depend on how many columns there are. */
+/* Whether the block's existing output columns change when its input gets more columns, as with a layer norm. Padding
+ * such a block cannot keep its old outputs. */
 static bool depends_on_width(const struct block *b)
 {
     const struct mlp_cfg *mlp = graph_hidden_layers(b);
@@ -46,8 +47,9 @@ static bool attends_to_wider_items(const struct hot_target *t)
     return !t->block && t->rows > t->source_rows && !fnmatch("attention/*/layer0/w", name, 0);
 }
 
-/* Pads the first layer of an attention network. It reads [e, q, e - q, e q], so it keeps its outputs only if each
- * term is padded by itself. */
+/* Pads the first layer of an attention network for wider embeddings. Its input is the concatenation [e, q, e - q, e
+ * * q] of a history item e and the query q. To keep its outputs, each of the four parts gets its new rows at its own
+ * end. */
 static enum status pad_attention(struct planning *pl, struct hot_target *t)
 {
     enum { N_TERMS = 4 };
@@ -59,7 +61,8 @@ static enum status pad_attention(struct planning *pl, struct hot_target *t)
     return ST_OK;
 }
 
-/* Marks the blocks and features that a product reads with no layer in between. */
+/* Marks the blocks and features whose output is a factor of a product, such as a dot product, with no dense layer in
+ * between. `tables` gets the embedding tables of those features. */
 static enum status find_factors(struct planning *pl, bool *is_factor, struct name_index *tables)
 {
     const struct graph *g = pl->now.graph.graph;
@@ -95,8 +98,9 @@ bool hot_has_interactions(const struct settings *s)
     return s->model.interactions.n && !preset_lacks_interactions(&s->model);
 }
 
-/* Returns how loaded tensors of another size are resized. The default is to pad if the model gains blocks that
- * multiply embeddings: a draft with those has wider embeddings than an older draft of the same log. */
+/* Returns what happens to a loaded tensor whose size has changed (hot_start.resize). If that is not set and the
+ * model gains blocks that multiply embeddings, it is padded. `mtps init` widens the embeddings when it adds such
+ * blocks, so a newer draft for the same log could not be hot-started otherwise. */
 enum hot_resize hot_resize_of(const struct planning *pl)
 {
     const struct hot_plan *p = pl->p;

@@ -86,8 +86,9 @@ static void warn_repeated(struct planning *pl, const char *key, const char *patt
     hot_note_once(pl, (struct hot_note){key, "repeated", reason, true});
 }
 
-/* Warns of `exclude` and `perturb` entries that the checkpoint's run had too. They may be meant for every day, so
- * they apply again. But they discard what was learnt. */
+/* Warns of entries of hot_start.exclude and hot_start.perturb that the checkpoint's run had too. They are applied
+ * again, since the user may mean them for every run. But they may be left over by mistake, and each time they
+ * discard what was learnt. */
 void hot_note_repeated(struct planning *pl)
 {
     const struct hot_start_cfg *h = pl->h;
@@ -97,8 +98,8 @@ void hot_note_repeated(struct planning *pl)
         if (was_perturbed(pl, h->perturb[i].name)) warn_repeated(pl, "hot_start.perturb", h->perturb[i].name);
 }
 
-/* Ignores a new_task.only_new that the checkpoint's run had too, if no parameter is new. Nothing at all would learn
- * in those steps. */
+/* Ignores hot_start.new_task.only_new if it is left over from the checkpoint's run and no parameter is new. It
+ * trains only the new parameters for some steps, so nothing at all would learn in them. */
 void hot_drop_spent_wait(struct planning *pl)
 {
     struct hot_plan *p = pl->p;

@@ -1,6 +1,7 @@
-/* Handles a change of the tasks in data with data.negatives.sampled. Such files were sampled by certain labels,
- * which by default are those of the binary tasks. Other tasks therefore change which rows are weighted. Only the
- * user knows whether the sampling has changed with them. */
+/* Handles a hot start that changes the tasks, on files whose negatives were sampled beforehand
+ * (data.negatives.sampled). Rows are weighted up if they are negative in the labels by which the files were sampled,
+ * by default those of all binary tasks. So changing the tasks changes which rows are weighted up. Only the user
+ * knows whether the files' sampling has changed likewise. */
 #include "worker/hot/plan/hot_plan_impl.h"
 
 static bool was_decisive(const struct planning *pl, const struct hot_task *task)

@@ -31,9 +31,9 @@ static struct optimizer_cfg optimizer_of(const struct settings *s, const char *n
     return is_wide ? s->model.wide_optimizer : s->train.optimizer;
 }
 
-/* Notes in the plan what becomes of an optimiser's state. The plan gives only the first reason for each action on
- * tables, and on tensors. A reset is to be expected beside a new task, and in a network that the user has not asked
- * to load. */
+/* Notes in the hot start's plan what becomes of an optimiser's state. For each action, only the first reason among
+ * the tables and the first among the tensors are kept. A reset is a warning unless it is to be expected: when a task
+ * is added, or for a dense network that the user has not asked to load. */
 static void note(struct planning *pl, const struct hot_target *t, const char *action, const char *reason)
 {
     const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
@@ -93,8 +93,9 @@ static struct hot_factor with_clipping(const struct planning *pl, struct hot_fac
                                now == then ? f.cause : "`train.clip_norm` changed"};
 }
 
-/* Returns the factor by which to rescale the optimiser's state of a table whose tasks have new labels. Embeddings
- * must move to fit them, and the accumulators of the old labels slow that down. */
+/* Returns the factor by which to rescale the optimiser's state of an embedding table that is trained by a task with
+ * changed labels. The embeddings must move to fit the new labels, and the squared gradients summed under the old
+ * ones would keep their steps small. */
 static struct hot_factor for_new_labels(struct planning *pl, const char *table)
 {
     const struct hot_gradients *g = pl->changes->gradients;
@@ -106,21 +107,21 @@ static struct hot_factor for_new_labels(struct planning *pl, const char *table)
 
 static struct hot_factor factor_of(struct planning *pl, const struct hot_target *t)
 {
-    /* The optimiser's state of a pretraining is not rescaled: pretrain.weight exists to choose the size that the
-     * main training gets. */
+    /* After a pretraining, the optimiser's state is not rescaled. The setting pretrain.weight exists to choose how
+     * large that state is when the main training begins, and rescaling would undo it. */
     if (!pl->changes || hot_is_pretrained(pl->p)) return HOT_SAME_SIZE;
     const struct hot_gradient_of part = {.name = part_of(pl, &pl->now, t->name),
                                          .old_name = part_of(pl, &pl->then, t->source),
                                          .has_task_columns = t->is_table && hot_is_by_task(&pl->now, t->name),
                                          .is_summed = !optimizer_entry(&t->optimizer)->has_means};
     struct hot_factor share = hot_gradients_share(pl->changes->gradients);
-    /* Adam averages squared gradients over steps, and the noise of a step's gradient falls with the root of its
-     * examples. */
+    /* Adam keeps an average of squared gradients, not their sum. It follows the noise of one step's gradient, which
+     * falls only with the square root of the batch size. */
     if (!part.is_summed) share.low = share.high = sqrt(share.low);
     struct hot_factor f = hot_factor_times(hot_gradients_factor(pl->changes->gradients, &part), share);
     if (t->is_table && part.is_summed && !part.has_task_columns) f = hot_factor_times(for_new_labels(pl, part.name), f);
-    /* A row-wise optimiser's accumulator is a mean over the embedding row, whose gradient now spreads over more
-     * columns. */
+    /* A row-wise optimiser keeps the mean squared gradient of an embedding row. With another dim, the same gradient
+     * spreads over another number of columns, so that mean is rescaled. */
     if (optimizer_entry(&t->optimizer)->rowwise_of && t->resized && t->members == t->source_members) {
         const double x = sqrt((double)t->source_cols / (double)t->cols);
         f = hot_factor_times(f, (struct hot_factor){x, x, "`dim` changed"});
@@ -176,8 +177,8 @@ static const char *other_meaning(struct planning *pl, const struct hot_target *t
     return "the state of ftrl follows the weights that the hot start moves";
 }
 
-/* Returns why the optimiser's state of a loaded table or tensor must be reset, or NULL. *converted says why it is
- * converted. */
+/* Decides what becomes of the optimiser's state of a loaded table or tensor. Returns why it must be reset, or NULL
+ * if it is kept. If it is kept but must be converted, *converted says why. */
 static const char *fit_state(struct planning *pl, struct hot_target *t, const struct train_state *old,
                              const char **converted)
 {

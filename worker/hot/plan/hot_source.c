@@ -35,8 +35,8 @@ json_t *hot_source_read_plan(const char *run_dir)
     return json_load_file(path, 0, NULL);
 }
 
-/* How a checkpoint compares with the source of a hot start. An erasure changes a manifest's hashes, but keeps its
- * step and its run_uuid. */
+/* Whether a checkpoint is the one from which a hot start began. Erasing ids changes a checkpoint's hashes but keeps
+ * its step and run_uuid, so one that differs only in its hashes is SAME_IF_ERASED. */
 enum likeness { SAME_MODEL, SAME_IF_ERASED, OTHER_MODEL };
 
 static bool plan_has(const json_t *plan, const char *key, const char *value)
@@ -101,8 +101,9 @@ static bool would_load_other(const json_t *plan, const char *from)
     return is_other;
 }
 
-/* Whether the checkpoint is one of the run itself. With --fresh, a run may begin from the earlier run of its own
- * directory or mirror, and the path of that source now leads to the new run. */
+/* Whether the checkpoint at `path` belongs to this run itself. With --fresh, a run may hot-start from the earlier
+ * run in its own directory or mirror. The path of that source then leads to the new run's checkpoints, which is no
+ * change of the source. */
 static bool is_own_checkpoint(const char *run_dir, const char *path)
 {
     char own_path[PATH_MAX];
@@ -130,7 +131,8 @@ static bool has_changed(const json_t *plan, const char *run_dir, const char *fro
     mem_free(path);
     if (is_same) return false;
     if (likeness == SAME_IF_ERASED) {
-        /* A remote checkpoint's state may be large, so it is fetched only if the plan has no run id. */
+        /* Confirming an erasure needs the checkpoint's state, which may be a large download. So for a remote
+         * checkpoint, a run id that matches the plan's is taken as enough. */
         if (address_is(from) && json_object_get(plan, "run_uuid")) return false;
         if (!lacks_erasure(from)) return false;
     }
