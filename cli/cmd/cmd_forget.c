@@ -453,8 +453,8 @@ static enum status run(struct forgetting *f, struct error *err)
 
 static enum status forget_one(struct args *a, const char *run_dir, bool is_other, struct error *err)
 {
-    /* Another run is treated like the named one until ids have been erased from some run. So if the named run is
-     * damaged, the first intact one takes its place. */
+    /* A sibling run counts as "other" only once ids have been erased from some run. So if the run that the user
+     * named is damaged, the first intact sibling is treated as the named one. */
     struct forgetting f = {.args = a, .is_other = is_other && a->has_erased};
     a->request.run_dir = run_dir;
     enum status st = run(&f, err);
@@ -465,9 +465,9 @@ static enum status forget_one(struct args *a, const char *run_dir, bool is_other
     return st;
 }
 
-/* Erases the ids from one run and from its pretraining, which is a run of its own and is never followed. Every run
- * of a series of retrainings needs this: after a rollback or with --force, the next retraining may start from any of
- * them. */
+/* Erases the ids from one run and from its pretraining, which is a run of its own and never a followed job. It is
+ * called for every run of `mtps retrain`, because after a rollback or with --force the next retraining may start
+ * from any of them. */
 static enum status forget_in(void *args, const char *run_dir, bool is_other, struct error *err)
 {
     struct args *a = args;

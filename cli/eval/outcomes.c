@@ -189,8 +189,8 @@ static enum status score_slices(struct testing *s, struct error *err)
     out->slices = mem_zeroed(s->slices->n, sizeof *out->slices);
     if (!out->slices) return mem_error(err, WHAT, s->slices->n * sizeof *out->slices);
     out->n_slices = s->slices->n;
-    /* Tells the CPU profile how this work scales. Scoring all rows does not grow with the job, since a retraining
-     * does that only with a small test, and samples a large one. */
+    /* Tells the CPU profile whether this work grows with the data. Scoring all test rows counts as capped, because a
+     * retraining scores all only if they are few, and otherwise a sample. */
     const enum cpu_growth before = cpu_account_mark(s->limits.rows == ROWS_ALL ? CPU_CAPPED : CPU_DIVIDED);
     const enum status st = parallel_for(s->slices->n_threads, out->n_slices, score_slice, s, err);
     cpu_account_mark(before);
@@ -285,9 +285,9 @@ struct asking {
     struct list_queries queries;
     const struct team *team;
     struct lists_test test;
-    struct mtps_value *new_items; /* [n_new_items] */
+    struct mtps_value *new_items; /* [n_new_items] the catalogue's items that the served model lacks */
     size_t n_new_items;
-    struct user_outcome *of_query; /* [queries.n] */
+    struct user_outcome *of_query; /* [queries.n] the hits and targets of each test request */
 };
 
 /* Whether the served model lacks the item with this key, which is from list_item_key(). */

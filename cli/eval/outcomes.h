@@ -28,8 +28,8 @@ struct slice_outcomes {
     size_t capacity;
     struct test_counts rows;
     struct slice_end end;
-    /* [n_drawn] The sampled test rows, if this bundle's labels have decided the sample: each row's position, and the
-     * number of rows that it stands for. */
+    /* [n_drawn] The test rows that were sampled by this bundle's labels (ROWS_DRAWN): each row's position, and the
+     * number of test rows that it stands for. */
     struct drawn_row {
         uint64_t place, stands_for;
     } * drawn;
@@ -55,7 +55,7 @@ enum scored_rows {
 };
 struct scored_limits {
     /* The next two members are times of rows, and NaN sets no limit. */
-    double log_end;   /* later rows are never counted as known to the model (test_counts) */
+    double log_end;   /* later rows count as neither `covered` nor `early` in test_counts */
     double old_until; /* test rows up to this time are ignored: their labels become NaN */
     enum scored_rows rows;
     const struct label_census *census; /* the label counts, for ROWS_DRAWN */

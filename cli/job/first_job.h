@@ -13,9 +13,9 @@ const char *first_job_own_id(char out[FIRST_JOB_ID_SIZE]);
 /* Whether Slurm has requeued this job. */
 bool first_job_is_requeued(void);
 
-/* Call these before and after a mirror may fill the run directory. They do nothing if it holds a run.
- * first_job_clear() removes the RUN/.job of a job that has left no run. first_job_record() writes this job's id
- * there, and only warns if it cannot. */
+/* first_job_clear() removes a RUN/.job that an earlier job left without a run; call it before the run directory is
+ * restored from a mirror. first_job_record() writes this job's id there, and only warns if it cannot; call it after
+ * that restore. Both do nothing if the directory holds a run. */
 void first_job_clear(const char *run_dir);
 void first_job_record(const char *run_dir);
 

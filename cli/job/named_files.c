@@ -45,7 +45,8 @@ static bool suggests_other_decimal(const struct data_cfg *d, const char *delimit
     return !has_semicolons && (is_new || !strcmp(delimiter, ","));
 }
 
-/* Whether the model has learnt its files by data.decimal although they have the other sign, and so 1.375 as 1375. */
+/* Whether training has misread its files because data.decimal names another decimal sign than they use, and so has
+ * learnt 1.375 as 1375. */
 static bool has_learnt_against_files(const struct settings *s)
 {
     const struct data_cfg *d = &s->data;
@@ -59,8 +60,8 @@ void named_files_describe(const struct settings *s, struct source_cfg *source)
     const size_t n_trained = count_common(source, &d->train), n_tested = count_common(source, &d->eval);
     const size_t n_own = n_trained > n_tested ? n_trained : n_tested;
     source->named = (struct named_files){.decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
-    /* Files that are all among the model's training or test files are read as in training, unless the command says
-     * otherwise. */
+    /* If all these files are among the model's training or test files, their numbers and dates are parsed as in
+     * training, unless the command line says otherwise. */
     source->named.given = d->eval.named.given || !n_own || n_own < count_common(source, source);
     source->named.doubts_decimal =
         !n_own && !is_set_by_command(s, "data.decimal") && suggests_other_decimal(d, source->delimiter);

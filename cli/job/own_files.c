@@ -18,7 +18,7 @@ enum { MOST_GUESSES = 16 };
 /* The sets of files that are left out in turn, until the data has the checkpoint's digest. */
 enum attempt {
     WITHOUT_LIKELY, /* skips the probably new files: those unknown to the checkpoint, and unreadable ones */
-    WITHOUT_NONE,   /* skips no file, since the checkpoint does not record the run's own files without rows */
+    WITHOUT_NONE,   /* skips no file: one unknown to the checkpoint may be an old file without rows */
     WITHOUT_FOUND,  /* skips the files without which the data was found to give the checkpoint's digest */
     NO_ATTEMPT
 };
@@ -115,7 +115,7 @@ static int64_t time_of(const struct run_file *f, enum clock clock)
 struct suspect {
     struct run_file *file;
     int64_t time;
-    double gap; /* the time between this file and the next older one, relative to that one's age */
+    double gap; /* the time since the next older file, divided by that file's age */
 };
 
 static int newest_first(const void *a, const void *b)
@@ -170,8 +170,8 @@ static bool find_among(const struct search *s, const struct session *session, st
     return false;
 }
 
-/* Guesses further new files among those that the session has opened, and sets s->is_found if the data gives the
- * checkpoint's digest without them. */
+/* Guesses which of the files that the session has opened arrived after the run began. Sets s->is_found if the data
+ * gives the checkpoint's digest without them. */
 static enum status find_more(struct search *s, const struct session *session, struct error *err)
 {
     struct suspect *v = mem_array(s->files.n + 1, sizeof *v);
@@ -248,9 +248,9 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
 
 /* ---- moved files ---- */
 
-/* Whether the files have only been renamed: paired in order with the paths that the checkpoint stores, they give its
- * digest. Those paths then replace the former paths that were guessed from the file patterns, which can reveal a
- * moved folder but no new file name. */
+/* Whether the data files have only been renamed: when each is hashed under the path at the same position in the
+ * checkpoint's list, they give the checkpoint's digest. If so, this mapping replaces s->files.former, which was
+ * guessed from the file patterns and can reveal only a moved folder. */
 static bool fits_as_renamed(struct search *s, const struct session *session)
 {
     struct former_paths guessed = s->files.former, *former = &s->files.former;
@@ -265,7 +265,8 @@ static bool fits_as_renamed(struct search *s, const struct session *session)
 
 static bool fits_as_moved(struct search *s, const struct session *session)
 {
-    /* With data.one_pass, the digest has samples of only some files, so all recorded files are compared. */
+    /* With data.one_pass, the digest samples only some files and could miss a change. So every file that the
+     * checkpoint records must still be there. */
     if (s->files.now->data.one_pass && run_files_lack_recorded(&s->files)) return false;
     return (s->files.former.moved.n && fits(s, session)) || fits_as_renamed(s, session);
 }
@@ -309,7 +310,7 @@ static bool has_pretraining_files(const struct run_files *run)
 static enum status begin(struct search *s, const struct settings *now, struct error *err)
 {
     TRY(run_files_open(now, s->spec->ckpt, &s->files, err));
-    /* Refuses plainly unrelated files at once, so that they are not prepared first. */
+    /* Refuses the resume at once if the files are plainly not the run's, so that no time is spent on parsing them. */
     if ((s->files.n_train && s->files.lacks_file && !s->files.has_same_training_patterns) ||
         !has_pretraining_files(&s->files))
         TRY(blame_lists(s, ST_OK, err));
@@ -380,8 +381,8 @@ enum status own_files_open(struct job *j, const struct own_files_spec *spec, str
     st = job_agree(j, st, "listing the files", err);
     if (st == ST_OK) st = try_all(j, &s, err);
     if (st == ST_OK && j->leader) stale_inputs_warn(&s.files, spec->stale);
-    /* Restores the former list of left-out files after a failure: the job may go on with another run, which gets all
-     * files. */
+    /* After a failure, restores the list of left-out files from before the search. The job may go on to train
+     * another run, which must not lack the files that were guessed to be new. */
     if (st != ST_OK && before && left_out_set(before, NULL) != ST_OK) st = ST_NOMEM;
     run_files_close(&s.files);
     mem_free(before);

@@ -14,10 +14,10 @@
 #include "cli/job/stale_inputs.h"
 
 struct own_files_spec {
-    /* The checkpoint whose files are sought, at the leader. */
+    /* The checkpoint to resume from. Only the leader needs it. */
     struct ckpt *ckpt;
     bool refuses_new;         /* fails with ST_MISMATCH if a new data file has arrived, instead of skipping it */
-    struct stale_check stale; /* how to check a finished run's inputs; otherwise zeros */
+    struct stale_check stale; /* for a finished run: how to warn of changed inputs; else zeros */
     /* Collective. Gives the job a session with the files that are listed now. */
     enum status (*open_data)(struct job *j, void *arg, struct error *err);
     void *arg;

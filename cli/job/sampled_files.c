@@ -131,8 +131,8 @@ static bool name_lost(const struct learnt_file *entry, const struct run_file *ne
     return true;
 }
 
-/* Whether the training files differ from those that the checkpoint records for the run itself, which have the same
- * order. */
+/* Whether the training files differ from those that the checkpoint records for this run, not counting earlier runs.
+ * Both lists are in the same order, so they are compared one by one. */
 static bool differ_from_own(struct comparison *c, struct buffer *why)
 {
     const struct run_files *f = c->files;

@@ -11,10 +11,10 @@ struct training_options {
     enum resume_mode resume;
     bool json, dry_run, requests_only, follow, is_restart, skips_eval;
     bool is_scratch;  /* the run directory is temporary, so it needs no report and no flushing */
-    bool is_trial;    /* it writes only metrics.jsonl, and ends after its last validation */
+    bool is_trial;    /* the run writes only metrics.jsonl, and ends after its last validation */
     bool draws_curve; /* the run reports test metrics at a few steps, for a learning curve */
     bool fresh;
-    const char *fresh_id; /* from mtps launch, the same in all its attempts (fresh.h); or NULL */
+    const char *fresh_id; /* identifies a `mtps launch --fresh` across its restarts (fresh.h); or NULL */
     const char *replay;
     uint64_t until;           /* the step to stop at; 0: the end */
     uint64_t pause_fd;        /* the descriptor through which `mtps compare` pauses the run; 0: none */

@@ -99,7 +99,7 @@ enum status container_run_sshd(char **command, struct error *err)
     sigemptyset(&awaited);
     for (size_t i = 0; i < sizeof signals / sizeof *signals; i++) sigaddset(&awaited, signals[i]);
     sigprocmask(SIG_BLOCK, &awaited, &before);
-    daemon_guard_adopt_orphans(); /* ssh sessions outlive the ssh server */
+    daemon_guard_adopt_orphans(); /* so ssh sessions become our children when the ssh server ends */
     const struct child_spec spec = {
         .argv = (const char *const *)command, .own_group = true, .death_signal = SIGTERM, .mask = &before};
     pid_t server;

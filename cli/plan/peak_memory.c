@@ -99,8 +99,8 @@ static uint64_t parsing_bytes(const struct job_sizes *z)
     const size_t parsers =
         smaller(l->threads, dataset_expected_rows(z->e->session->train) / l->workers / (8 * PAGE_ROWS));
     const size_t more = parsers - smaller(parsers, facts->threads);
-    /* More threads would open more connections to the Parquet reader, unless the measured run already had fewer than
-     * threads. That shows that the files cannot be divided further. */
+    /* Each further thread opens a connection to the Parquet reader. But if the measured run had fewer connections
+     * than threads, the files cannot be split further, and more threads add none. */
     const size_t seen = facts->parquet.connections;
     const size_t connections = smaller(seen, l->threads) + (seen < facts->threads ? 0 : more);
     return larger(facts->preparing, facts->kept) - facts->kept + more * PARSER_BYTES +
@@ -111,7 +111,7 @@ static void fill_worker(const struct job_sizes *z, uint64_t out[JOB_PHASES])
 {
     const struct memory_facts *facts = &z->e->facts;
     const struct settings *c = z->e->session->spec.settings;
-    /* MPI's own memory is counted for the host, once for each rank. */
+    /* Subtracts MPI's own memory from the worker's, because the host's total adds it for each rank. */
     const uint64_t mpi = facts->has_mpi ? smaller(MPI_BYTES, facts->kept) : 0;
     const uint64_t kept = facts->kept - mpi + facts->parquet.library + facts->parquet.connection;
     const uint64_t always = kept + TRAINING_BYTES + z->step.worker_messages;
@@ -140,9 +140,9 @@ static uint64_t side_growth_bytes(const struct job_sizes *z)
     return z->e->facts.sides.largest / 2;
 }
 
-/* The leader's bytes for publishing a full version. That reads the side tables again, one at a time, if it has
- * publish.with_joins or a catalogue. Then the embedding rows wait for the disk at the leader, unless several servers
- * write their own. */
+/* Returns the bytes that the leader needs to publish a full version: the larger of two phases. First it reads the
+ * side tables again, one at a time, if there is publish.with_joins or a catalogue. Then it holds the dense
+ * parameters and a queue of embedding rows to write; with several servers, these write their rows themselves. */
 static uint64_t publishing_bytes(const struct job_sizes *z, const struct table_bytes *tables)
 {
     const struct session *s = z->e->session;
@@ -162,8 +162,8 @@ static void fill_leader(const struct job_sizes *z, const struct table_bytes *tab
     const struct scoring_memory *scoring = &z->scoring;
     const uint64_t dense = dense_bytes(e->session);
     const uint64_t copy = dense + z->step.stale + e->remembered;
-    /* The test of served recommendations needs an export, which reads all side tables, and unpacks the checkpoint's
-     * catalogue and histories. */
+    /* To test recommendations as they would be served, the leader exports a bundle. That reads all side tables, and
+     * unpacks the checkpoint's catalogue and histories. */
     const uint64_t exported = larger(e->facts.sides.together + side_growth_bytes(z), 2 * e->remembered);
     const uint64_t served = scoring->served_lists ? scoring->served_lists + exported : 0;
     const uint64_t freed = smaller(served, e->bytes.vectors * l->own_servers / l->servers);

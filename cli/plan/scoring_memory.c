@@ -33,8 +33,9 @@ static uint64_t activation_bytes(const struct model *m, bool watches)
     return THREAD_BYTES + chunk + (watches ? step_memory_rounding(chunk) : 0) + NET_CHUNK * first_layer * sizeof(float);
 }
 
-/* Returns the memory of a scorer (worker/eval/scorer.h) for so many rows. Threads score blocks of SCORE_BLOCK rows.
- * Only those that get a block hold examples, a batch and its embedding rows, so few rows need less. */
+/* Returns the memory that a scorer (worker/eval/scorer.h) needs for so many rows. Each thread scores a block of
+ * SCORE_BLOCK rows, and holds its examples and embedding rows. With few rows, some threads get no block and need
+ * none of that. */
 static uint64_t scorer_bytes(const struct scoring_sizes *z, uint64_t rows, size_t threads, bool watches)
 {
     const struct model *m = z->s->model;

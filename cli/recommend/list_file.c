@@ -26,7 +26,7 @@ struct user_slice {
 
 struct recommending_thread {
     struct mtps_scorer *scorer;
-    struct mtps_value *row;  /* [n_wide] */
+    struct mtps_value *row;  /* [n_wide] the user's inputs from the current row */
     struct mtps_value *item; /* [n_wide] the item's inputs, for related items */
 };
 
@@ -124,7 +124,8 @@ static enum status make_list(const struct listing *l, size_t row, struct recomme
     struct mtps_related related = {.items = t->item, .n = 1};
     struct mtps_exploration how;
     struct list_order order = {&query, .related = spec->is_similar ? &related : NULL};
-    /* An empty id is an unknown item, whereas a row without values would be refused. */
+    /* If the row has no value of an item, the item's id is set to "", which counts as an unknown item. The library
+     * would refuse an item without any value. */
     if (!divide_row(l, row, t)) t->item[mtps_find_item_input(spec->model)] = mtps_text("");
     query.user = t->row;
     related.is_for_user = id >= 0 && t->row[id].kind != MTPS_MISSING;
@@ -194,9 +195,9 @@ static void warn(UNUSED void *arg, const char *text)
     log_line(LOG_WARN, "data", "%s", text);
 }
 
-/* Checks the input columns that no user in the file has a value for, apart from the item's. Such a column only gets
- * a warning, and is missing when items are ranked. It is an error if it comes from a side table or counter that the
- * bundle was exported without. */
+/* Checks for model inputs, other than the item's, that no row of the users' file has a value for. Such an input gets
+ * a warning, and counts as missing when items are ranked. It is an error if it comes from a side table or counter
+ * that the bundle was exported without. */
 static enum status check_context(const struct listing *l, struct error *err)
 {
     const struct mtps_model *m = l->spec->model;

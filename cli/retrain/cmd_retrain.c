@@ -28,7 +28,7 @@ struct retraining {
     struct promotion promotion;
     bool is_final;        /* no other run is tried if training refuses this one (runs_choose()) */
     bool is_from_scratch; /* it trains from scratch in spite of --hot */
-    uint64_t reissue;     /* the version under which the served model was republished after removals, or 0 */
+    uint64_t reissue;     /* the served model's new version without erased or unlisted ids, or 0 */
     struct buffer typed;  /* the command line without --hot */
 };
 
@@ -45,9 +45,9 @@ static enum status share_path(struct job *j, char path[PATH_MAX], struct error *
     return ST_OK;
 }
 
-/* At the leader: `out` gets the path of the model that --hot starts from, or "" if there is none. If the current run
- * is itself the served one, and is only resumed, that is the model which it began from, since a resume warns of any
- * other. */
+/* At the leader: `out` gets the path of the model that --hot starts from, or "" if there is none. That is usually
+ * runs->source. But if the run being resumed is itself that run or the served one, it is the hot_start.from that it
+ * began with, because a resume warns if that key changes. */
 static void find_source(const struct run_series *runs, char out[PATH_MAX])
 {
     char path[PATH_MAX];
@@ -189,9 +189,9 @@ static enum status retry_if_due(struct retraining *r, struct error *err)
 
 /* ---- removals ---- */
 
-/* At the leader: publishes the served model again without erased ids and unlisted items, if that is due and this
- * retraining has published nothing. `night` is the retraining's status. A failure here is only a warning, unless the
- * retraining has succeeded without a new model. */
+/* At the leader: if this retraining has published no new model, publishes the served one again without erased ids
+ * and without items that their side table no longer lists, if it has any. `night` is the retraining's status. A
+ * failure here is returned only if that status is ST_OK, and is otherwise a warning. */
 static enum status reissue(struct retraining *r, enum status night, struct error *err)
 {
     struct promotion *p = &r->promotion;
@@ -242,9 +242,9 @@ static void print_text(const struct retraining *r)
     if (p->outcome == PROMOTION_PUBLISHED) printf("%s is published in %s.\n", r->runs.current, p->options->publish);
 }
 
-/* Returns a hint to try data.shuffle=false, or "". After a refusal, the next hot start learns the refused days
- * shuffled among the later ones, so an unusual day keeps shifting its scores. In the files' order, the last day
- * would decide their level. */
+/* Returns a hint to try data.shuffle=false, or "". After a model is refused, the next hot start learns its days
+ * again, shuffled among the later ones. An unusual day, such as a sale, then keeps biasing the scores. Without
+ * shuffling, the newest day is learnt last, and sets the mean score. */
 static const char *hint_about_order(const struct retraining *r)
 {
     if (!r->config.options.hot || !r->settings->data.shuffle || runs_since_source(&r->runs) < 2) return "";
@@ -296,7 +296,7 @@ int cmd_retrain(int argc, char **argv)
     if (st == ST_OK) idle_keys_warn_in_retraining(&r.config.options.common);
     st = job_open_training(&r.job, r.config.written, o->servers, st, &err);
     if (st == ST_OK) st = retrain(&r, &is_worse, &err);
-    runs_close(&r.runs); /* while the lock is held, `mtps launch` waits for the job */
+    runs_close(&r.runs); /* releases the lock on the folder of runs, which `mtps launch` waits for */
     if (is_worse) r.job.verdict_code = retrain_exit_worse(o);
     int code = job_close(&r.job, st, &err);
     json_decref(r.promotion.test);

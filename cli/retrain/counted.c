@@ -32,8 +32,8 @@ static enum status keep_file(const char *run, size_t i, const char *file, struct
     return candidate_copy_file(file, runs_path(copy, folder, slash ? slash + 1 : file), err);
 }
 
-/* Copies side table j into the run. A table of lists (`items`) needs no copy, as the checkpoint has its statistics,
- * and an event log is too large for one. */
+/* Copies side table j into the run directory. It skips an event log, which is too large, and a table of lists
+ * (`items`), for which the statistics in the checkpoint are enough. */
 static enum status keep_table(const struct settings *s, size_t j, struct error *err)
 {
     const struct source_cfg *source = &s->data.joins[j].source;

@@ -1,7 +1,7 @@
-/* The test rows that --count-test has added to a version's counters are in no checkpoint, and their files may be
- * moved or rewritten by the next retraining. So the run keeps a copy, from which the version can be made again
- * (reissue.h). It also keeps the side tables that these rows were joined with, since counters and labels may read
- * them. */
+/* Keeps in the run directory a copy of the test files that --count-test has added to a version's counters, so that
+ * the version can be exported again (reissue.h). No checkpoint has those rows, and the original files may be moved
+ * or rewritten by then. The side tables that the rows were joined with are copied too, since counters and labels may
+ * read them. */
 #ifndef MTPS_CLI_RETRAIN_COUNTED_H
 #define MTPS_CLI_RETRAIN_COUNTED_H
 

@@ -35,7 +35,7 @@ struct work {
     const char *test_file;
     struct source_cfg test;
     struct test_facts facts;
-    struct label_signal *signals; /* [FACTS_TASKS] at the leader, from the comparison */
+    struct label_signal *signals; /* [FACTS_TASKS] how well both models order each task's labels; leader only */
     struct publisher *publisher;  /* only the leader has one */
     bool fails_alone;             /* the other workers do not know of this worker's failure */
 };
@@ -100,8 +100,8 @@ static enum status look_at_served(const struct work *w, struct error *err)
 
 /* ---- the test ---- */
 
-/* Sets data.eval to the test rows until detach_test(). That is only temporary, because neither the checkpoint nor
- * the version to be compared may depend on them. */
+/* Sets data.eval to the test rows until detach_test(). It must be unset again, because neither the checkpoint nor
+ * the version that is tested may depend on those rows. */
 static void attach_test(const struct work *w, bool is_for_export)
 {
     w->settings->data.eval = w->test;
@@ -354,7 +354,8 @@ static enum status compare_with(const struct work *w, const char *stand_in, stru
 }
 
 /* Compares the new version with the served one. If the served version's counters already include today's test rows,
- * they would leak those rows' labels. Its run is then exported again without them, and that copy is compared. */
+ * they would leak those rows' labels. The served run is then exported again without these rows, and that export is
+ * compared instead. */
 static enum status compare(const struct work *w, struct error *err)
 {
     char copy[PATH_MAX];
@@ -369,8 +370,8 @@ static enum status compare(const struct work *w, struct error *err)
     return st;
 }
 
-/* Warns if the comparison lacks counts that only the counters' states have. With other settings, the scoring itself
- * warns that the counters start at zero. */
+/* Warns if the versions have no counter states, and the files of data.train lack some earlier rows. The comparison
+ * then computes the counters from those files alone, and gets too low counts. */
 static void warn_of_missing_states(const struct work *w)
 {
     const struct settings *s = w->settings;

@@ -24,8 +24,9 @@ struct promotion {
     struct job *job;
     struct run_series *runs;      /* the series of runs; open only at the leader */
     struct scratch_facts scratch; /* what decides on a training from scratch (from_scratch.h), at the leader */
-    /* The callback that logs memory needs while the models are compared (cli/plan/memory_notice.h). It replaces the
-     * training's, which is silent about whatever `mtps plan` covers; the plan does not cover the comparison. */
+    /* The callback that logs memory needs while the models are compared (cli/plan/memory_notice.h). The training's
+     * callback would not do: it skips the needs that `mtps plan` has estimated, and that estimate omits the
+     * comparison. */
     memory_listener *memory_listener;
 
     /* ST_OK, or the error of testing or publishing, on which all workers have agreed. The training itself still

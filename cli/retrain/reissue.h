@@ -18,8 +18,9 @@ enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct
  * version `newest`. */
 void reissue_earlier(const struct run_series *r, uint64_t newest);
 
-/* At the leader: exports the served run into `dir` without the rows of --count-test. This copy stands in for the
- * served version when a retraining is repeated with the same test, for instance after a repair. */
+/* At the leader: exports the served run into `dir` without the test rows that --count-test added to its counters. A
+ * retraining that is repeated on the same test rows compares its model with this export, since the served version's
+ * counters would leak the labels. */
 enum status reissue_without_test(const struct run_series *r, const char *dir, struct error *err) MUST_USE;
 
 #endif

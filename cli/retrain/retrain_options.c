@@ -44,7 +44,7 @@ static const struct cli_option options[] = {
      .help = "stop the training after this step, with a checkpoint and exit code 75"},
     SERVERS_OPTION(o.servers),
     {RETRAIN_LAUNCHED_OPTION, AS_FLAG(o.is_launched)},
-    {"restarted", AS_FLAG(o.is_restart)}, /* set by mtps launch; the job then never takes over a mirror */
+    {"restarted", AS_FLAG(o.is_restart)}, /* set by mtps launch; a restart never takes a mirror from another job */
     {0}};
 
 static const struct cli_syntax command_line = {

@@ -5,8 +5,8 @@
 #include "cli/cli.h"
 #include "common/base/mem.h"
 
-/* The option that makes a worse model give RETRAIN_EXIT_WORSE_LAUNCHED. A caller that may start the job through
- * mpirun passes it, because mpirun ends with 1 when it fails itself. */
+/* The option that changes the exit code for a worse model from 1 to RETRAIN_EXIT_WORSE_LAUNCHED. A caller that may
+ * start the job through mpirun passes it, because 1 is also the code of mpirun's own failures. */
 #define RETRAIN_LAUNCHED_OPTION "launched"
 enum { RETRAIN_EXIT_WORSE = 1, RETRAIN_EXIT_WORSE_LAUNCHED = 79 };
 
@@ -27,8 +27,8 @@ static inline int retrain_exit_worse(const struct retrain_options *o)
 struct retrain_config {
     struct retrain_options options;
     struct settings *written;
-    /* Whether the configuration follows a log until it is idle. An ordinary training on those files then takes its
-     * place. */
+    /* Whether the configuration is that of a followed job that stops when idle. The retraining then runs an ordinary
+     * training on the same files instead. */
     bool replaces_following;
     bool lacks_source; /* the configuration has keys under hot_start, but no model to start from */
     struct arena arena;

@@ -99,7 +99,8 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
         runs_is_published_here(r, run) && !runs_has_todays_note(r, run) && older_run_has_settings(run, c);
     char path[PATH_MAX];
     if (!is_stale) return ST_OK;
-    /* Without the file train_bytes, only the training can tell whether the data files have changed. */
+    /* A run that lacks the file train_bytes gets today's sizes. It then seems to have today's data, and the training
+     * finds out whether it really has. */
     if (!presence_may_exist(runs_path(path, run, "train_bytes")))
         TRY(run_note_write(run, "train_bytes", r->train_bytes, err));
     return run_note_write(run, "settings", r->settings, err);
@@ -150,7 +151,8 @@ void runs_close(struct run_series *r)
 
 /* ---- choosing a run ---- */
 
-/* Whether remove_old() would delete the older run that replaces a damaged one as the run to start from. */
+/* Whether remove_old() would delete the fallback for r->source: the run of the next older version, from which a hot
+ * start begins if r->source is damaged. */
 static bool would_remove_stand_in(const struct run_series *r)
 {
     char run[PATH_MAX];
@@ -177,7 +179,8 @@ static enum status remove_old(const struct run_series *r, struct error *err)
         const bool stays = n_newer < r->options->keep || presence_may_be_same(run, r->served) ||
                            (source && presence_may_be_same(run, source));
         if (stays) {
-            /* The run's whole folder may be unreadable, which must not stop the retraining. */
+            /* Removes the run's unpublished version. If the run's folder is unreadable, that is skipped, so that it
+             * does not stop the retraining. */
             runs_path(path, run, RUNS_CANDIDATE);
             if (!is_hidden || file_exists(path)) TRY(file_remove_tree(path, err));
         } else if (!is_hidden) {
@@ -268,8 +271,8 @@ static bool has_other_source(const struct run_series *r)
     const char *from = then->hot_start.from ? then->hot_start.from : "";
     const char *slash = strrchr(from, '/');
     snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
-    /* Tells the user's own hot_start.from from that of --hot. Both may lead to the same run, but the user's may name
-     * the link `served`, whereas --hot names the run itself. */
+    /* Tells whether the run's hot_start.from was written by the user or set by --hot. Both may lead to the same run,
+     * so the paths' names are compared too: the user may name the link `served`, whereas --hot names the run itself. */
     const bool is_own = same_place(from, r->own_source) && same_place_name(from, r->own_source);
     const bool began_hot = file_is_same(path, r->options->runs) && !is_own;
     const bool is_same = is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
@@ -303,7 +306,8 @@ static bool seems_to_be_todays(const struct run_series *r)
 }
 
 /* Prepares the current run to resume. If it is unfinished, its file `settings` gets the hash of today's
- * configuration, whose paths may be spelt differently, since its next checkpoints will store that spelling. */
+ * configuration. That may spell the same paths differently, and the run's next checkpoints will store the new
+ * spelling. */
 static enum status resume_current(const struct run_series *r, struct error *err)
 {
     char result[PATH_MAX];
@@ -319,8 +323,8 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
         TRY(runs_step_back(r, &r->number, err));
         runs_path_of(r->current, r, r->number);
         const bool is_todays = seems_to_be_todays(r);
-        /* A run that resumes does not load the model of its hot start, and may have begun from a substitute for a
-         * damaged one. */
+        /* Checks r->source for damage now, since a resume would not load it. If it is damaged, the run may rightly
+         * have begun from an older run, and has_other_source() must compare with that one. */
         if (is_todays) TRY(runs_verify_source(r, err));
         if (is_todays && !has_other_source(r) && !cannot_go_on(r)) return resume_current(r, err);
         if (!r->number || !is_abandoned(r)) break;

@@ -36,18 +36,19 @@
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* the served run's directory; empty if none has been published */
-    /* The run directory of the newest version that is still published, or empty. If that run is damaged, it is set
-     * to `source`. */
+    /* The directory of the run that made the newest version still at --publish, or empty. If that run is damaged,
+     * this equals `source`. */
     char live[PATH_MAX];
     /* The run directory from which a new run inherits its erased ids, and with --hot its model. That is usually
      * `served`, but an earlier run after a rollback, or if `served` is damaged. */
     char source[PATH_MAX];
     uint64_t version; /* the newest version at --publish */
 
-    const struct retrain_options *options;                        /* borrowed */
-    struct retrain_config *config;                                /* borrowed */
-    uint64_t number;                                              /* the current run's number */
-    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's text of these files of a run */
+    const struct retrain_options *options; /* borrowed */
+    struct retrain_config *config;         /* borrowed */
+    uint64_t number;                       /* the current run's number */
+    char settings[PATH_MAX + 80], train_bytes[48],
+        test_name[24];      /* what a new run writes into its files of these names */
     char damaged[PATH_MAX]; /* a damaged run that would have been `source`, or empty */
     bool is_unverified;     /* `source` may be damaged: its embedding rows are checked only when loaded */
     bool has_lost_source;   /* the hot start has found the embedding rows of `source` damaged */
@@ -70,12 +71,12 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
 /* After a training has failed on a file: replaces r->source, the run to start from, by an older run if it is
  * damaged. Returns whether it has. */
 bool runs_replace_damaged_source(struct run_series *r);
-/* Begins a new run, after the training has refused the one from runs_choose(). If that was already new, and would
- * start from the same model, another would be refused alike. It then returns ST_MISMATCH, and leaves the training's
- * error in *err. */
+/* Begins a new run, after the training has refused the run that runs_choose() chose. If the refused run was itself
+ * new, and the next would start from the same model, that would be refused too. It then returns ST_MISMATCH, and
+ * leaves the training's error in *err. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
 
-/* Begins a further run in the same retraining, and keeps the refused one. */
+/* Begins a new run, also if this retraining has trained one already. A run whose model was refused is not deleted. */
 enum status runs_begin_another(struct run_series *r, struct error *err) MUST_USE;
 
 /* Whether --hot has trained the run with this number from scratch (from_scratch.h), which its decisions say. */
@@ -87,8 +88,8 @@ bool runs_was_worse(const struct run_series *r, uint64_t number);
 /* Returns the number of runs after r->source, the run to start from, with the current one. */
 uint64_t runs_since_source(const struct run_series *r);
 
-/* Returns the run whose erased ids a new one inherits, or NULL. That is r->source. If all published runs are
- * damaged, it is the newest other run that has any, whose path is written to `out`. */
+/* Returns the run whose list of erased ids a new run inherits, or NULL. That is usually r->source. If all published
+ * runs are damaged, it is the newest other run with erased ids, whose path is written to `out`. */
 const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX]);
 
 /* Whether the served run is undamaged, and has today's settings. */
@@ -102,11 +103,14 @@ enum status runs_mark_served(const struct run_series *r, struct error *err) MUST
 
 /* Returns the next free version number, for publishing the served model again without removed ids (reissue.h). */
 uint64_t runs_next_reissue(const struct run_series *r);
-/* Notes in the run that it is being exported again as this version (reissue.h), before that is written. */
+/* Records in the run directory that its model is about to be exported again, as this version (reissue.h). Call it
+ * before the version is written. */
 enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err) MUST_USE;
-/* Notes in the run the id of a version that it was exported again as (reissue.h), once that is written. */
+/* Records in the run directory the id of a version to which its model was exported again (reissue.h). Call it after
+ * the version is written. */
 enum status runs_note_reissue(const char *run, uint64_t version, const char *id, struct error *err) MUST_USE;
-/* Finds the run that was published, or exported again, as this version of --publish, which `d` has fetched. */
+/* Finds the run whose model is this version at --publish, and writes its directory to `out`. `d` must have fetched
+ * the version. */
 struct destination;
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX]);
 

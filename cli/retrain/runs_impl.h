@@ -31,17 +31,18 @@ bool runs_has_published(const struct run_series *r, const char *run, const struc
 /* Whether the run's version is gone from a folder of versions that still has its shared files, or another version
  * has taken its number. */
 bool runs_has_lost_version(const struct run_series *r, const char *run);
-/* Removes the versions that the run was exported again as (reissue.h). publish.keep spares exported versions, and
- * these may have users who are erased later. */
+/* Removes the versions to which the run's model was exported again (reissue.h). publish.keep never removes exported
+ * versions, so they would stay for ever, even with users who are erased later. */
 enum status runs_remove_reissues(const struct run_series *r, const char *run, struct error *err) MUST_USE;
 
 /* ---- runs_source.c ---- */
 
-/* Refuses the retraining if it may lose erased ids, because a run that should supply them cannot be read. `mtps
- * forget` writes to all runs, so the others matter only if there is no r->source. */
+/* Refuses the retraining if the list of erased ids cannot be read from an earlier run, since it would learn those
+ * ids again. `mtps forget` writes that list to all runs, so r->source is enough if there is one. */
 enum status runs_check_erasures(struct run_series *r, struct error *err) MUST_USE;
-/* Chooses the run that a new one starts from. Users roll back by removing the newest version, and its run must then
- * not live on in later models. The link `served` stays, so that the same files do not publish that run again. */
+/* Sets r->source, the run that a new one starts from. If the user has rolled back by removing the newest version,
+ * that version's run is passed over, so that later models do not build on it. The link `served` still names it, so
+ * that a retraining on unchanged files does not publish it again. */
 enum status runs_choose_source(struct run_series *r, struct error *err) MUST_USE;
 enum status runs_verify_source(struct run_series *r, struct error *err) MUST_USE;
 void runs_warn_of_source(const struct run_series *r);

@@ -87,8 +87,8 @@ static const char *name_reissue(char out[NOTE_SIZE], uint64_t version)
     return out;
 }
 
-/* Whether the version has another id than the one that the run was exported again as, under that number. After a
- * rollback, another export may take that number. */
+/* Whether the version's id differs from the one that the run recorded when it was exported again under that number.
+ * If so, another export has reused the number after a rollback. */
 static bool has_other_id(const char *run, const struct served_version *v)
 {
     char name[NOTE_SIZE];
@@ -121,8 +121,8 @@ bool runs_has_published(const struct run_series *r, const char *run, const struc
            (run_note_begins_with(run, "version", name_version(note, v)) || runs_has_reissued(run, v));
 }
 
-/* Skips the numbers of versions that were rolled back, because at an address only the number tells which run a
- * version belongs to. */
+/* Does not reuse the number of a version that was rolled back, because in object storage only the number tells which
+ * run a version belongs to. */
 uint64_t runs_next_reissue(const struct run_series *r)
 {
     const uint64_t of_served = *r->served ? runs_version_of_run(r, r->served) : 0;
@@ -168,7 +168,7 @@ bool runs_has_lost_version(const struct run_series *r, const char *run)
     return *there.id ? !runs_has_published(r, run, &there) : !presence_may_exist(parts);
 }
 
-/* A number may be used again after a rollback, so the newest run that claims it has the version. */
+/* Searches from the newest run back, because a version's number may have been reused after a rollback. */
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX])
 {
     struct served_version v;

@@ -33,8 +33,8 @@ struct sample {
     size_t n, n_tasks;
     /* So many of the first rows are synthetic, and stand for files that the run has not read. */
     size_t n_unread;
-    double stride, negative_weight; /* rows that one sampled row stands for; a further factor for a negative one */
-    double *times, *weights;        /* [n] */
+    double stride, negative_weight; /* data rows per sampled row; the weight that undoes negative sampling */
+    double *times, *weights;        /* [n] each row's time, and its weight: 1 or negative_weight */
     float *labels;                  /* [n, n_tasks]; NaN if there is none */
     float *row_weights;             /* NULL, or [n, n_tasks] for the rows that are read */
     double *sorted;                 /* [n_timed] the finite times */
@@ -423,8 +423,8 @@ static enum status check_and_remember(const struct survey *v, const struct run_s
 
 /* ---- the whole ---- */
 
-/* The mean label that the earlier tests' rows had in the log, as far as that is known. Tests without any label are left
- * out, because theirs may have come later. */
+/* Returns the median, over the earlier tests, of the task's mean label, corrected for the labels that arrived later
+ * where their share is known. A test whose mean is 0 is left out, because all its labels may have arrived late. */
 static double usual_mean(const json_t *tests, const char *task)
 {
     double means[ARRIVAL_TESTS];
@@ -440,9 +440,9 @@ static double usual_mean(const json_t *tests, const char *task)
     return n ? means[(n - 1) / 2] : (double)NAN;
 }
 
-/* Estimates the mean value of a task's positive labels in the files that the run has not read: from the earlier
- * tests, and from the current one. It takes the larger estimate, since labels that had not yet arrived make either
- * too low. */
+/* Estimates the mean of a task's nonzero labels in the training files that the run has not read. It makes one
+ * estimate from the earlier tests and one from the current test, and takes the larger, since labels that had not yet
+ * arrived make either too low. */
 static double label_size(const struct survey *v, const struct unread_rows *unread, size_t task)
 {
     const struct task_cfg *t = &v->settings->tasks[task];
@@ -479,8 +479,9 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
         json_t *tonight = describe_test(&v);
         broken_tables_describe(s->eval, tonight);
-        /* With --force, this test is recorded without any ranking quality. Later tests are then not doubted for
-         * falling short of earlier ones (misplaced_labels.h). */
+        /* With --force, the test is recorded with an empty entry for how well the models order its labels. That
+         * resets the check for misplaced labels, so later tests need not rank as well as earlier ones
+         * (misplaced_labels.h). */
         if (runs->options->force) json_object_set_new(tonight, MISPLACED_LABELS_KEY, json_object());
         st = survey_labels(&v, tonight, out, err);
     }

@@ -1,8 +1,9 @@
-/* What the log itself says about a retraining's test: up to when the log goes, although some clocks are ahead, and
- * how complete the test's labels are. Both come from samples of the rows, and no model has a part in them.
+/* Checks a retraining's test rows against the training log, from samples of rows and without any model. It finds
+ * where the log really ends, although wrong clocks put some rows into the future, and how many of the test's labels
+ * have arrived yet.
  *
- * The file `tests` in the folder of runs has a line for each recent test, with its period and its mean labels. When
- * those rows have joined the log, their labels there show how many have arrived since. */
+ * The file `tests` in the folder of runs has a line for each recent test, with its period and its mean labels. Once
+ * a test's rows are in the training log, their mean labels there show how many labels arrived late. */
 #ifndef MTPS_CLI_RETRAIN_SURVEY_H
 #define MTPS_CLI_RETRAIN_SURVEY_H
 
@@ -16,8 +17,9 @@
 enum status survey_test(const struct session *s, const struct run_series *runs, struct test_facts *out,
                         struct error *err) MUST_USE;
 
-/* Records with the current test how well the models order its labels (signals[FACTS_TASKS]). The leader calls it
- * once the new model has passed. ST_DATA if the labels seem to be on the wrong rows (misplaced_labels.h). */
+/* Adds to the current test's line in the file `tests` how well the models order its labels (signals[FACTS_TASKS]).
+ * The leader calls it once the new model has passed the test. ST_DATA if the labels seem to be on the wrong rows
+ * (misplaced_labels.h). */
 enum status survey_signals(const struct settings *s, const struct run_series *runs, const struct label_signal *signals,
                            struct error *err) MUST_USE;
 

@@ -22,9 +22,9 @@ struct groups {
     size_t n_measures, n_scores, n_terms;
     size_t n_rows, n_groups, largest;
     struct group *groups;
-    struct group_value *baseline; /* [n_groups, n_measures] */
+    struct group_value *baseline; /* [n_groups, n_measures] each group's metrics under the baseline ranking */
     float *scores;                /* [n_rows, n_scores] */
-    double *terms;                /* [n_rows, n_terms] */
+    double *terms;                /* [n_rows, n_terms] values of the named scores' parts that read only columns */
     float *labels, *weights;      /* [n_rows, n_measures]; a weight of 0 where there is no label */
     struct arena arena;
 };

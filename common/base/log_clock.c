@@ -119,8 +119,8 @@ static struct time_track *find_rival(struct log_clock *c, double time)
         nearest = distance;
         found = c->rivals[i = k];
     }
-    /* A time far ahead of the series that it continues may itself be wrong. So it continues a copy, and the original
-     * series stays in the list. */
+    /* If the time is far ahead of the series of deliveries that it continues, it may itself be wrong. So the series
+     * is copied, and only the copy gets this time. The original stays in the list for later, correct times. */
     if (nearest > reach_of(&found)) i = LOG_CLOCK_RIVALS - 1;
     memmove(c->rivals + 1, c->rivals, i * sizeof *c->rivals);
     c->rivals[0] = found;

@@ -39,9 +39,9 @@ struct time_span times_bulk(const double *sorted, size_t n, struct time_span spa
  * down (data/raw/join/stretches.h). */
 struct time_stretch {
     double first, last;
-    double reached; /* the time that the log has reached, judging by this period; NaN if it cannot tell */
+    double reached; /* the time up to which this period shows the log to have come; or NaN */
     uint64_t n;     /* the number of the log's rows in this period */
-    bool heartbeat; /* its first row is a heartbeat (a time without a key), so the gap before it was no outage */
+    bool heartbeat; /* the first row is a heartbeat (a time without a key), so no events were lost before it */
 };
 struct time_stretches {
     struct time_stretch *v;
@@ -103,9 +103,9 @@ enum time_verdict log_clock_advance(struct log_clock *c, double time);
  * not taken for a jump in time (the result is TIME_NEAR), even if the span is much longer than earlier ones, up to a
  * day and a half. */
 enum time_verdict log_clock_advance_over(struct log_clock *c, struct time_span period);
-/* Advances the clock by the host's time of day, for a log whose rows have no times. A jump in that time may mean
- * that the job was stopped for so long, or only that the host's clock was set. So a jump adds at most a day, or
- * log_clock_reach() if that is longer, to c->steady, by which ages are measured. */
+/* Advances the clock to the host's time of day, for a log whose rows have no times. If that time has jumped, either
+ * the job was stopped for so long, or the host's clock was set. So c->steady, by which ages are measured, advances
+ * by at most a day, or by log_clock_reach() if that is longer. */
 enum time_verdict log_clock_advance_by_host(struct log_clock *c, double time);
 
 /* Whether a delivery's time span continues those of the earlier deliveries, accepted or not, without a jump in time.

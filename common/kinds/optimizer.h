@@ -47,7 +47,7 @@ struct optimizer_entry {
     void (*update)(const struct optim *o, size_t n, const float *g, float *w, float *first, float *second);
     void (*update_rows)(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
 
-    /* An optimiser may leave the fields from here on zero. */
+    /* The members from here on are optional, and may be zero. */
     /* Completes the coefficients of update t, from 1, whose scheduled rate is lr. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
     /* Adapts the step's coefficients, such as the learning rate, to the embedding of a rare id. A raised batch
@@ -59,7 +59,7 @@ struct optimizer_entry {
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
     bool counts_updates;  /* the state needs the number of updates, as Adam's bias correction does */
-    bool raises_rate;     /* a raised batch multiplies lr by optim.rise, and train.rescale_beta2 applies */
+    bool raises_rate;     /* the rate rises with a raised batch (optim.rise); train.rescale_beta2 applies */
     bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
 
     /* The remaining functions convert the optimiser's state in a hot start (common/math/optim_convert.h). */

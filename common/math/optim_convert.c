@@ -6,7 +6,7 @@
 
 double optim_rescaled_rate(const struct optimizer_cfg *cfg)
 {
-    enum { AFTER_RISING = 1000 }; /* the updates after which Adam has reached its raised rate for a large batch */
+    enum { AFTER_RISING = 1000 }; /* by this update, Adam's rate for a raised batch has stopped rising */
     if (!optimizer_entry(cfg)->raises_rate) return cfg->lr;
     return cfg->lr * (double)optim_make(cfg, cfg->lr, AFTER_RISING).rise;
 }

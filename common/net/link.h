@@ -33,8 +33,8 @@ struct link {
     struct range buckets, dense;
     struct wire_answer answer; /* The last reply, valid until link_release() or the next one. */
 
-    struct wire_part *parts; /* [max_parts] */
-    struct wire_run *runs;   /* [max_parts, n_tables] */
+    struct wire_part *parts; /* [max_parts] the server's slice of each summed gradient of a message */
+    struct wire_run *runs;   /* [max_parts, n_tables] the embedding gradients of those slices */
     struct wire_keys *pulls; /* [n_tables] */
     struct wire_step share;  /* the server's part of the message that is being sent */
     struct wire_pieces pieces;

@@ -131,8 +131,9 @@ static void *run(void *arg)
     for (struct traffic last = {0}; nap(t, last);) {
         last.moving = false;
         last.served = pthread_mutex_trylock(&t->mutex) != 0;
-        /* Skips the poll if the main thread was using the transport, unless messages are held back. The main thread
-         * sends those only when it next waits, and no socket would wake this thread for them. */
+        /* Skips the poll if the main thread was using the transport, unless outgoing messages are held back
+         * (transport_hold_writes()). This thread must send those now: the main thread would do so only when it next
+         * waits. */
         if (last.served && !t->n_held) continue;
         if (last.served) pthread_mutex_lock(&t->mutex);
         if (!t->holds) transport_send_held(t);

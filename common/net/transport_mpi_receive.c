@@ -45,9 +45,9 @@ static bool sizes_add_up(const uint64_t *sizes, size_t n, uint64_t in_head, uint
     return total == bytes;
 }
 
-/* Gives the inbox `p` the receive buffer of the other inbox of its peer and channel, if that is free and large
- * enough. That buffer was used last, so it is more likely to be in the processor's cache. Both buffers have grown to
- * the messages' size, so later steps still allocate nothing. */
+/* Each peer and channel has two inboxes. This swaps their receive buffers, if the other inbox is free and its buffer
+ * is large enough. `p` then gets the buffer that was used last, which is more likely to be in the processor's cache.
+ * Both buffers still grow to the messages' size, so later steps allocate nothing. */
 static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes)
 {
     struct mpi_inbox *other = p == &l->in[0] ? &l->in[1] : &l->in[0];

@@ -6,7 +6,7 @@
 
 struct remote_failure {
     const char *message; /* rclone's message */
-    bool is_of_contents; /* the object was found, but could not be opened */
+    bool is_of_contents; /* the object exists, but reading its contents has failed */
     bool has_worked;     /* a store has answered this process before */
 };
 

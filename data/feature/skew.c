@@ -43,8 +43,8 @@ static enum status find_blank(const struct schema *s, size_t feature, const stru
     } else if (plan->store == STORE_NUMBER && plan->width == 1) {
         st = feature_numbers(s, feature, none, x, &blank.number, &why);
     }
-    /* A row without any of the feature's columns may be a bad row. Such rows are never measured, so the feature then
-     * needs no value that stands for "missing". */
+    /* If a row without any columns is a bad row for this feature, *out stays unset. That does no harm, because bad
+     * rows are never measured. */
     if (st == ST_OK) *out = blank;
     return st == ST_NOMEM ? mem_error(err, WHAT, sizeof blank) : ST_OK;
 }

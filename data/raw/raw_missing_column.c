@@ -154,8 +154,8 @@ static void find_cause(const struct source_cfg *source, struct file_start *h, ch
                  other, other);
     else if (titles > source->skip_lines)
         snprintf(out, size, "the file's first line looks like a title: set skip_lines: %zu next to `files`", titles);
-    /* If the advice says to put a setting beside `files`, also name --set. The files may come from the command line,
-     * and there is then no `files` in a configuration. */
+    /* If the advice tells the user to add a setting next to the key `files`, it also offers --set. The files may
+     * come from the command line, and no configuration then has that key. */
     size_t n = strlen(out);
     if (source->key && raw_text_ends_with(out, "`files`"))
         snprintf(out + n, size - n, ", or with --set %s.KEY=VALUE", source->key);

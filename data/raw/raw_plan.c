@@ -6,7 +6,8 @@
 #include "common/config/config.h"
 #include "data/raw/raw_impl.h"
 
-/* Every owner may be wanted for each column, each join's key and each column of the time. */
+/* Allocates the plan's arrays for the worst case, in which one source (the main rows or a side table) supplies every
+ * wanted column, every join's key and every column of data.time. */
 static enum status allocate(struct raw *r, struct error *err)
 {
     size_t n_joins = r->data->n_joins, most = r->n + r->time.n;
@@ -44,7 +45,8 @@ static size_t want_counter(struct raw *r, const char *name)
     return c->n++;
 }
 
-/* A followed event log keeps the columns that any of its readers may want. */
+/* Returns the index of a column in a followed job's event log. It is always there, since such a log keeps all
+ * columns that any reader may want. */
 static size_t event_column(const struct joined *join, const char *name)
 {
     size_t i = 0;
@@ -53,7 +55,8 @@ static size_t event_column(const struct joined *join, const char *name)
     return i;
 }
 
-/* Want a column of its owner; gives its place there. again: it may be wanted already. */
+/* Adds a column to those that are read from `owner`: a join's index, -1 for the main rows, or COLUMN_OF_COUNTER.
+ * Returns its index among them. With `again`, the column may be listed already, and is then not added twice. */
 static size_t want(struct raw *r, int owner, const char *name, const struct list_cfg *missing, bool again)
 {
     if (owner == COLUMN_OF_COUNTER) return want_counter(r, name);
@@ -76,7 +79,8 @@ static enum status no_column(const struct raw_columns *known, const char *name, 
     return ST_USAGE;
 }
 
-/* A list without times is missing here. It is made of prepared rows, once they have been selected. */
+/* Whether the column is a history counter of a log without times. Such a column is missing in raw rows, because it
+ * is built later, from the selected prepared rows. */
 static bool is_untimed(const struct raw *r, const char *name)
 {
     const struct counter_cfg *c = counter_named(r->data, name);
@@ -107,7 +111,7 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
                     *known->found ? "; " : "", known->found);
         if (owner > (int)j)
             return error_hint(err, ST_USAGE, "move the join that provides this column before this join");
-        size_t before = 0; /* columns that could be the key: joins follow the main rows */
+        size_t before = 0; /* counts the columns of the main rows and earlier joins, which a key may use */
         while (before < known->n && known->owner[before] < (int)j) before++;
         const char *near = nearest_word(name, known->names, before);
         if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
@@ -119,7 +123,8 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
     return ST_OK;
 }
 
-/* Only a dated side table that is read makes the columns of data.time needed. */
+/* Adds the columns of data.time to those that are read, if a side table with `as_of` is used. They must come from
+ * the main rows. */
 static enum status plan_time(struct raw *r, const struct raw_columns *known, bool sparse, struct error *err)
 {
     for (size_t j = 0; j < r->data->n_joins; j++) r->time.is_needed |= r->joins[j].n && r->data->joins[j].as_of.text;
@@ -144,7 +149,8 @@ static enum status plan_counters(struct raw *r, const struct raw_columns *known,
     return ST_OK;
 }
 
-/* ways[n_joins]: for each event log that is wanted, the index of its moment + 1. */
+/* Sets up how a row's time is computed for each event log that supplies one of names[n]. ways[n_joins] gets that
+ * time's index in r->moments, plus 1. */
 static enum status plan_moments(struct raw *r, const struct raw_columns *known, const char *const *names, size_t n,
                                 size_t *ways, struct error *err)
 {
@@ -215,7 +221,8 @@ enum status raw_plan(struct raw *r, const struct raw_columns *known, bool sparse
         r->direct = (r->direct || !i) && owner == -1 && r->columns[i].place == i;
     }
     TRY(plan_moment_columns(r, known, sparse, err));
-    /* From the last join on: a key may make an earlier join needed. */
+    /* Goes from the last join to the first, because a join's key may be a column of an earlier join, which must then
+     * be read too. */
     for (size_t j = r->data->n_joins; j-- > 0;) {
         const struct list_cfg *keys = &r->data->joins[j].keys;
         if (!r->joins[j].n || is_event_log(r, (int)j)) continue;

@@ -14,7 +14,7 @@
 struct factors {
     const struct settings *settings; /* borrowed */
     double *of_task;                 /* [n_tasks] each task's factor; 1 for a task without one */
-    bool *exists;                    /* [n_tasks] */
+    bool *exists;                    /* [n_tasks] whether the task has a factor */
     struct named_array *arrays;      /* [n_arrays] views of the factors that exist, to be stored */
     size_t n_arrays;
     struct named_array *of_all; /* [n_tasks] each task's entry for `arrays`, even if it has no factor */

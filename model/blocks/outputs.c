@@ -126,7 +126,8 @@ static void note_reads(struct builder *b, const struct block *block)
     }
 }
 
-/* Marks the targets of the lists that are pooled by attention as read, too. */
+/* If a list feature is read and is pooled by attention, marks the attention's target feature, such as the candidate
+ * item, as read too. */
 static void note_targets(struct builder *b)
 {
     struct graph *g = b->graph;

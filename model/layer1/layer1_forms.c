@@ -11,7 +11,8 @@
  * row, when rows are gathered for each example or projected once for each id. Those of gather skip the zeros that
  * ReLU leaves in dy, and those of project are small. */
 static const double GATHER_COST = 2.3, PROJECT_COST = 5.4;
-/* The cost of adding an occurrence's projected row, forward and backward. */
+/* The cost of adding an id's embedding, already multiplied by the weights, to one example's output, forward and
+ * backward. */
 static const double OCCURRENCE_COST = 6;
 /* The cost of passing over the layer's output y and its gradient dy. With bf16 or BLAS, each run of neighbouring
  * gathered features has products of its own, with such passes. All projected features together pay it once. */
@@ -42,8 +43,10 @@ static double total_cost(const struct layer1_form_choice *features, size_t n, bo
     return cost;
 }
 
-/* Chooses gather or project for each feature, as a shortest path through the features with these two states. A
- * feature's `lead` is by how much the cheapest path that projects it beats the cheapest one that gathers it. */
+/* Chooses for each feature whether its embeddings are multiplied by the weights once per example (gather) or once
+ * per distinct id (project). Neighbouring features affect each other's cost, so this is a shortest path through the
+ * features, with these two states. A feature's `lead` is by how much the cheapest path that projects it beats the
+ * cheapest one that gathers it. */
 void layer1_choose_forms(struct layer1_form_choice *features, size_t n)
 {
     double lead = PASS_COST;

@@ -84,7 +84,7 @@ static void add_columns(struct sums *s, size_t at, size_t rows, struct range col
     if (s->last) sums_check(s, 1, n, sum, n);
 }
 
-/* Returns this thread's range of n columns, which threads divide in whole panels. */
+/* Returns this thread's range of n columns. Threads divide the columns in multiples of PANEL. */
 static struct range take_panels(struct sums *s, size_t n, uint64_t cost)
 {
     struct range own = share_take(&s->share, pieces(n, PANEL), cost);

@@ -10,7 +10,7 @@
 #define SUMS_NO_BIAS ((size_t)-1)
 
 enum {
-    SUMS_ROUND = GEMM_TERMS,        /* examples are summed in rounds; all but the last have a multiple of so many */
+    SUMS_ROUND = GEMM_TERMS,        /* a lane's examples come in multiples of this, except for its last ones */
     SUMS_SCRATCH = SUMS_ROUND * 512 /* 32-bit words of a thread's scratch */
 };
 

@@ -1,4 +1,5 @@
-/* The ops that the compiler of models adds by itself. Only they may have inputs behind a stop_gradient. */
+/* The ops that the compiler of models adds by itself: concatenation and the sum of logits. Only these ops support
+ * inputs whose gradient is cut off by stop_gradient. */
 #ifndef MTPS_MODEL_OPS_OWN_OPS_H
 #define MTPS_MODEL_OPS_OWN_OPS_H
 

@@ -27,8 +27,8 @@ struct task {
     struct net_columns user; /* the columns of the user's vector, in the whole model */
     struct net_columns bias; /* the column of the item's bias, in the item's side */
     float *offset;           /* [M] what is added to a negative's score: its bias, less its log sampling probability */
-    float *d_bias;           /* [M] */
-    uint32_t *rank;          /* [B + 1] each row's index among the positive rows, counted task after task */
+    float *d_bias;           /* [M] the gradient of each negative's bias */
+    uint32_t *rank;          /* [B + 1] the positive rows before each row, including those of earlier tasks */
 };
 
 struct softmax {

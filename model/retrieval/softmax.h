@@ -39,9 +39,9 @@ void softmax_items_forward(const struct softmax *s, size_t thread);
 /* 4. Packs the negatives' vectors for the products. */
 void softmax_pack_items(const struct softmax *s, struct share *share);
 
-/* 5. For the chunk whose first row is row `first` of the lane: writes the gradients of the tasks'
- * logits and of the user's vectors, and their columns of loss[blocks of the chunk, K]. scale[K] and
- * factor[K] are those of chunk_losses(). */
+/* 5. Computes the retrieval losses of one chunk of rows, which begins at row `first` of the lane. It writes the
+ * gradients of the retrieval tasks' logits and of the user vectors, and those tasks' columns of loss[blocks of the
+ * chunk, K]. scale[K] and factor[K] are those of chunk_losses(). */
 void softmax_losses(const struct softmax *s, size_t first, const double *scale, const double *factor,
                     struct level_chunk *c, double *loss);
 

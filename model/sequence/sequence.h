@@ -45,8 +45,8 @@ struct sequence_value {
  * called with max_len 0. */
 struct sequence_value sequence_value_of(struct plan *p, const struct block *input);
 
-/* Whether nothing but the newest item of a block's sequence is read, so that its value may have a
- * max_len of 1. The kind pool defines it. */
+/* Whether only the newest item of a block's output sequence is read, so that the block need compute no other. The
+ * block kind `pool` implements this function. */
 bool sequence_only_newest_is_read(const struct plan *p, const struct block *b);
 
 /* ---- for ops ---- */

@@ -58,7 +58,8 @@ static void exponentiate(const struct list_loss_lane *lane, const struct list *l
     vec_exp(list->n, list->value, list->value);
 }
 
-/* Returns row i's term of the softmax, u_i exp(z_i). */
+/* Returns row i's term of the softmax: exp(logit) times the row's weight, and for a positive row times
+ * negative_weight too (u_i in list_loss.h). */
 static double softmax_term(const struct list *list, size_t i, double negative_weight)
 {
     const double term = (double)list->weight[i] * (double)list->value[i];
@@ -107,9 +108,9 @@ static void add_list(const struct list_loss_lane *lane, size_t first, size_t n)
         exponentiate(lane, &list);
         differentiate(lane, &list);
         add_to_head(lane, &list, m->net.heads[k]);
-        /* Add the listwise gradient to the slope that the bias tower has saved, too. The tower keeps the model
-         * calibrated by the difference between the loss's slopes with and without its output (bias_tower.h). A
-         * gradient that is in both slopes does not disturb that difference. */
+        /* The bias tower has saved the loss's gradient without its own output, and keeps the model calibrated by the
+         * difference from the gradient with it (bias_tower.h). The listwise gradient is added to both, so that it
+         * does not change that difference. */
         if (m->net.bias.heads != NULL) add_to_head(lane, &list, m->net.bias.heads[k]);
     }
 }

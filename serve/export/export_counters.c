@@ -47,7 +47,7 @@ static int owner_in_training(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (!strcmp(e->columns.names[i], name)) return e->columns.owner[i];
-    return COLUMN_OF_COUNTER; /* unlisted: the counter of seen items, in a job begun by an earlier release */
+    return COLUMN_OF_COUNTER; /* only the counter of seen items can be unlisted, if an earlier release began the job */
 }
 
 /* Whether the filter of a request to recommend may read this counter, even if the model does not. That holds for a
@@ -72,7 +72,7 @@ static void choose_counters(struct export *e)
         if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
             c->which[c->n] = i;
             c->v[c->n++] = &data->counters[i];
-        } else if (!e->spec->recounts_early_rows) { /* a default export does not warn; --with-counters does */
+        } else if (!e->spec->recounts_early_rows) { /* warns only with --with-counters, not in a default export */
             warn(e, "the training files had a column ", name,
                  ", so the counter of that name has no states, and requests must send it");
         }
@@ -227,9 +227,9 @@ static bool is_split_by_time(const struct export *e, const struct data_cfg *data
     return !isnan(e->counters.split);
 }
 
-/* Finds how to keep the rows of data.eval out of the counters, if the export asks for that and they share files with
- * data.train. Counters normally count all rows of a file, whatever `where` selects. With a split by time, *before is
- * lowered to its cutoff. Otherwise *out becomes a condition that selects only the training and validation rows. */
+/* Counters normally count all rows of a file, whatever `where` selects. This finds how to keep the test rows out of
+ * them, if the export asks for that and data.eval shares files with data.train. With a split by time, *before is
+ * lowered to the cutoff. Otherwise *out becomes a condition that selects only the training and validation rows. */
 static enum status find_earlier_rows(const struct export *e, const struct data_cfg *data, double *before,
                                      struct text_cfg *out, struct error *err)
 {
@@ -294,9 +294,9 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
-/* Whether the counters' states are written in the packed form (serve/infer/packed_states.h): if the model `like` has
- * it, or without such a model if they are large. It is impossible if the checkpoint knows a counter's groups only by
- * their hashed keys, since packing needs the values of their `of`. */
+/* Whether to write the counters' states in the packed form (serve/infer/packed_states.h). It follows the earlier
+ * model `like` if there is one, and otherwise packs large states. Packing needs the values of each group's `of`, so
+ * it is false if the checkpoint has only their hashes. */
 static bool are_packed(const struct export *e, struct text snapshots, const struct mtps_model *like)
 {
     uint64_t bytes = 0;
@@ -328,9 +328,8 @@ static enum status list_priors(const struct counter_keeper *k, struct file_listi
 }
 
 /* Computes the counters' states in the packed form (serve/infer/packed_states.h). A checkpoint's states have the
- * same encoding, but cannot simply be copied, since they hold more than serving needs: fingerprints of the counted
- * rows, counters that the model does not read, and more events that are not yet summed than a server should add up
- * in each request. */
+ * same encoding, but are not simply copied, since they hold more than serving needs: fingerprints of the counted
+ * rows, counters that the model does not read, and many single events that each request would have to add up. */
 static enum status count_packed(struct finished_counts_states spec, const struct packing_team *team,
                                 struct file_listing *l, struct snapshot_times *times, struct error *err)
 {
@@ -366,8 +365,8 @@ static enum status count_rows(const struct export *e, const struct counted_rows 
         r->packs ? count_packed(spec, r->team, &listing, times, err) : finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < r->n; i++) out->until = fmax(out->until, times[i].latest);
-    /* A request without a time is read just after `until`, the end of the counted log. So one row with a time far
-     * ahead must not set it: every counter would fade, and every session would have ended. */
+    /* A request without a time reads the counters as of `until`, the end of the counted log. So a stray row with a
+     * time far ahead must not set `until`: all counts would seem to have decayed, and all sessions to have ended. */
     if (!isnan(usual_end)) out->until = fmin(out->until, usual_end);
     warn_of_rows_ahead(e, usual_end);
     return ST_OK;
@@ -403,8 +402,8 @@ static void drop_lost_sources(const struct export *e, struct counted_rows *r)
     r->n_sources = n_kept;
 }
 
-/* Divides the counters in `rows` into two sets. Those with saved states in `snapshots` move to `stored`, and need
- * not read the training files again, only the further sources. The others stay in `rows`. */
+/* Moves the counters that have saved states in `snapshots` from `rows` to `stored`. These need not count the
+ * training files again, so `stored` gets all data sources of `rows` but the first. */
 static void choose_stored(struct text snapshots, struct counted_rows *rows, struct counted_rows *stored)
 {
     size_t n = rows->n;
@@ -469,8 +468,8 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     if (newer.files.n) stored.sources[stored.n_sources++] = &newer;
     bool takes_all = isinf(rows.before) && !rows.where.text;
     bool has_further = newer.files.n || rows.n_sources > 1;
-    /* Avoid running data.command again in a default export (which sets recounts_early_rows), since the database that
-     * it reads may be out of reach. */
+    /* A default export (recounts_early_rows) uses the saved states instead of running data.command again, since the
+     * database that the command reads may be out of reach. */
     const bool runs_command = source_is_command(&data->train) && !e->spec->recounts_early_rows;
     bool prefers_files = runs_command || (has_further && own.n && !own.n_lost);
     prefers_files &= !e->spec->skips_newer_files;

@@ -1,5 +1,5 @@
-/* Lets the counters of scored files go on from the states of a bundle, as data/prepared/learnt/stand_in.h does
- * for a checkpoint. A bundle and its run then give the same metrics. */
+/* Makes the counters on files that are scored start from the states stored in a bundle, as
+ * data/prepared/learnt/stand_in.h does for a checkpoint. A bundle and its run then give the same metrics. */
 #ifndef MTPS_SERVE_SCORE_BUNDLE_PAST_H
 #define MTPS_SERVE_SCORE_BUNDLE_PAST_H
 

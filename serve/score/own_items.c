@@ -1,6 +1,6 @@
-/* Weighs each user's past items by how often and how recently the user has had them. A weight is kept as its
- * logarithm, and grows with the time of its row. So nothing has to fade, and no time is too late or too early for
- * it. */
+/* Weighs each user's past items by how often and how recently the user has had them. Instead of letting old rows
+ * decay, it gives later rows exponentially larger weights. These are stored as logarithms, so no time can make them
+ * overflow or underflow. */
 #include "serve/score/own_items.h"
 
 #include <assert.h>
@@ -28,7 +28,7 @@ enum entry_kind { ENTRY_POSITIVE, ENTRY_OTHER, ENTRY_LISTED };
 struct entry {
     uint32_t user, item;
     enum entry_kind kind;
-    double time, weight; /* the time is -INFINITY if there is none */
+    double time, weight; /* the row's time, or -INFINITY; the logarithm of the item's weight */
 };
 
 struct weighed_item {
@@ -51,10 +51,10 @@ struct user_pasts {
      * first. Those that only the queries' rows have follow. */
     struct key_set users, items;
     size_t n_listable;
-    struct mtps_value *ids; /* [n_listable] */
+    struct mtps_value *ids; /* [n_listable] the ids of the catalogue's items */
     struct entry *entries;
     size_t n_entries, max_entries;
-    size_t *first_entry; /* [users.n + 1] */
+    size_t *first_entry; /* [users.n + 1] where each user's `entries` begin */
     double growth;       /* how much the logarithm of a row's weight grows for each second that the row is later */
     struct own_items *of_thread;
     struct arena arena;
@@ -115,8 +115,8 @@ static enum status add_lists_of_user(struct user_pasts *p, uint32_t user, const 
     return ST_OK;
 }
 
-/* Adds the items of the bundle's lists of each user. After a hot start, or if a followed log has lost its old files,
- * the bundle knows more than the files. */
+/* Adds the items of each user's histories in the bundle. These may have items that the files lack: after a hot
+ * start, or if a followed log has lost its old files. */
 static enum status add_lists(struct user_pasts *p, struct error *err)
 {
     const struct list_queries *q = p->queries;

@@ -1,17 +1,18 @@
-/* The items that the user of a query has had, and the two simple lists that a feed should beat. Inside
- * serve/score.
+/* The past items of each test request's user, and two baselines that a feed should beat: the user's own top items,
+ * and the popular items that are new to the user. Inside serve/score.
  *
- * They know what the feed knows: the user's rows that the bundle has taken in (past_rows.h), the bundle's
- * lists of the user's items, and the query's events.
+ * The baselines know what the feed knows: the user's rows that the bundle has counted (past_rows.h), the user's
+ * histories in the bundle, and the request's events.
  *
- * An item's weight is the number of the user's positive rows with it, which fade with a half-life. That is a
+ * An item's weight is the number of the user's positive rows with it, which decay with a half-life. That is a
  * quarter of the median time between a user's first and last row. */
 #ifndef MTPS_SERVE_SCORE_OWN_ITEMS_H
 #define MTPS_SERVE_SCORE_OWN_ITEMS_H
 
 #include "serve/score/list_queries.h"
 
-/* The items that the users of some queries have had. The queries are borrowed. Destroy it also after a failure. */
+/* The past items of all users of some test requests (`queries`, which are borrowed). Destroy it also after a
+ * failure. */
 struct user_pasts;
 enum status user_pasts_create(const struct list_queries *queries, struct user_pasts **out, struct error *err) MUST_USE;
 void user_pasts_destroy(struct user_pasts *p);
@@ -21,7 +22,7 @@ void user_pasts_destroy(struct user_pasts *p);
 struct own_items;
 struct own_items *own_items_of(struct user_pasts *p, size_t thread, const struct list_query *query);
 
-/* Whether the user has had this item, which is that of a row of the queries. */
+/* Whether the user has had this item before. The item must be that of one of the test requests' rows. */
 bool own_items_have(const struct own_items *own, uint64_t item);
 
 /* Ids of the catalogue. They are valid until the next call of an own_items function that gives such a list. */

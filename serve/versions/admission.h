@@ -11,7 +11,7 @@
 enum admission_stage {
     ADMIT_WRITER, /* once, before any version is made; a job locks its folder here */
     ADMIT_PLAN,   /* before each version is written; the checks may change its name and raise its number */
-    ADMIT_FILES   /* when its files are written; destination_commit() calls this */
+    ADMIT_FILES   /* after a version's files are written, in destination_commit() */
 };
 
 /* Runs the checks that a new version must pass at this stage to enter a served folder, as far as they apply to

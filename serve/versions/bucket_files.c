@@ -87,8 +87,8 @@ static enum status fetch_parts(struct bucket_files *f, const char *model, const 
     *base = version_folder_base(b);
     enum status st = version_parts_list(b, &ids, err);
     if (st == ST_OK) st = file_mkdirs(version_folder_parts(&f->folder, parts), err);
-    /* The oldest part is fetched first. If the store drops this version during the download, later versions most
-     * likely share that part, so the work is not wasted. */
+    /* The oldest shared file (part) is fetched first. Later versions most likely use it too, so the work is not
+     * wasted if the store drops this version during the download. */
     for (size_t i = ids.n; st == ST_OK && i-- > 0;) st = fetch_part(f, folder, ids.v[i], err);
     bundle_close(b);
     return st;

@@ -54,8 +54,8 @@ enum status destination_open(struct destination *d, const char *place, enum writ
                              struct error *err) MUST_USE;
 struct job_place {
     const char *place;  /* a folder or an address */
-    const char *copy;   /* the local folder for an address; it is left with only the version that the store serves */
-    const char *mirror; /* checkpoint.mirror, or NULL (bucket_lease.h) */
+    const char *copy;   /* for an address: its local copy, which is cut down to the served version */
+    const char *mirror; /* checkpoint.mirror, by which a restart recognises its own lease; or NULL */
 };
 /* Opens the folder or address to which a job publishes, and claims it for this job alone; ST_BUSY if another job has
  * it. Close *d also after a failure. */
@@ -79,7 +79,8 @@ enum status destination_lock(struct destination *d, struct error *err) MUST_USE;
 uint64_t destination_newest(const struct destination *d);
 /* ST_CANTCREATE if there is a version with this number. */
 enum status destination_check_free(const struct destination *d, uint64_t version, struct error *err) MUST_USE;
-/* Lists the versions, but leaves out those that an address shows to be no exported bundles. */
+/* Lists the versions that may be exported bundles. In an object store, it leaves out those that a job has published,
+ * and ONNX graphs. In a folder, it lists all. */
 enum status destination_list_exports(const struct destination *d, struct version_numbers *out,
                                      struct error *err) MUST_USE;
 /* Makes sure that `folder` has this version, if the destination has it. ST_DATA or ST_NOINPUT if it
@@ -92,13 +93,13 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 
 struct new_version {
     uint64_t number;
-    bool has_given_number;        /* the number was asked for, and stays even if servers then prefer another version */
+    bool has_given_number;        /* the user chose the number; it stays even if a higher version exists */
     const char *run;              /* the run directory or checkpoint that an export was given */
     const char *name;             /* the model's name in a bundle; NULL for an ONNX graph */
     const char *temp;             /* the temporary folder with the version's files, from version_folder_temp() */
     const struct part_ids *parts; /* the parts that it names, or NULL */
     const char *beside;           /* a file next to the versions that this one needs, such as Triton's; or NULL */
-    bool is_tried_again;          /* the caller retries a failure, so it is given up early */
+    bool is_tried_again;          /* the caller will retry, so a failing upload is given up early */
     const char *bundle;           /* the bundle's file; for an ONNX graph, the one that it was made from */
     struct added_erasures erased; /* the ids that have been erased from the version's model */
     bool is_followed;
@@ -130,9 +131,9 @@ enum status destination_remove(struct destination *d, uint64_t version, struct e
 
 /* Brings d->erasures up to date; at an address, as of the last listing. */
 enum status destination_read_erasures(struct destination *d, struct error *err) MUST_USE;
-/* Two checks that admission.c runs on a new version. The first gives ST_MISMATCH if the version still contains ids
- * that the folder lists as erased, and that were not erased from its run. The second adds the version's erased ids
- * to the folder's list. */
+/* destination_check_erasures() gives ST_MISMATCH if the folder lists ids as erased that were not erased from the new
+ * version's run, and that the version still contains. destination_record_erasures() adds the version's erased ids to
+ * the folder's list. admission.c runs both. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 enum status destination_record_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 
@@ -149,7 +150,8 @@ struct version_renewer {
  * next call tries again. */
 void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
 
-/* Training waits for the store, so work that can be tried again later ends after this time. */
+/* The seconds after which a request to the object store is given up if it can be repeated later, since training
+ * waits meanwhile. */
 enum { DESTINATION_PATIENCE_S = 5 };
 
 #endif

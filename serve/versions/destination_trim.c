@@ -18,9 +18,9 @@ static bool is_in_local_folder(const struct destination *d, const char *object)
     return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || presence_may_exist(path);
 }
 
-/* Lists the earlier published versions that stay in the store. A version of the running job stays only if the local
- * folder has it too, because the store keeps only those parts of this job that the local folder has. The folder
- * lacks a version if its upload succeeded after the job had given it up. */
+/* Lists the earlier published versions that stay in the object store. A version of the running job stays only if the
+ * local folder has it too, because shared files that the folder lacks are deleted from the store. The folder lacks a
+ * version whose upload seemed to fail but succeeded. */
 static bool list_kept(const struct destination *d, size_t keep, struct kept_versions *out)
 {
     for (size_t i = 0; i < d->index.n_versions && out->numbers.n + 1 < keep; i++) {

@@ -21,7 +21,7 @@ enum status column_roles_create(const struct schema *s, const struct model_table
                                 struct error *err) MUST_USE;
 void column_roles_destroy(struct column_roles *c);
 
-/* Begins a new sample of rows, unless the current one has room for n_rows more. */
+/* Makes room for n_rows more rows in the sample. If they do not fit, it begins a new sample. */
 void column_roles_expect(struct column_roles *c, uint64_t n_rows);
 /* Adds rows to the sample, in the order of the log. They must fit into it. `time` comes from row_expr_open_time(). */
 void column_roles_add(struct column_roles *c, const struct page_slice *rows, struct row_expr *time);

@@ -15,7 +15,7 @@ struct transfer {
     /* The servers whose replies are awaited, and their inboxes. */
     size_t *awaited;
     struct inbox *boxes;
-    /* The first failure of a piece. */
+    /* The first error in transferring a piece of the dense parameters, with its message. */
     enum status failure;
     struct error why;
 };

@@ -4,7 +4,8 @@
 
 /* Up to one row in so many may lie outside the span of time that its file covers, as late rows do. */
 enum { STRAY_ONE_IN = 100 };
-/* Repairing a time zone shifts a file's times by at most this. The next day's export is shifted further. */
+/* Correcting a file's time zone shifts its times by at most ZONE_S. A file that is shifted by more, such as a day,
+ * is taken for a later export. */
 enum { ZONE_S = 15 * 3600, DAY_S = 24 * 3600 };
 /* Files that replace counted ones may be smaller by at most this factor, as after removing duplicates. If they are
  * smaller still, they probably hold only the late rows of that span of time, whose own files are gone. */
@@ -25,8 +26,9 @@ static bool keeps_period(const struct file_facts *c, const struct present_file *
     if (c->n_unchanged && f->now.head_last <= c->latest &&
         f->rows.head_middle <= (c->n_new ? latest_start : f->stored->head_last))
         return true;
-    /* If the file's rows were reordered, its first rows say little. So all its rows decide: they must be old, and
-     * the earliest must not be much later than the old file's first rows. */
+    /* The file's rows may have been reordered, so that its first rows say little. It then still covers its period if
+     * nearly all its rows are old, and its earliest is not much later than the first rows that it had when it was
+     * counted. */
     return has_only_old_rows(f) && f->rows.first <= latest_start;
 }
 
@@ -53,9 +55,10 @@ static bool is_shifted(const struct file_facts *c, const struct present_file *f,
            fabs(f->rows.head_middle - gone->head_last) <= ZONE_S && gone->bytes <= MOST_SHRINKING * f->now.bytes;
 }
 
-/* Whether the files that may replace old ones still have the start of the counted log: together, they must have more
- * than half as many rows from that time as the sampled first rows of the oldest counted file. A single row with the
- * earliest time is no proof, because it may be a late row, have only a date, or come from a wrong clock. */
+/* Whether the start of the counted log is still there, in the files that may replace old ones. The last run sampled
+ * the first GLANCE_HEAD_ROWS rows of its oldest file, and these files together must have more than half as many rows
+ * from that time. A single row with the earliest time would be no proof: it may be a late row, have only a date, or
+ * come from a wrong clock. */
 static bool has_oldest_head(const struct file_facts *c)
 {
     uint64_t n = 0;
@@ -78,8 +81,9 @@ static bool is_replaced(const struct file_facts *c, const struct counted_entry *
     bool is_spanned = false, has_moved = false, has_start = false;
     uint32_t outcomes = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
-        /* A file that spans the vanished one's time may hold only its late rows, if retention has deleted the oldest
-         * days. So there must also be a sign that the log's start is still there, such as an older counted file. */
+        /* If retention has deleted the oldest days, a later file may span the vanished file's time only because it
+         * has a few late rows. So there must also be a sign that the log's start is still there, such as an older
+         * counted file. */
         has_start |= f->stored && f->stored->head_last < gone->head_last;
         has_moved |= is_shifted(c, f, gone) && !(gone->outcomes & ~f->rows.outcomes);
         if (!may_replace(f)) continue;

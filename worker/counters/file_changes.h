@@ -21,7 +21,7 @@ struct counted_entry {
     uint64_t head, n_head;       /* a hash of the file's first n_head rows, as in struct glance */
     double head_last;
     uint32_t is_left_out;
-    uint32_t outcomes; /* a bit for each counter whose `where` and value the file has; a stored one may be 0 */
+    uint32_t outcomes; /* a bit for each counter whose `where` and value columns the file has; may be 0 if stored */
 };
 _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 
@@ -44,10 +44,9 @@ struct file_facts {
     struct present_file *files;
     size_t n, n_unchanged, n_new;
     bool was_complete;
-    double origin, latest,
-        folded;                 /* the counters' earliest row, latest row and latest summed-up event (snapshot_times) */
-    double earliest_head_end;   /* the earliest time at which the first rows of a file of the last run end */
-    bool can_skip, can_recount; /* whether old files may stay unread, or be recounted (old_files.h) */
+    double origin, latest, folded; /* times of the counters' first row, last row and last event added into totals */
+    double earliest_head_end;      /* when the sampled first rows of the last run's oldest file end (least head_last) */
+    bool can_skip, can_recount;    /* whether old files may stay unread, or be recounted (old_files.h) */
 };
 
 enum file_change {

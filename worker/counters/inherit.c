@@ -30,7 +30,7 @@ struct inheriting {
     struct counter_fates fates;
     struct carried *old; /* the counters' states and erased ids that the earlier run stored */
     struct buffer after; /* a followed job's counts, written as snapshots */
-    struct buffer past;  /* the snapshots that the new run starts from */
+    struct buffer past;  /* the counters' stored states that the new run starts from */
 };
 
 static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
@@ -171,8 +171,8 @@ static enum status find_latest_learnt(struct ckpt *ckpt, double *latest, struct 
     return st;
 }
 
-/* Inherits the earlier run's erased ids. Rows that are later than all rows of that run count as new, and not as
- * erased. */
+/* Inherits the earlier run's list of erased ids. An erased id's rows that are later than all rows of that run count
+ * as new activity, and are used again. */
 static enum status inherit_erasures(const struct inheriting *g, double latest, struct carried *into, struct error *err)
 {
     struct erased_ids erased = g->old->erased;

@@ -4,9 +4,9 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Leader. Copies the erased ids of the run `run` to `into`. All their rows up to the time `known_until` count as
- * preceding the erasure, and so stay out of training. With NaN, that is known only of the rows that `run` had
- * itself. */
+/* Leader. Copies the list of ids erased from the run `run` to `into`. These ids' rows up to the time `known_until`
+ * count as older than the erasure, and stay out of training. If it is NaN, that holds only for the rows that `run`
+ * had itself. */
 enum status inherit_erased_ids(const struct settings *s, const char *run, double known_until, struct carried *into,
                                struct error *err) MUST_USE;
 

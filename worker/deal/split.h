@@ -1,6 +1,7 @@
-/* Splits lanes into the ranges of workers. A worker sends one gradient for each whole subtree of its range, so
- * ranges with round borders cost less: lanes 8 to 15 are one subtree, and lanes 9 to 17 are four. An assignment of
- * lanes is given as before[n_workers + 1], the first lane of each worker. */
+/* Assigns a range of lanes to each worker. The lanes' gradients are summed in a fixed binary tree, and a worker
+ * sends one gradient for each whole subtree in its range. So aligned ranges cost less: lanes 8 to 15 are one
+ * subtree, and lanes 9 to 17 are four. An assignment of lanes is given as before[n_workers + 1], the first lane of
+ * each worker. */
 #ifndef MTPS_WORKER_DEAL_SPLIT_H
 #define MTPS_WORKER_DEAL_SPLIT_H
 

@@ -1,5 +1,5 @@
-/* Finds the known users of a batch (known_users.h). A pull of an unknown key gives its initial row, so the servers
- * need not be asked again. */
+/* Finds the known users of a batch (known_users.h). For an unknown key the servers return its initial embedding, so
+ * comparing the pulled rows with that is enough, and needs no further request. */
 #include "worker/eval/known_users.h"
 
 #include "common/math/row_init.h"

@@ -92,7 +92,7 @@ struct survey {
     struct shown_columns columns;
     struct key_set groups;
     double first_times[SURVEYED_ROWS]; /* the time of each group's first row */
-    size_t n_rows, n_far;              /* a far row is long before or after its group's first */
+    size_t n_rows, n_far;              /* all rows, and those whose time is far from their group's first row */
     struct key_set values[SHOWN_MOST_ITEMS], in_groups[SHOWN_MOST_ITEMS];
 };
 

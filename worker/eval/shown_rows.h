@@ -22,7 +22,7 @@ struct shown_rows {
     struct shown_row *rows; /* [n] sorted by time */
     size_t n, n_measured;
     float *labels, *weights; /* [n, n_scores] */
-    uint64_t *groups;        /* [n] */
+    uint64_t *groups;        /* [n] each row's data.group, indexed like `labels` */
     struct key_set items;
     struct arena arena;
 };

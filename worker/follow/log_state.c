@@ -58,8 +58,8 @@ enum status load_log(struct run_parts *state, struct ckpt *from, struct error *e
     return open_joins(settings, from, &clock, &out->joins, err);
 }
 
-/* Starts a hot-started job with an empty log_state, because the earlier run followed another log. The earlier run's
- * counters are inherited elsewhere, as the part "counters" of the run's state (worker/state/parts.c). */
+/* Starts a hot-started job with an empty state of joins and an unset clock, because the earlier run followed another
+ * log. Its counters are inherited elsewhere (worker/state/parts.c). */
 enum status inherit_log(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     return load_log(state, NULL, err);
@@ -101,8 +101,8 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
                pass, whose);
 }
 
-/* Evicts the expired embedding rows. While the log's current time is not known, a pass counts as a part of the next
- * one. */
+/* Evicts the expired embedding rows. A pass whose time is not the log's present evicts nothing, and its steps get
+ * the time of the next pass that is. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err)
 {

@@ -18,7 +18,7 @@ struct log_state {
         uint64_t by_rows; /* the clock's times come from data.time, not from when the passes were recorded */
         struct log_clock clock;
     } saved_clock;
-    struct ckpt_erasure erasure; /* the newest erasure of ids, which each checkpoint passes on */
+    struct ckpt_erasure erasure; /* the newest `mtps forget`; each new checkpoint stores it again */
     struct buffer counted_files; /* the side tables' files whose statistics `lists` holds */
     struct arena lists;
     struct buffer joined_files; /* the side tables that the catalogue has read (pass_items.h) */
@@ -34,8 +34,9 @@ void log_state_report_time(const struct log_state *s, uint64_t pass);
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
-/* Returns the step before which all steps were trained more than `period` seconds ago. Call it after
- * log_state_evict(). It is 0 while the log's current time is not known, and without a period. */
+/* Returns the first step that was trained within the last `period` seconds of the log's time, or an earlier one: all
+ * steps before it are older. Call it after log_state_evict(). It is 0 while the log's current time is not known, and
+ * without a period. */
 uint64_t log_state_expired(const struct log_state *s, double period);
 
 /* Gives the session the statistics of the list columns in the current side tables, and drops the snapshots that the

@@ -108,7 +108,8 @@ static void run_filter(struct filter *f, const struct series *s)
     }
 }
 
-/* Returns the Kalman filter with this index in the grid of noise sizes, with its prior as its weight. */
+/* Makes the Kalman filter for one of the N_FILTERS assumed combinations of noise sizes. Its weight starts as the
+ * prior probability of that combination. */
 static struct filter make_filter(size_t index, struct units u)
 {
     assert(index < N_FILTERS);

@@ -49,14 +49,15 @@ struct series_range series_range(const struct series *s, size_t first, size_t en
 
 struct forecast {
     double level;   /* the expected value */
-    double earlier; /* the expected value without the newest point */
+    double earlier; /* the expected value if the series' newest value is ignored */
     double chance;  /* the probability of a value at least as far from the level, on the same side */
 };
 struct forecast series_forecast(const struct series *s, enum series_kind kind, struct point next);
 
 /* Whether a change of a measurement persists with the next value. `changed` has the values since the change, and
  * `usual` is the level before it. It persists if the value is nearer to the mean of `changed` than to `usual`. It
- * also does if the value is within sampling noise of that mean, and less than about two thirds of the way back. */
+ * also does if the value is within sampling noise of that mean, and has gone less than about two thirds of the way
+ * back to `usual`. */
 bool series_stays_changed(const struct series *changed, enum series_kind kind, double usual, struct point next);
 
 #endif

@@ -33,8 +33,9 @@ static double compensation(struct label_arrival *a)
 }
 
 /* Estimates the share of the test's labels that has arrived. A day whose labels were logged twice looks like one
- * whose late labels have come in, and would suggest a delay. So each median of an even count takes the value that
- * suggests less delay, and one earlier test with one stretch of the log is too little evidence. */
+ * whose late labels have come in, and would falsely suggest a delay. So of the two middle values of a median it
+ * takes the one that suggests less delay, and it needs more evidence than one earlier test and one stretch of the
+ * log. */
 double arrival_share(struct label_arrival *a)
 {
     const size_t n_parts = sort_known(a->parts, a->n_parts, INFINITY);

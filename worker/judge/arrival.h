@@ -14,20 +14,20 @@ enum { ARRIVAL_TESTS = 7 }; /* earlier tests that are remembered */
 /* What is known about the arrival of one task's labels. An unknown value is NaN. */
 struct label_arrival {
     double tonight; /* the test's mean label */
-    double *parts;  /* [n_parts] the mean label of each stretch of the log, each as large as the test */
+    double *parts;  /* [n_parts] the mean labels of test-sized stretches of the training log */
     size_t n_parts;
     /* [n_earlier] For each earlier retraining's test rows: their mean label at that time, divided by their mean
      * label now. Below 1, labels have arrived since. */
     double *earlier;
     size_t n_earlier;
-    /* The mean row_weight of the positive labels, divided by that of the rows whose label is 0. It shows weights
-     * that make up for missing labels. `boost` is that of the test rows. `boosts` is NULL, or has one for each of
-     * the n_parts stretches of the log. */
+    /* How much row_weight favours positive labels: its mean over them, divided by its mean over the rows with label
+     * 0. A user may raise it for recent rows to make up for labels that have not arrived. `boost` is that of the
+     * test rows. `boosts` is NULL, or has one for each of the n_parts stretches of the log. */
     double boost, *boosts;
 };
 
-/* The share of the test's labels that has arrived, or that its weights make up for.
- * It is 1 unless the log shows otherwise. It reorders the arrays. */
+/* Estimates the share of the test's labels that has arrived; labels that row weights make up for count as arrived.
+ * It is 1 unless the log shows a delay. It reorders the arrays of `a`. */
 double arrival_share(struct label_arrival *a);
 
 #endif

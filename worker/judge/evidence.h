@@ -15,8 +15,8 @@ enum { EVIDENCE_LEAST_ROWS = 20 }; /* rows or users that any verdict needs */
 /* One labelled row, for one task. */
 struct scored_row {
     float target, weight; /* as common/math/target.h defines them */
-    /* The row's logits: `before` by the served model, or the one that stands for it; `late` by the new model during
-     * training, just before it learnt the row, or NaN; and `after` by the finished new model. */
+    /* The row's logits: `before` by the served model, or the model that is compared in its place; `late` by the new
+     * model during training, just before it learnt the row, or NaN; and `after` by the finished new model. */
     float before, late, after;
 };
 
@@ -30,7 +30,7 @@ struct task_evidence {
     /* The sums of the targets and of the served and the new model's predictions, and the variance of after - labels.
      * They are 0 if they were not measured. */
     double labels, before, after, variance;
-    double movement; /* how far the scores have moved: the loss that this would add if it were pure noise */
+    double movement; /* the change of the scores between the models, as the loss it would add if noise */
     bool is_recall;  /* a retrieval task: the loss pairs hold recalls (loss_pair_add_recalls()) */
 };
 
@@ -58,7 +58,7 @@ void loss_pair_add_recalls(struct loss_pair *p, double own, double other);
 /* The mean loss or recall of the first model and of the second; 0 without rows. */
 double loss_pair_own(const struct loss_pair *p, bool is_recall);
 double loss_pair_other(const struct loss_pair *p, bool is_recall);
-/* The standard deviation of own - other. */
+/* Returns the standard deviation of the difference between the two models' losses (own - other). */
 double loss_pair_deviation(const struct loss_pair *p);
 
 /* Adds a row to the sums that show whether the mean prediction matches the mean label: e->labels, before, after and
@@ -78,13 +78,14 @@ enum certainty {
     CERTAIN_ALWAYS = 4     /* for a test that is repeated all day */
 };
 
-/* Whether enough rows show that the first model's loss exceeds both the tolerance, which is a share
- * of the other's, and the noise. */
+/* Whether the first model's loss exceeds the second's by more than the share `tolerance` of the latter, and by more
+ * than noise explains. False if there are too few rows. */
 bool loss_pair_exceeds(const struct loss_pair *p, double tolerance, enum certainty c);
 
-/* Returns the share by which the loss may exceed the served model's. All that a model knows of a rare label can be
- * worth less than guard.tolerance of its loss. So the result is at most 10 * guard.tolerance (a fifth by default) of
- * what the served model gains over a constant. */
+/* Returns the share by which the new model's loss may exceed the served model's. That is usually guard.tolerance.
+ * But for a rare label, a model may beat a constant by less than that, so one that had forgotten everything would
+ * pass. The result is therefore at most 10 * guard.tolerance (a fifth by default) of the served model's gain over a
+ * constant. */
 double task_tolerance(const struct task_evidence *e, double tolerance);
 
 /* Whether the new model's predictions differ from the labels beyond noise, and by this factor. */

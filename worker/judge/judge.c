@@ -7,7 +7,8 @@
 #include "common/math/target.h"
 
 enum { ODD_ONE_IN = 100, MAGNITUDE_OF_ONE = 100 };
-/* Labels that fall short of the predictions by less are within the usual change from day to day. */
+/* Labels seem incomplete only if the predictions exceed them by this factor. A smaller gap is within the usual
+ * change from day to day. */
 static const double LEAST_SHORTFALL = 1.1;
 
 enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
@@ -123,8 +124,8 @@ static void take_means(struct judging *j, const struct judge_tally *t)
 /* ---- the losses ---- */
 
 /* Adds a sampled row, which stands for n rows, to the sums of a loss_pair at index `first` of the tally. `squares`
- * is scaled by n * n, so that it includes the error of the sampling. `noise` is scaled by n, and so is the label
- * noise of the whole test. */
+ * is scaled by n * n, so that it includes the sampling error. `noise` is scaled by only n, so that it estimates the
+ * label noise of the whole test. */
 static void add_pair(const struct judging *j, const struct scored_row *r, double n, double other, size_t first,
                      struct judge_tally *t)
 {
@@ -215,7 +216,7 @@ void judge_add(const struct judging *j, const struct judged_row *row, struct jud
     const struct scored_row r = score_row(j, row);
     double loss = task_loss(j->task, (double)r.before, &r);
     if (!isfinite(loss) && j->has_served) return;
-    if (!isfinite(loss)) loss = 0; /* a new task's non-finite score is no outlier, and so counts against it */
+    if (!isfinite(loss)) loss = 0; /* no outlier, so a new task's non-finite score stays in, and fails the test */
     const double n = (double)row->stands_for;
     const double weighted = n * (double)r.weight * loss;
     if (j->visit == FINDING_ODD_ROWS) {

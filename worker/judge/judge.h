@@ -47,12 +47,13 @@ struct label_signal {
 struct judging {
     const struct model_task *task;   /* of the new model */
     const struct fit_limits *limits; /* the limits of the task's labels, or NULL */
-    bool has_served;                 /* if false, the task is new, and is only compared with a constant (`worth`) */
+    bool has_served;                 /* false: the task is new, and is compared only with a constant prediction */
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
     double arrived;
     struct task_evidence evidence; /* the result: both models' losses */
     struct label_signal signal;    /* the result: how well each model orders the labels */
-    /* What the earlier sweeps over the rows have found. */
+    /* The comparison reads the rows several times. These members hold the number of the current sweep, and what the
+     * earlier ones have found. */
     size_t visit;
     double odd_loss, constant, most_harm, mean_logit, mean_target;
     bool has_levels;
@@ -61,7 +62,7 @@ struct judging {
 /* Adds a row to a tally of the current sweep over the rows. Thread-safe. */
 void judge_add(const struct judging *j, const struct judged_row *row, struct judge_tally *to);
 void judge_merge(struct judge_tally *to, const struct judge_tally *more);
-/* Ends a sweep with the tally of all rows, and returns whether another sweep is needed. */
+/* Ends one sweep over the rows, given the sums of all of them, and returns whether the rows must be read again. */
 bool judge_end_visit(struct judging *j, const struct judge_tally *all);
 
 /* Compares the two models on rows that one thread has, making all sweeps over them at once. */

@@ -9,7 +9,7 @@ struct repeated_rows {
     uint64_t n_learnt, n_rows;
     bool is_all;
     bool is_for_change;   /* the rows are learnt again only because the model has changed */
-    bool is_unknown;      /* the change of the model has made rewritten files unrecognisable */
+    bool is_unknown;      /* rewritten files cannot be recognised, as the model has lost a feature */
     uint64_t n_unchecked; /* skipped rows whose labels could not be checked for changes, as the model has changed */
 };
 

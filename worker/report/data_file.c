@@ -135,8 +135,8 @@ void data_file_show(const struct session *s)
 {
     struct error why;
     json_t *doc = data_file_json(s);
-    /* The first training of data.holdout logs this only as a detail: the final one reads the same files, and shows
-     * them. */
+    /* With data.holdout, the first training logs these lines only as a detail, since the second reads the same files
+     * and logs them too. */
     log_lines(doc, s->spec.settings->split_by ? LOG_DETAIL : LOG_INFO);
     if (overview_of(s->fit) && write_file(s, doc, &why) != ST_OK)
         log_line(LOG_WARN, "report", RUN_DATA_READ " could not be written: %s", why.text);

@@ -71,9 +71,9 @@ static json_t *entry_of(const char *task, const char *metric, const json_t *befo
     return json_pack("{s:s, s:s, s:O, s:O}", "task", task, "metric", metric, "before", then, "after", now);
 }
 
-/* Gives the JSON entry with the task's main metric, its first one, before and after the hot start. A changed
- * `present`, or test rows that only one model has learnt, leave the two models with other rows, and then there is no
- * entry. */
+/* Returns the JSON entry with the task's first metric before and after the hot start. It is NULL if the two models
+ * were measured on different numbers of rows, as when the task's `present` has changed, or only one model has learnt
+ * some test rows. */
 static json_t *main_entry(const char *task, const json_t *before, json_t *after)
 {
     const char *metric;

@@ -61,7 +61,7 @@ struct prometheus {
     char run_dir[PATH_MAX];           /* an absolute path */
     json_t *values;                   /* the value of every series, as {metric family: {label: value}} */
     uint64_t counted[N_NOTICE_KINDS]; /* for each kind, how many of this process's notices are in `values` already */
-    double earlier_since[N_NOTICE_KINDS]; /* when each kind of wait began, if the last process ended during it */
+    double earlier_since[N_NOTICE_KINDS]; /* for each notice: since when the previous process was waiting at its end */
     bool changed, warned;
     double written_s;
 };
@@ -117,8 +117,8 @@ static void take_notices(struct prometheus *p)
         double last = count.total ? count.last : value_of(p, PROM_NOTICE_TIME, name);
         prometheus_set(p, PROM_NOTICES, name, value_of(p, PROM_NOTICES, name) + news);
         prometheus_set(p, PROM_NOTICE_TIME, name, last);
-        /* If the last process ended while waiting, and this is the first wait of the same kind, it counts as the
-         * same wait. Otherwise a job that cron restarts would never seem to wait long. */
+        /* If the previous process of this job ended while it waited, as for a file, this process's first wait of
+         * that kind keeps the old start time. Otherwise a job that cron restarts would never seem to wait long. */
         bool goes_on = count.since > 0 && count.total == 1 && p->earlier_since[kind] > 0;
         prometheus_set(p, PROM_WAITING_SINCE, name, goes_on ? p->earlier_since[kind] : count.since);
         p->counted[kind] = count.total;

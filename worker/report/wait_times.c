@@ -166,8 +166,8 @@ static bool is_raised(const struct settings *s)
     return s->train.batch_size > s->train.base_batch_size;
 }
 
-/* Whether one host would be faster. Where the servers work at the same time as the workers, the workers' times
- * include theirs. */
+/* Whether the job would be faster on one host. The servers' busy time is added only if they work in turn with the
+ * workers; if both overlap, the workers' times include it already. */
 static bool one_host_is_faster(const struct wait_times *w)
 {
     double serving_s = 0;
@@ -191,7 +191,7 @@ static size_t finer_lanes(const struct wait_times *w)
 
 static void advise_on_worker(const struct wait_times *w, char *out, size_t size)
 {
-    enum { FEW = 4 }; /* with fewer lanes for each worker, they cannot be shared out by speed */
+    enum { FEW = 4 }; /* lanes per worker that are needed to balance workers by their speed */
     size_t lanes = w->settings->train.lanes, n = w->crew->n_workers;
     bool has_one = lane_table_count(w->lane_table, lanes, w->diagnosis.index) <= 1;
     if (lanes < FEW * n && finer_lanes(w) > lanes)

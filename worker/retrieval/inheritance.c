@@ -100,7 +100,8 @@ static enum status drop_other_users(const struct session *s, struct inheritance 
     return catalogue_forget_users(h->rows.catalogue, is_any_user, NULL, err);
 }
 
-/* Takes over the earlier run's items, unless another column now names an item. */
+/* Copies the items of the earlier run's catalogue into the session's, unless the column of the item's id has
+ * changed. */
 static enum status take_items(struct session *s, struct text bytes, struct inheritance *h, struct error *err)
 {
     const struct catalogue_merging how = {.adds_items = true, .keeps_steps = true};
@@ -122,8 +123,8 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     taken->n_lacking = taken->new_column ? taken->n_items : 0;
     TRY(catalogue_merge(s->catalogue, earlier, how, err));
     if (session_follows(s)) return ST_OK;
-    /* Items that the earlier run had dropped from its catalogue are put back into this copy of it. Such an item may
-     * return in the new run, with rows that were counted already. */
+    /* Puts the items that the earlier run had dropped back into this copy of its catalogue. Such an item may return
+     * in the new run, and its old rows must then be recognised as counted already. */
     TRY(catalogue_relist(earlier, true, err));
     TRY(prepare_untimed(s, h, err));
     return earlier_rows_open(&h->rows, err);
@@ -174,8 +175,8 @@ enum status inheritance_take(struct session *s, struct inheritance *out, struct 
 
 /* ---- new columns ---- */
 
-/* Makes a catalogue of the earlier run's items without column values, so that it takes those from whatever rows are
- * added. */
+/* Makes a catalogue with only the ids of the earlier run's items. Their column values will then come from the rows
+ * that are added to it. */
 static enum status list_earlier_items(const struct session *s, const struct catalogue *earlier, struct catalogue **out,
                                       struct error *err)
 {

@@ -8,9 +8,9 @@
 /* What a hot start keeps of the earlier run's catalogue and histories while it collects its own from the new rows. A
  * zeroed struct stands for a run from scratch. */
 struct inheritance {
-    struct earlier_rows rows;   /* the earlier run's rows; their catalogue is owned here, and NULL if not inherited */
+    struct earlier_rows rows;   /* what the earlier run has counted; owns its catalogue, which may be NULL */
     struct settings *settings;  /* the earlier run's settings */
-    struct histories histories; /* the earlier run's seen items, if `rows` needs them */
+    struct histories histories; /* the earlier run's seen items, if needed to recognise its rows */
 };
 
 /* Fills the session's empty catalogue and histories from the checkpoint of its hot start (s->hot), and sets

@@ -117,8 +117,8 @@ static bool is_erased_item(void *erased_ids, const struct catalogue *c, size_t p
     return erased_lists_id(erased_ids, catalogue_columns(c, &n)[0], hash_item(c, place));
 }
 
-/* Removes the erased items from the catalogue. Views go on arriving for a while after an item was taken down, so not
- * even a later one brings it back. */
+/* Removes the erased items from the catalogue, even if they have rows from after the erasure: views go on arriving
+ * for a while after an item was taken down. */
 static enum status drop_erased_items(struct session *s, struct error *err)
 {
     struct catalogue *c = s->catalogue;
@@ -175,7 +175,8 @@ static enum status open_items(struct session *s, struct ckpt *ckpt, struct error
     if (st == ST_OK && !ckpt && !session_follows(s)) st = collect(s, &earlier, err);
     inheritance_close(&earlier);
     TRY(st);
-    /* An export would have the side tables as they are now, so that is what evaluation measures. */
+    /* An evaluation updates the checkpoint's catalogue from today's side tables, as an export would, so that it
+     * measures what would be served. */
     if (ckpt && s->spec.uses == SESSION_EVAL) TRY(session_join_items(s, &settings->data, err));
     TRY(team_agree(s->team, session_renew_items(s, err), err));
     bool trains = s->spec.uses & SESSION_TRAIN && !session_follows(s);

@@ -70,7 +70,7 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
     struct session *s = arg;
     if (s->spec.net) transport_progress(s->spec.net, done);
     if (!total || !leads(s)) return;               /* the leader's progress stands for that of all workers */
-    if (done > total - total / 1000) done = total; /* `done` is a sum of estimates */
+    if (done > total - total / 1000) done = total; /* `done` sums estimates, so it may end just short of `total` */
     char text[128], time[DURATION_SIZE], left[64] = "";
     double part = (double)done / (double)total, took = clock_seconds() - s->preparing_since;
     snprintf(text, sizeof text, "%s  %.0f%%  %llu rows%s", phase, 100 * part, (unsigned long long)rows,
@@ -133,7 +133,7 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
     if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
     error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text, outcome,
               (unsigned long long)n_rows);
-    if (use != USE_EVAL) /* the run then goes on without the first training of data.holdout */
+    if (use != USE_EVAL) /* records that the run goes on without the holdout */
         decisions_put(s, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "it %s", outcome);
     return error_hint(err, ST_DATA,
                       "change it so that it holds for a part of the rows, such as the last day, "
@@ -159,8 +159,9 @@ static enum status open_rows(const struct session *s, const struct dataset_spec 
                              struct dataset **out, struct error *err)
 {
     struct carried *c = s->spec.carried;
-    /* The first data set of a training computes the time limits of newest() in its filters from the present files.
-     * It never reuses limits that the configuration has stored, since that may be an earlier run's config.yaml. */
+    /* When a training opens its first data set, the time limits of newest() in the filters are computed from the
+     * present files. Limits that the configuration has stored are not reused, since it may be an earlier run's
+     * config.yaml. */
     const bool begins_training = c && !s->train && !s->valid && !s->eval;
     if (c && is_read_like_training(s->spec.settings, spec->source)) c->past.keeper = &c->keeper;
     enum status st = newest_resolve(spec, begins_training, err);
@@ -300,7 +301,8 @@ static enum status build_schema(struct session *s, struct error *err)
         return error_set(err, ST_USAGE, "%s is not set: list its files in the configuration",
                          use_name(s, uses & (SESSION_TRAIN | SESSION_VALID) ? USE_TRAIN : USE_EVAL));
     TRY(session_schema(s->spec.settings, source, use == USE_INPUT, s->team, &s->schema, err));
-    /* Features that come from patterns are known now, and no row has been read yet. */
+    /* Builds the model's graph only to check it early: the features' name patterns are resolved now, and no row has
+     * been read yet. */
     struct graph *graph;
     enum status st = assemble_graph(s->spec.settings, s->schema, &graph, err);
     graph_destroy(graph);
@@ -331,7 +333,7 @@ bool session_keeps_states(const struct session *s, const struct counter_cfg *cfg
     const char *seen = settings->retrieve ? settings->retrieve->seen.text : NULL;
     if (counter_is_untimed(cfg)) return false;
     if (schema_computes(s->schema, cfg->name)) return true;
-    /* With any named score, the counter's states are kept, since such a score may read any counter. */
+    /* If the model has any named score, every counter's states are kept, since such a score may read any counter. */
     const struct raw_columns columns = schema_columns(s->schema);
     bool is_read = settings->ranking.scores.n || (seen && !strcmp(seen, cfg->name));
     is_read |= counter_adds_candidates(settings, cfg->name);

@@ -35,7 +35,7 @@ enum status store_layout(const struct run_parts *state, struct state_arrays *out
     uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size};
     bool is_endless = settings->data.one_pass || session_follows(s);
     uint64_t rows = is_endless ? state->progress->position.rows : dataset_rows(s->train);
-    /* An export needs the names of the columns, and may run where the data is not. */
+    /* The columns' names are stored because an export needs them, and may run on a host that lacks the data files. */
     const struct raw_columns columns = schema_columns(s->schema);
     char *names;
     size_t n_bytes;

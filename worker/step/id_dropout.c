@@ -18,7 +18,7 @@ struct id_dropout {
     uint64_t seed, step_seed;
     size_t n_tables;
     struct dropped_table *tables;
-    const float **rows; /* [n_tables] */
+    const float **rows; /* [n_tables] the embedding rows that the model reads in this step */
     struct arena arena;
 };
 

@@ -28,7 +28,8 @@ static bool starts_with_list(const struct guess_profile *p)
     return p->texts[0] && is_bracketed(p->texts[0], strlen(p->texts[0]));
 }
 
-/* Whether the column has times in lists of one. ["2026-01-05 21:10:00"] looks like an id with the weight 00. */
+/* Whether the column has times in lists of one value, such as ["2026-01-05 21:10:00"]. These need their own test,
+ * because that text also parses as id:weight, with the weight 00. */
 static bool has_times(const struct guess_profile *p)
 {
     static const struct values_cfg values = {.reading = READ_NORMALIZED};
@@ -98,8 +99,9 @@ static bool has_role(const struct unwrapping *u, const char *name)
 
 /* ---- the trial ---- */
 
-/* Makes the readers unwrap the chosen columns' lists of one value, by adding a dense feature over these columns to
- * the source. A source without features has no typed columns, and is left alone. */
+/* Makes the file readers unwrap the chosen columns' lists of one value. Readers do that for the columns of dense
+ * features, so it adds such a feature to the source. A source without features reads no typed columns, and is left
+ * alone. */
 static enum status add_feature(struct unwrapping *u, struct source_cfg *source, struct error *err)
 {
     const size_t n = source->n_features;

@@ -43,7 +43,7 @@ void import_unread(struct guess *g, const char *what, const char *why, const cha
 {
     const size_t n_listed = g->unsupported.n;
     guess_unsupported(g, what, NULL, why);
-    if (g->unsupported.n == n_listed) return; /* another message has the same default */
+    if (g->unsupported.n == n_listed) return; /* the draft already lists this setting with this reason */
     if (!strncmp(why, "not needed", strlen("not needed"))) return;
     remember(g, minor_name ? minor_name : what, minor_name ? MINOR : why);
 }

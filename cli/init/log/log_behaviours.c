@@ -198,8 +198,8 @@ static bool comes_before(const struct ranked_kinds *kinds, size_t a, size_t b)
     enum interest x = kinds->interest[a], y = kinds->interest[b];
     if (is_positive(x) != is_positive(y)) return is_positive(x);
     if (x != y) return x < y;
-    /* Of two kinds of events that show the same interest, the commoner one counts as more important, since a task
-     * has more rows of it to learn from. */
+    /* If two kinds of events show equally strong interest in an item, the commoner one counts as more important,
+     * since its task has more rows to learn from. */
     if (x != INTEREST_UNKNOWN) return s->rows[a] < s->rows[b];
     if (count_followed(s, a) != count_followed(s, b)) return count_followed(s, a) < count_followed(s, b);
     return s->rows[a] > s->rows[b];

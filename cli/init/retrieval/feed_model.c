@@ -112,7 +112,8 @@ static void write_means(struct guess *g, struct buffer *b)
     if (f->n_tasks) write_scaled(g, "goal_taste", 0.3, feed_goal_list(g), b);
 }
 
-/* Returns the inputs of the user's side. The goal's task also reads the user's items of that behaviour. */
+/* Returns the features that the user tower reads. With `of_goal` it is the tower of the goal's task, which also
+ * reads the user's history of the goal behaviour, such as purchases. */
 static struct list_cfg user_inputs(struct guess *g, bool of_goal)
 {
     enum { MOST_MEANS = 5 };
@@ -164,7 +165,8 @@ static struct sides write_blocks(struct guess *g, struct buffer *b)
 static void write_catalogue(const struct guess *g, struct buffer *b)
 {
     const bool is_both = feed_has_content(g);
-    /* A trial gets no catalogue if most items are not in the log, since it would spend its time searching those. */
+    /* A trial training omits the key if most of the side table's items never occur in the log, since it would spend
+     * its time searching those. */
     if (g->feed->is_trial && guess_vectors_are_mostly_unviewed(g)) return;
     text_comment(b, 6, "All items of the side table can be found, also before their first row.%s",
                  is_both ? " So can the log's other items, which `table` would leave out." : "");

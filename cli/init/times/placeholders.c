@@ -45,8 +45,8 @@ const char *times_open_placeholder(const struct guess *g, const struct guess_col
         if (text && guess_token(raw_text_of(text)) != SIZE_MAX) continue;
         /* Skips values that are rarer than the average of the others, since a placeholder is frequent. */
         if (n * (p->tally.n - 1) < values - n) continue;
-        /* The statistics keep the texts of only the first distinct values. A value without one is taken for the
-         * placeholder if its count explains most of the cells that could not be read as times. */
+        /* The column's statistics keep the texts of only its first distinct values. A value whose text is unknown is
+         * taken for the placeholder if it accounts for most of the cells that could not be read as times. */
         if (!text && times + n <= values && times + 2 * n > values) return "";
         if (text && p->tally.n > 3 && stands_apart(g, p, i)) return text;
     }

@@ -45,7 +45,7 @@ struct booster {
     struct guess_shape *shapes; /* [g->n_columns] the result */
     size_t n_rows, most_rows;
     uint64_t stride;            /* every stride-th row is kept */
-    struct tally_value *sorted; /* [2 * most_rows] scratch to sort one column; `n` holds the row */
+    struct tally_value *sorted; /* [2 * most_rows] scratch to sort one column; .n is the row's index */
     float *values;              /* [n_columns][most_rows], NaN: missing */
     float *y;                   /* [n_tasks][most_rows] the labels; NaN: no label */
     unsigned char *bins;        /* [n_all][most_rows] each value's bin; 0: missing */
@@ -54,7 +54,7 @@ struct booster {
     double (*gains)[BINS]; /* [n_all]; total gain of splitting after bin b */
     unsigned char *node;   /* [most_rows] each row's node in the current tree */
     double *score;
-    row_sums *of_row; /* [most_rows] */
+    row_sums *of_row; /* [most_rows] each row's gradient, hessian and count */
     struct threads *pool;
     size_t task, n_nodes;               /* the current tree's task, and the nodes of its deepest level */
     struct tree_split (*splits)[NODES]; /* [n_all] each column's best split of each node */

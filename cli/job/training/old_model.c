@@ -141,7 +141,7 @@ static enum status score(struct measuring *m, struct error *err)
                                        .uncalibrated = !m->is_on_eval};
     enum status st = j->leader ? load(m, scorer.data, err) : ST_OK;
     if (st != ST_OK && !saver_may_be_damage(st)) return st;
-    if (st != ST_OK) m->obstacle = *err; /* the hot start itself handles or reports the damage */
+    if (st != ST_OK) m->obstacle = *err; /* a damaged checkpoint is left for the hot start to report */
     TRY(crew_tell(&j->crew, &st, sizeof st, "the old model's tables", err));
     if (st != ST_OK) return ST_OK;
     TRY(session_share_calibration(j->session, err));

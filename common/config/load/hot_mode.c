@@ -14,8 +14,8 @@ static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode
     return hot_mode_set(s, mode, err);
 }
 
-/* If `config` cannot be parsed, the network counts as not fitting. That is no error here, because the hot start
- * reports it later. */
+/* If the checkpoint's configuration, `config`, cannot be parsed, *out is false. That is no error here, because the
+ * hot start reports it later. */
 enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err)
 {
     struct settings *then = NULL;

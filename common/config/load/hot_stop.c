@@ -68,8 +68,8 @@ enum status hot_stop_inherit(struct settings *s, const char *config, enum inheri
     return st;
 }
 
-/* Returns the task and metric of train.early_stop as the user has written them. Each is NULL if its key is absent,
- * and so is the task `mean`. */
+/* Returns the task and metric of train.early_stop as the user has written them. Each is NULL if its key is absent.
+ * The task is also NULL if it is written as `mean`. */
 static struct stop_rule written_rule(const struct settings *s)
 {
     if (!s->tree->written) return (struct stop_rule){0};

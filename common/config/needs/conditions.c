@@ -32,9 +32,9 @@ static bool is_in(const struct need_site *site, const char *section)
     return !strcmp(site->section, section);
 }
 
-/* Returns which values draw a warning when the key `cause` leaves them without effect. Usually values from files do.
- * But if `cause` is given on the command line, only other values from there do: whoever types --set
- * hot_start.mode=cold means to turn off the file's keys that depend on it. */
+/* Returns from which source a value must come to draw a warning, when the key `cause` leaves it without effect.
+ * Usually a configuration file is enough. But if `cause` is set on the command line, the value must be set there
+ * too: whoever types --set hot_start.mode=cold means to turn off the file's keys that depend on it. */
 static enum writer unless_typed(const struct node *cause)
 {
     return value_is_typed(cause) ? WRITER_TYPED : WRITER_IN_FILE;
@@ -278,9 +278,9 @@ static bool has_other_embeddings(const struct settings *s)
     return s->model.n_blocks || s->retrieve || s->pretrain.given;
 }
 
-/* Whether the key's table may hold embedding vectors. The key belongs to an entry of `tables`, or to a feature,
- * whose table is meant then. False if only the wide part of wide_deep reads the table, since that needs one weight
- * for each id. */
+/* Whether the table that the setting applies to may hold embedding vectors. For a feature's setting, that is the
+ * feature's table. False if only the wide part of wide_deep reads the table, since that needs just one weight for
+ * each id. */
 static bool may_be_embedded(const struct need_site *site)
 {
     const struct settings *s = site->s;

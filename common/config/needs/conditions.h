@@ -7,12 +7,12 @@
 
 /* What the settings do not say about the command that reads them. */
 struct need_command {
-    bool retrains; /* the command is `mtps retrain`, which publishes and may start hot on later days */
+    bool retrains; /* the command is `mtps retrain`, so keys of publishing and hot starts may apply */
     /* Which data the command scores with a stored model: "data.eval", "data.valid" or "data.train". NULL: the
      * command trains. */
     const char *scored;
     struct list_cfg files; /* files that the command line names in place of those of `scored` */
-    bool has_config;       /* the command has -c, so its options may repeat those of the training */
+    bool has_config;       /* the command has -c, so its training-only options draw no warning */
 };
 
 /* A key of a configuration, with its surroundings, while it is checked for having an effect. */

@@ -24,7 +24,7 @@ struct freeze_cfg {
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp, open; /* steps with loaded weights frozen, of the loss's ramp, of opening gates */
+    uint64_t only_new, ramp, open; /* steps: loaded weights stay frozen; new losses ramp up; gates admit new experts */
     const char *gate;              /* a new task's gate starts "uniform", or like that of the task with this name */
 };
 
@@ -34,7 +34,7 @@ struct hot_start_cfg {
     enum hot_mode mode;
     struct list_cfg include, exclude;         /* patterns of the tables and tensors to load, and not to load */
     struct pairs_cfg rename;                  /* maps each new name to the old one */
-    enum hot_state state_sparse, state_dense; /* what becomes of the optimiser's state; filled in by mode */
+    enum hot_state state_sparse, state_dense; /* what to do with the saved optimiser state; `mode` sets the default */
     enum hot_statistics statistics;           /* where the features' statistics come from; filled in by mode */
     enum hot_resize resize;
     bool relearn, has_relearn;

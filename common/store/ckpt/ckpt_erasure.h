@@ -26,10 +26,10 @@ struct erased_ids {
     /* [n] For each erased id, the time after which its data rows are new, and count again. NULL: it is INFINITY for
      * all. */
     const double *until;
-    /* [n_rows] Replaces `until` in a log without times. It lists the data rows that the erased ids had, so that
-     * these can be told from new ones (data/prepared/rows/erased_rows.h). The first number identifies the columns by
-     * which rows are recognised. The others are sorted: for each id its erased_listing(), and that value plus a
-     * 16-bit hash of each of its old rows. */
+    /* [n_rows] In a log without times, `until` cannot tell an erased id's old data rows from new ones, so this lists
+     * hashes of the old ones (data/prepared/rows/erased_rows.h). The first number identifies the columns that are
+     * hashed. The rest is sorted. Each id has one entry of erased_listing(), and for each old row one more: that
+     * value plus the row's 16-bit hash. */
     const uint64_t *rows;
     size_t n_rows;
 };

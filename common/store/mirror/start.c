@@ -22,7 +22,7 @@ struct start {
     struct mirror_tenure *tenure;
     bool has_state;               /* the run directory has a checkpoint or a journal */
     struct mirror_marker *marker; /* the run directory's mirror.json, or NULL */
-    struct index_name marked;     /* the index whose files the run directory has, according to its mirror.json */
+    struct index_name marked;     /* the mirror's index that the run directory matches, by its mirror.json */
     struct mirror_index *index;   /* the mirror's newest index, or NULL */
     struct index_name newest;
 };

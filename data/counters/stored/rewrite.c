@@ -1,5 +1,5 @@
-/* Writes stored counter states one counter at a time. Counters with the same groups usually share file blocks, and
- * will again once a run has counted rows and stored them anew. */
+/* Rewrites stored counter states, one counter at a time. So counters with the same groups do not share the blocks of
+ * a file here, as they usually do, until a run next counts rows and stores them. */
 #include "data/counters/stored/rewrite.h"
 
 #include <math.h>

@@ -19,8 +19,8 @@ struct past_erasure {
     const struct state_files *files;
     struct erased_parts ids;
 };
-/* Rewrites the stored states of the counters of e->data without the erased ids. It drops each group that has one as
- * an `of` that is just their column. The other groups pass through counter_state_erase(). */
+/* Rewrites the stored states of the counters of e->data without the erased ids. If a counter is grouped by an erased
+ * id's column, such as user_id, that id's groups are dropped. The other groups pass through counter_state_erase(). */
 enum status counter_past_erase(const struct past_erasure *e, struct state_writer *writer, struct buffer *past,
                                struct error *err) MUST_USE;
 

@@ -11,7 +11,7 @@
 /* The ways to write a date or time in digits. Of two forms with the same length, the likelier comes first. */
 static const struct calendar_form {
     const char *name;
-    int64_t day;  /* the place value of the day */
+    int64_t day;  /* a value divided by this gives its date, as 100 for yyyymmddhh */
     int64_t year; /* added to the written year to give the full one */
 } FORMS[] = {{"yyyymmdd", 1, 0},
              {"yyyymmddhh", 100, 0},

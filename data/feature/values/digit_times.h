@@ -26,7 +26,7 @@ struct digit_times {
     /* The smallest and the largest absolute value that was read in each way (enum digit_reading), or 0 without any. */
     double low[N_DIGIT_READINGS], high[N_DIGIT_READINGS];
     uint64_t n_values;
-    uint64_t hundreds;    /* which hundreds the values fall into, as a set: bit value / 100 % 61 */
+    uint64_t hundreds;    /* shows how varied the values are: each sets bit (value / 100) % 61 */
     unsigned unfit_forms; /* a bit for each date format, such as yyyymmddhh, that some value does not fit */
     bool fits_no_form, has_fractions, has_placeholders;
 };

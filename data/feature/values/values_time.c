@@ -329,7 +329,8 @@ enum values_result values_time(const struct values_cfg *cfg, struct text t, doub
     if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
     if (parse_yymmddhh(t, seconds)) return VALUES_OK;
     char id[VALUES_ID];
-    if (t.n <= strlen("false")) t = values_id(t, id); /* turns true into 1, as a request would send it */
+    if (t.n <= strlen("false"))
+        t = values_id(t, id); /* `true` is read as 1, the number that a request would send for it */
     bool comma = cfg && cfg->decimal == DECIMAL_COMMA && memchr(t.s, ',', t.n);
     bool is_number = comma ? values_number(cfg, t, &v) == VALUES_OK : text_number(t, &v);
     if (is_number && value_number(&v, &number)) {

@@ -97,7 +97,7 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     int64_t modified = before->modified_ns / 1000000000;
     if (llabs((long long)clock_unix_seconds() - modified) > SETTLED_S) m.times[m.n_times++] = modified;
     memo_path(key, path);
-    /* If the contents are unchanged, their earlier modification times are kept too. */
+    /* If the file still has the remembered hash, the modification times remembered with it stay valid, and are kept. */
     bool same = read_memo(path, &old) && old.bytes == m.bytes;
     if (same) same = old.hash.a == hash.a && old.hash.b == hash.b;
     if (same)

@@ -18,7 +18,7 @@ struct level_count {
     size_t most_keys;
     struct hash_range range;
     struct key_set keys;
-    uint64_t *counts; /* [keys.n] */
+    uint64_t *counts; /* [keys.n] how often each key has occurred */
     size_t capacity;
 };
 

@@ -29,7 +29,8 @@ static enum status add_feature_of(void *listing, const char *array, struct error
     return to && *to ? ST_OK : config_no_memory(err);
 }
 
-/* Takes the features' names from their statistics, which the checkpoints of all releases have. */
+/* Finds the trained features from the names of their stored statistics, because the checkpoints of all releases have
+ * those. */
 enum status trained_model_attach_features(struct settings *s, struct ckpt *ckpt, struct error *err)
 {
     struct listing l = {.arena = s->arena};

@@ -52,7 +52,7 @@ struct pass_maker {
     struct page_writer writer;
     struct page page;
     struct parsers *parsers;
-    uint64_t joins_version;       /* of the side tables that the parsers have */
+    uint64_t joins_version;       /* identifies the side tables that `parsers` were opened with */
     struct raw_followed unjoined; /* what the parsers get in place of side tables, if there is no joiner */
 
     /* The members from here on describe the pass that is being made. */
@@ -77,7 +77,7 @@ enum status pass_maker_create(const struct pass_maker_spec *spec, struct pass_ma
     m->patterns[0] = m->pattern;
     m->source.files.v = m->patterns;
     m->source.files.n = 1;
-    m->source.cache = NULL; /* converted text is needed only once */
+    m->source.cache = NULL; /* a file converted to text is read only once, so it is not cached */
     bad_rows_init(&m->limit, &spec->settings->data);
     enum status st = ST_OK;
     if (spec->columns) st = schema_build(spec->settings, spec->columns, false, &m->schema, err);
@@ -334,7 +334,8 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
      * hash and the row's position in it, so that a replay makes the same choices. */
     uint64_t first_row = m->hash + file_rows_position(m->rows).row - rows->end;
     TRY(filter_page(&m->filter, rows->page, first_row, &s, err));
-    /* The filter has selected from the whole page, so the rows that do not belong to this pass are cut off. */
+    /* The filter has run on the whole page. Drops the selected rows outside [rows->first, rows->end), which belong
+     * to other passes. */
     for (; s.n && s.rows[0] < rows->first; s.n--) s.rows++, s.offsets++;
     while (s.n && s.rows[s.n - 1] >= rows->end) s.n--;
     uint32_t kept[PAGE_ROWS];
@@ -547,8 +548,9 @@ static enum status copy_file(const char *from, const char *to, struct error *err
     return st;
 }
 
-/* Reads again the rows of one file that a pass in the journal had. Another configuration may accept more rows of a
- * file, or fewer, so a file that was read to its end and has not grown is read to its end again. */
+/* Reads again the rows that a pass in the journal took from one file. A changed configuration may reject other rows
+ * as bad, so the recorded number of rows may be off. A file that was read to its end and has not grown is therefore
+ * read to its end again. */
 static enum status add_entry(struct pass_maker *m, const struct file_entry *entry, struct error *err)
 {
     struct source_guard now;

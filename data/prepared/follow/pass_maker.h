@@ -17,7 +17,7 @@ struct pass_maker_spec {
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     struct joiner *joiner;
-    bool has_readers; /* other workers read the file of each new pass */
+    bool has_readers; /* other workers will read each new pass's file of prepared rows */
 };
 
 struct pass_maker;
@@ -28,7 +28,8 @@ const struct schema *pass_maker_schema(const struct pass_maker *m);
 
 /* Whether the configuration has fitted some file. */
 bool pass_maker_can_parse(const struct pass_maker *m);
-/* Whether the last file that was tried for the log's columns had no feature's column at all. */
+/* Whether the last file from which the log's columns were to be taken has none of the features' columns, and so
+ * probably does not belong to the log. */
 bool pass_maker_met_foreign_file(const struct pass_maker *m);
 
 /* Returns ST_USAGE if the file lacks a column that these settings read. */

@@ -104,8 +104,8 @@ static bool is_erased(const struct share_maker *m, const char *column, struct te
     return past->skips(past->arg, column, hash_id(id.s, id.n), time);
 }
 
-/* Whether the row has an id that `mtps forget` has erased, but is known to be new, as when the user has come back.
- * This is for logs without times. */
+/* Whether the row has an id that `mtps forget` has erased, but is not among the rows that the id had then, as when
+ * the user has come back. This is for logs without times. */
 static bool is_of_returner(const struct share_maker *m, const struct page *p, size_t row, double time)
 {
     const struct erased_ids *e = carried_erased(data_of(m));
@@ -220,7 +220,7 @@ static enum status take_cells(const struct item_slice *s, uint32_t row, double t
     return ST_OK;
 }
 
-/* Some rows of a page, and what is known of each row of that page. */
+/* Some rows of a page, with the use (enum row_role) and the time of each row of that page. */
 struct timed_slice {
     const struct page_slice *slice;
     const enum row_role *roles;
@@ -233,8 +233,8 @@ static double item_time(const struct share_maker *m, double time)
     return isnan(time) ? -(double)INFINITY : time;
 }
 
-/* Returns which catalogue a row goes into: the main one, or one of those for rows that are not trained on (enum
- * share_part). SHARE_HISTORIES means none. */
+/* Returns which catalogue a row's item goes into (enum share_part): the main one for a training row, and otherwise
+ * that of the rows before the test period or from it on. SHARE_HISTORIES means none. */
 static size_t part_of(const struct share_maker *m, enum row_role role, double time)
 {
     if (role == ROW_SEEN_ONLY) return SHARE_HISTORIES;

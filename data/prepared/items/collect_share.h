@@ -33,7 +33,7 @@ struct share_maker {
     const char **names;            /* [n_columns] the catalogue's columns that the rows have */
     size_t *columns, n_columns;    /* the indices of `names` in a page */
     size_t user_column;            /* the index of data.user in a page, or SIZE_MAX */
-    struct kept_counter *counters; /* [into->histories->n] */
+    struct kept_counter *counters; /* [into->histories->n] reads each history's group and value from a row */
     struct row_expr time;
     /* The partial catalogues and histories of the rows since share_begin(). */
     struct catalogue *catalogues[SHARE_CATALOGUE + 1];
@@ -52,8 +52,8 @@ enum status share_begin(struct share_maker *m, struct error *err) MUST_USE;
  * row of the page. */
 enum status share_add(struct share_maker *m, const struct page_slice *s, const enum row_role *roles,
                       struct error *err) MUST_USE;
-/* Ends the current stretch of rows, and appends its partial catalogues and histories to `out`, each with pack_text()
- * in the order of enum share_part. They are preceded by `position`, by which the stretches are merged in order. */
+/* Ends the current stretch of rows. It appends `position` to `out`, and then the stretch's catalogues and histories,
+ * each with pack_text(), in the order of enum share_part. The stretches are later merged in the order of `position`. */
 enum status share_end(struct share_maker *m, uint64_t position, struct buffer *out, struct error *err) MUST_USE;
 
 #endif

@@ -87,8 +87,9 @@ size_t seen_places_most(const struct seen_places *s, uint64_t group, double mome
     return histories_find(s->histories, group)->n + n_earlier;
 }
 
-/* Whether some evaluated row has this user (or other group) and item. If the item is seen only through a row that
- * training left out, that may be this very row, which must not hide its own item. */
+/* Whether some evaluated row has this user (or other group) and item. If so, a row of that pair which training left
+ * out must not mark the item as seen: it may be the evaluated row itself, whose target could then never be
+ * retrieved. */
 static bool is_evaluated(const struct seen_places *s, uint64_t group, uint32_t place)
 {
     return key_set_find(&s->evaluated, hash_pair(group, place)) != SET_NONE;

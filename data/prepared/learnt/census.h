@@ -40,7 +40,7 @@ struct census_taker {
     size_t features[FINGERPRINT_FEATURES], n_features, ids[MAIN_IDS], n_ids;
     struct moments time;
     struct moment_scratch scratch;
-    struct raw_field *fields; /* scratch for the time's columns in one row, and their texts */
+    struct raw_field *fields; /* scratch for one row's columns that data.time reads, and their texts */
     struct text *texts;
     struct row_hashes *rows; /* [n] the rows so far; lowering n forgets the last ones */
     size_t n, capacity;

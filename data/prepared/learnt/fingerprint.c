@@ -18,7 +18,7 @@ struct fingerprinter {
     size_t features[FINGERPRINT_FEATURES], task;
     size_t n_features; /* 0 if the data lacks a feature that the fingerprints cover */
     struct row_expr time;
-    struct cursor *behind; /* reads the rows before a page, since its first fingerprints cover those too */
+    struct cursor *behind;                 /* reads the rows before a page, as a fingerprint may cover preceding rows */
     uint64_t context[FINGERPRINT_CONTEXT]; /* the hashes of the last rows, as a ring */
     uint64_t n_rolled, next_row, sum, oldest_factor;
     uint64_t of_page[PAGE_ROWS];
@@ -48,8 +48,9 @@ static uint64_t label_name(const struct schema *s, size_t task)
     return text && s->plan->tasks[task].label.expr ? hash_id(text, strlen(text)) : 0;
 }
 
-/* Returns the name, as a hash, of the feature with the most distinct values in the page, among the single values
- * from the log itself. Ids come before numbers, which another file format may round. */
+/* Returns the hashed name of the feature with the most distinct values in the page, other than `other_than`. Only
+ * single-valued features from the log's own columns count. Ids are preferred to numbers, which another file format
+ * may round. */
 static uint64_t most_varied(const struct page *page, uint64_t other_than)
 {
     const struct layout *l = page->layout;

@@ -69,8 +69,9 @@ void fingerprinter_destroy(struct fingerprinter *f);
 enum status fingerprinter_run(struct fingerprinter *f, const struct cursor *c, const struct page_slice *s,
                               const struct fingerprints **out, struct error *err) MUST_USE;
 
-/* fingerprints_visit() is collective, and calls this for the worker's share of the selected rows, with the negative
- * ones that training drops. Threads call it one at a time, in any order. */
+/* A callback that gets some rows and their fingerprints. fingerprints_visit() is collective, and calls it for this
+ * worker's share of the selected rows, including those that negative sampling drops. Threads call it one at a time,
+ * in any order. */
 typedef enum status fingerprint_visitor(void *arg, const struct page_slice *s, const struct fingerprints *f,
                                         struct error *err);
 enum status fingerprints_visit(const struct dataset *d, struct fingerprint_kind kind, fingerprint_visitor *visit,

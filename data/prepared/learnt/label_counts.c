@@ -54,9 +54,9 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Adds the numbers of rows and labels that are recorded for one time span or file (slots.h) to a task's count. A
- * frozen task, or a record of the oldest format, has a checksum of the labels but no number. That counts as one
- * label. */
+/* Adds the numbers of rows and labels that are recorded for one time span or file (slots.h) to a task's count. For a
+ * frozen task, or in the oldest format, the record has the labels' checksum but not their number. A nonzero checksum
+ * then counts as one label. */
 static void add_slot(const struct learnt_slot *s, size_t width, size_t task, bool with_expired, struct label_count *to)
 {
     const uint64_t *offered = s->sums + width + 1 + task;
@@ -114,8 +114,9 @@ void label_counts_rename(struct buffer *counts, const struct settings *now, cons
     for (const struct task_cfg *t = now->tasks; t < now->tasks + now->n_tasks; t++) {
         const struct task_cfg *old = rename_old_task_with_label(now, t, then);
         if (!old) continue;
-        /* The counts are copied under the new name, but with the old `present`. So a task whose `present` has
-         * changed finds none and begins anew, just as it would without the renaming. */
+        /* Counts are keyed by a task's name, label and `present` condition. The copy gets the new name but the old
+         * condition. So a task whose `present` has changed finds no counts and begins anew, as it would without the
+         * renaming. */
         const struct task_cfg heir = {.name = t->name, .label = t->label, .present = old->present};
         const uint64_t from = hash_task(old), to = hash_task(&heir);
         for (size_t i = 0; i < n; i++) {

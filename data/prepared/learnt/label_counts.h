@@ -16,9 +16,9 @@ struct label_count {
 };
 _Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");
 
-/* Updates each task's daily counts of labels from the record of learnt rows, which must have the tasks of `s`. A
- * count only ever rises. With `with_expired`, labels that earlier runs have learnt count even if today's rows lack
- * them, as far as the record knows of them. */
+/* Raises each task's daily counts of labels to those in the record of learnt rows, which must have the tasks of `s`.
+ * No count ever falls. With `with_expired`, labels that earlier runs have learnt are counted even if they have since
+ * vanished from the rows, as far as the record still shows them. */
 void label_counts_raise(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
                         bool with_expired);
 
@@ -26,7 +26,8 @@ void label_counts_raise(struct buffer *counts, const struct learnt_slots *record
  * `then` are the checkpoint's settings. */
 void label_counts_rename(struct buffer *counts, const struct settings *now, const struct settings *then);
 
-/* The share of the task's learnt labels that the present rows lack. Rows that are gone do not count. */
+/* Returns the share of the task's learnt labels that have vanished from rows that are still in the data. `learnt`
+ * and `present` are the daily counts of labels then and now. */
 double label_counts_lost(const struct buffer *learnt, const struct buffer *present, const struct task_cfg *task);
 
 #endif

@@ -20,7 +20,7 @@ struct matching {
      * that file equals `e`, has grown from it, or only resembles it. */
     void (*compare)(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation);
     struct buffer *spans;
-    uint64_t best_rank; /* the highest priority among the learnt files that match the current file */
+    uint64_t best_rank; /* find_number()'s priority of the best learnt file so far for the current file */
     bool is_uncertain, is_strict;
     bool *is_whole; /* for each file: an earlier training has read the whole of this very file */
 };
@@ -70,8 +70,9 @@ static void add_guess(struct matching *m, const struct learnt_file *e, struct fi
 static void add_span(struct matching *m, const struct learnt_file *e, struct file_place place, bool is_same_size)
 {
     bool is_all = e->is_whole && is_same_size;
-    /* A random validation split goes by row numbers. If the training counted another number of rows in this file,
-     * because it found other rows bad or used data.one_pass, its split cannot be repeated. */
+    /* A random validation split is drawn from the rows' numbers. If the earlier training counted another number of
+     * rows in this file, because it found other rows bad or used data.one_pass, it is unknown which rows it held
+     * out. */
     bool lacks_numbers = is_all && e->end_row != place.n_rows && validates_by_number(&m->record->splits[e->split]);
     bool lacks_end = !is_all && e->end_row == LEARNT_UNCOUNTED;
     bool lacks_split = m->data->spec.one_pass || m->has_other_sides[e->split];
@@ -161,9 +162,9 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
 
 /* ---- the validation split ---- */
 
-/* Numbers a file's rows as an earlier training did, so that data.valid.fraction holds out the same rows. The newest
- * matching learnt file decides. But on a resume, the entry that the run itself made for this very file has priority,
- * even over those of identical files. */
+/* Numbers a file's rows as an earlier training did, so that data.valid.fraction holds out the same rows. If several
+ * recorded files `e` match the file, the newest decides. But on a resume, the run's own entry for this very file
+ * wins, even over its entries for identical copies. */
 static void find_number(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation)
 {
     struct file_place *place = &m->places[file];

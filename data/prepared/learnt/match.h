@@ -8,7 +8,7 @@
 /* A range of rows in one file of the data set that a training has read. It has learnt those that its filters,
  * `split`, select. */
 struct learnt_span {
-    uint64_t file_row;   /* the data set's number of the file's first row */
+    uint64_t file_row;   /* the index of the file's first row among all rows of the data set */
     uint64_t first, end; /* the span's rows, counted within the file */
     uint64_t number;     /* the number that the training gave to the file's first row */
     uint32_t split;
@@ -18,7 +18,8 @@ struct learnt_span {
 
 /* Leader. Finds the ranges of the data set's rows that earlier trainings have read, and appends a struct learnt_span
  * for each to `out`, in the order of the files. With data.one_pass, rows have no numbers yet, so it only sets
- * *is_uncertain if a file was learnt. `is_strict` ignores files whose training may not have learnt them (`is_void`). */
+ * *is_uncertain if a file was learnt. `is_strict` ignores files that were read but perhaps not learnt, as by a run
+ * that did not finish (learnt_file.is_void). */
 enum status learnt_match(const struct learnt *l, const struct dataset *d, bool is_strict, struct buffer *out,
                          bool *is_uncertain, struct error *err) MUST_USE;
 

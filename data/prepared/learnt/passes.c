@@ -12,8 +12,8 @@
 
 #define WHAT "the rows of a pass"
 
-/* These set the rate at which a learnt row's fingerprint is kept. It is the larger of LASTING_HASHES divided by all
- * learnt rows, and RECENT_HASHES divided by the rows learnt after it. The second adds 0.7 * RECENT_HASHES
+/* These set the probability that a learnt row's fingerprint stays in the sample. It is the larger of LASTING_HASHES
+ * / all learnt rows and RECENT_HASHES / the rows learnt after it. The second rule adds 0.7 * RECENT_HASHES
  * fingerprints whenever the learnt rows double, so a trillion rows need fewer than 400,000. */
 static const double LASTING_HASHES = 1 << 18, RECENT_HASHES = 1 << 13;
 /* A pass counts as repeated from this share of learnt rows on, and only if chance gives that share less often than
@@ -88,8 +88,9 @@ static void find_own_rows(struct pass_rows *s, float rate)
     }
 }
 
-/* If the share `copied` of the rows has a chance match within one pass, about twice that share has one in another
- * pass of the same size. This combines that probability with `chance`. */
+/* If the share `copied` of a pass's rows look like another row of the same pass, about twice that share will look
+ * like a row of another, equally large pass. The result is the probability of such a match or of one with
+ * probability `chance`. */
 double learnt_passes_add_chance(double chance, double copied)
 {
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);
@@ -107,9 +108,9 @@ static bool exceeds_chance(const struct pass_rows *s, double share, double compa
     return is_nearly_complete && compared * share_divergence(share, 1 - fresh) >= LEAST_EVIDENCE;
 }
 
-/* Returns the largest share of a pass's rows that can match learnt ones by chance, in a log with times. Different
- * rows then look alike only if they have the same time, as within one date. So chance matches grow gradually from
- * pass to pass, and a jump beyond this limit is a second delivery. */
+/* Returns the largest share of a pass's rows that can match learnt ones by chance, in a log with times. There,
+ * different rows look alike only if they have the same time, as when times are mere dates. So chance matches grow
+ * only gradually from pass to pass, and a share above this limit means that rows were delivered twice. */
 static double most_by_chance(const struct pass_rows *s)
 {
     return 2 * learnt_passes_add_chance(s->learnt->head.chance, s->copied) + 0.02;
@@ -249,14 +250,15 @@ enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct censu
                              const struct pass_search *p, struct error *err)
 {
     learnt_passes_add_checksum(l->passes, pass, c->checksum);
-    /* The matches of a pass that is trained on are taken for chance matches, and update the estimate of their rate.
-     * That includes a seeming repeat that the user has accepted, but not a proven duplicate. */
+    /* If a pass is trained on, its matches with learnt rows are taken for coincidences, and update the estimated
+     * rate of those. That holds even if it looked like a repeat and the user accepted it, but not if it is a proven
+     * duplicate. */
     bool is_copy = p->overlap.same || (p->overlap.is_certain && has_times(l));
     for (const struct pass_rows *s = p->rows; s < p->rows + N_IDENTITIES; s++) {
         struct learnt_sample_head *h = &s->learnt->head;
         double found = has_times(l) ? fmin(s->found, most_by_chance(s)) : s->found;
-        /* The estimated rate of chance matches falls by at most 1 % in a pass. It may differ between the partitions
-         * of a log, and a high one may come again. */
+        /* The estimated rate of chance matches falls by at most 1 % in a pass, because it may differ between the
+         * partitions of a log, and a partition with a high rate may come again. */
         h->chance = fmax(0.99 * h->chance, learnt_passes_add_chance(is_copy ? 0 : found, s->copied));
         h->first = fmin(h->first, times[0]);
         h->last = h->usual_last = fmax(h->last, times[1]);

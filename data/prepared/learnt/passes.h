@@ -29,7 +29,7 @@ struct pass_search {
         struct own_row *own_rows;
         size_t own_capacity;
         double copied; /* the share of the pass's sampled fingerprints that it has more than once */
-        double found;  /* the share of the pass's distinct rows that match learnt ones; lowered if few do */
+        double found;  /* the share of the pass's distinct rows that match learnt ones, shrunk if few */
     } rows[N_IDENTITIES];
     struct pass_overlap overlap;
 };
@@ -55,8 +55,8 @@ enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct censu
 
 /* Returns the sample of the learnt passes' fingerprints of this kind. */
 struct learnt_sample *learnt_passes_sample(struct learnt *l, enum identity by);
-/* Returns the updated chance that a new row looks like a learnt one. `copied` is the share of a pass's rows that
- * occur more than once in it. */
+/* Updates `chance`, the probability that a new row has the fingerprint of a learnt one by coincidence, and returns
+ * it. `copied` is the share of a pass's rows that occur more than once in that pass. */
 double learnt_passes_add_chance(double chance, double copied);
 /* Adds a pass's row fingerprints, which were sampled at this rate, to the sample of learnt rows. */
 enum status learnt_passes_add_hashes(struct learnt_sample *s, uint64_t pass, const uint64_t *hashes, size_t n,

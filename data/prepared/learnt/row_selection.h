@@ -11,16 +11,16 @@ enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
  * of such a file (a *slot* of slots.h). */
 struct group {
     size_t place;
-    double first, last; /* the rows' first and last time; for a chunk, the hash that marks its start */
-    /* The checksums and counts (enum slot_list) of each subset of the rows in enum row_set: those that pass `where`,
-     * the training rows, those in learnt files, and the union of the last two. */
+    double first, last; /* the rows' first and last time; a chunk of a file has its starting hash here */
+    /* The checksums (enum slot_list) and the number of rows for each subset in enum row_set: the rows that pass
+     * `where`, the training rows, the rows in learnt files, and the union of the last two. */
     uint64_t *sums[N_SETS], n_rows[N_SETS];
     uint64_t n_offered;             /* the rows that pass `where`, including the negative ones that training drops */
     const struct learnt_slot *slot; /* what earlier runs have learnt of this time span, file or chunk; or NULL */
-    double period;                  /* the learnt period that these rows belong to, or NaN */
-    struct group *file;             /* only for a chunk: the group of the whole file that it belongs to */
+    double period;                  /* identifies the day or file that is learnt again as a whole; or NaN */
+    struct group *file;             /* only for a chunk of a file: the entry of that whole file */
     bool is_fresh;                  /* the rows are new, and not late additions to a day or file that was learnt */
-    bool is_spared;                 /* these rows differ from the learnt ones in too few to be learnt again */
+    bool is_spared;                 /* too few rows have changed since they were learnt to learn them again */
     bool is_remnant;          /* most negative rows are gone since learning, so the rest would be a biased sample */
     uint64_t corrected_tasks; /* a bit for each task with so few changed labels here that they are ignored */
     uint64_t n_corrected;     /* about how many changed labels are ignored */
@@ -31,10 +31,10 @@ struct row_selection {
     const struct tally *tally;
     const struct learnt_slots *record;
     size_t width, n_slots; /* 1 + the number of tasks, and the number of recorded time spans */
-    uint8_t training;      /* the TALLY_ flag that marks the training rows */
+    uint8_t training;      /* the flag of the training rows: TALLY_SELECTED, or TALLY_OFFERED if unsplit */
     double fraction;       /* held out by data.valid.fraction */
     uint64_t tasks, frozen_tasks;
-    size_t seam; /* where the new rows begin among the learnt time spans, as a place of tally.h */
+    size_t seam; /* the learnt time span or gap (tally.h) at which the new period begins */
     struct group *groups;
     size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;
@@ -69,15 +69,15 @@ static inline bool selection_is_shortened(const struct group *g)
 /* ---- what the sums prove (verdict.c) ---- */
 
 bool selection_offers_the_same(const struct row_selection *j, const struct group *g);
-/* Tells which rows of the time span or file `g` are learnt, according to the recorded checksum k: TALLY_OFFERED for
- * all, TALLY_LISTED for only those in learnt files, or 0 if it does not match. Index 0 is for the rows, and 1 + t
- * for the labels of task t. */
+/* Compares the rows of the time span or file `g` with the checksum that earlier runs have recorded, and returns
+ * which are proven learnt: TALLY_OFFERED for all, TALLY_LISTED for only those in learnt files, or 0 for none. k = 0
+ * uses the checksum of the rows, and k = 1 + t that of task t's labels. */
 uint8_t selection_proven_by(const struct row_selection *j, const struct group *g, size_t k);
 
 /* ---- late_rows.c ---- */
 
-/* Decides which rows to skip as learnt, and sets `skipped`, for n time spans or chunks of files. Those of one period
- * must be neighbours. */
+/* Decides which rows to skip as learnt, and sets `skipped`, for n time spans or chunks of files. Those with the same
+ * `period` must be neighbours in `groups`. */
 void selection_decide_periods(const struct row_selection *j, struct group *groups, size_t n);
 /* Decides which rows to skip of a file without times that was learnt before, and sets g->skipped. `has_new_rows`
  * tells whether the run has new rows in any file; only then are a few corrected labels ignored. */
@@ -85,8 +85,8 @@ void selection_decide_known_file(const struct row_selection *j, struct group *g,
 
 /* ---- chunks.c ---- */
 
-/* Matches today's chunks of files without times with those that earlier runs have learnt, and gives them their
- * periods. The whole files must have been matched before. */
+/* Files without times are cut into chunks of rows. This matches today's chunks with those that earlier runs have
+ * learnt, and sets their `period`. The whole files must have been matched before. */
 enum status selection_align_chunks(struct row_selection *j, struct error *err) MUST_USE;
 
 #endif

@@ -18,8 +18,8 @@
 
 #define WHAT "the checksums of the training rows"
 
-/* The most time spans into which the new rows are divided. One day then has spans of a minute, and a week of five
- * minutes. */
+/* The most time spans into which the new rows are divided, each with its own checksum. For one day of new rows a
+ * span is then a minute, and for a week five minutes. */
 enum { MOST_NEW_CELLS = 2048 };
 /* How files without times are cut into chunks: into at most about MOST_CHUNKS, of at least 2^LEAST_CHUNK_LEVEL rows
  * on average. The hash of the last ANCHOR_ROWS rows decides where one begins. */
@@ -62,9 +62,9 @@ void tally_choose_features(const struct schema *s, struct learnt_slots *record)
         record->features[i] = name_of_feature(s, chosen.features[i]);
 }
 
-/* Only data without times is cut into chunks, and not with data.one_pass, which can skip only whole ranges of files.
- * Chunks grow with the data but never shrink, because the checksums that earlier runs have recorded for them can be
- * added up, but not divided. */
+/* Only files without times are cut into chunks with separate checksums, and not with data.one_pass, which can skip
+ * only whole ranges of files. The chunk size grows with the data but never shrinks, because the checksums that
+ * earlier runs have recorded can be added up, but not divided. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record)
 {
     if (d->spec.one_pass || seen_clock(&d->spec.schema->settings->data)) return 0;
@@ -130,8 +130,8 @@ static size_t place_of(const struct tally *t, double time, size_t file)
     return 2 * low;
 }
 
-/* Returns the number of the recorded time span, gap or file that a row lies in (its place; see tally.h). That is
- * mostly the one of the row before it, *last. */
+/* Returns the number of the recorded time span, gap or file that a row lies in (see tally.h). *last caches the
+ * result for the previous row, which is usually the same. */
 static size_t next_place(const struct tally *t, double time, size_t file, size_t *last)
 {
     const struct learnt_slots *p = t->record;
@@ -168,8 +168,8 @@ static void table_close(struct table *t)
     key_set_close(&t->new_cells);
 }
 
-/* Adds the times and row counts of `e`, but not its checksums, to the table's matching entry, and gives that entry's
- * index. SET_NONE if memory is short. */
+/* Finds or adds the table's entry for the time span or file of `e`, and adds e's times and row counts to it, but not
+ * its checksums. Returns that entry's index, or SET_NONE if memory is short. */
 static uint32_t table_add(struct table *t, const struct tally_entry *e)
 {
     const uint64_t cell = (uint64_t)llrint(t->t.chunk_level ? e->first : tally_cell(&t->t, e));
@@ -377,7 +377,7 @@ struct reading {
     const struct dataset *data;
     const struct tally *spec;
     struct table total;
-    struct source_hash key;  /* names the cached checksums, which do not depend on what was learnt */
+    struct source_hash key;  /* the cache key of a segment's checksums; independent of what was learnt */
     struct parsers *parsers; /* only with data.one_pass */
     pthread_mutex_t lock;    /* guards `total` and `n_pages` */
     uint64_t n_pages;
@@ -401,9 +401,9 @@ static bool depends_on_record(const struct tally *t)
     return t->record->timed.n || t->listed || t->whole_files;
 }
 
-/* Converts the cached checksums of a segment whose rows are all learnt, `plain`, into entries for the time spans
- * that earlier runs have recorded. False if the rows of some cached entry do not lie within a single such span; the
- * segment must then be read. */
+/* `plain` has the cached checksums of a segment whose rows are all learnt. This assigns each of them to a time span
+ * that earlier runs have recorded, and writes the result to `out`. False if the rows of some checksum do not lie
+ * within a single span; the segment must then be read. */
 static bool place_listed(const struct tally *t, const struct buffer *plain, struct buffer *out)
 {
     struct unpacker u = unpacker_of(plain);
@@ -425,9 +425,9 @@ static bool place_listed(const struct tally *t, const struct buffer *plain, stru
     return fits;
 }
 
-/* Gives the checksums of a segment whose rows are all learnt, from the cache if possible. Such a file comes again in
- * every retraining. They are computed as if no time spans were recorded, so that they stay valid while the record
- * changes. */
+/* Gives the checksums of a segment whose rows are all learnt, from the cache if possible, since every retraining
+ * reads such a segment again. They are computed as if earlier runs had recorded no time spans, so that they stay
+ * valid when later runs record more. */
 static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment, struct buffer *plain,
                                struct error *err)
 {
@@ -446,8 +446,8 @@ static enum status read_learnt(const struct reading *r, struct cursor *c, size_t
 }
 
 /* Computes the checksums of one segment. It uses the cache only if all the segment's rows are learnt and no filter
- * applies. A filter such as a range of dates may change with every retraining, and results for it would never be
- * used again. */
+ * applies. A filter such as a range of dates may change with every retraining, so a result cached for it would never
+ * be reused. */
 static enum status read_segment(void *reading, struct cursor *c, size_t segment, struct buffer *out, struct error *err)
 {
     const struct reading *r = reading;
@@ -579,8 +579,9 @@ static int compare_entries(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
-/* Lists the first row of each chunk of the files without times, in t->chunks. A chunk begins with a file or at a
- * marking hash, but not where the file's next cached segment begins. */
+/* Lists in t->chunks the first row of each chunk into which the files without times are cut. A chunk begins at the
+ * start of a file, or where the rows' rolling hash has made a cut (`anchor`). The start of a cached segment is no
+ * cut. */
 static void list_chunks(struct tally *t)
 {
     for (size_t i = 0; t->chunk_level && i < tally_count(t); i++) {
@@ -718,8 +719,9 @@ enum status tally_mark(const struct dataset *d, const struct tally *t, const uin
     return st;
 }
 
-/* Makes data.one_pass leave out the time spans and files that `skipped` marks. Its rows are parsed only during
- * training, so they cannot be marked one by one. Its filter gets the time spans and the files' byte ranges instead. */
+/* Makes data.one_pass leave out the time spans and files that `skipped` marks. With data.one_pass, rows are parsed
+ * only during training, so they cannot be marked one by one beforehand. The row filter gets the time spans and the
+ * files' byte ranges instead. */
 static enum status exclude_places(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err)
 {
     const struct learnt_slots *p = t->record;

@@ -17,13 +17,13 @@ enum {
     TALLY_OFFERED = 1,  /* `where` selects the row */
     TALLY_SELECTED = 2, /* `where` selects the row, and it is no validation row */
     TALLY_LISTED = 4,   /* the list of learnt files says that an earlier run has trained on the row */
-    TALLY_BY_CHUNK = 8  /* in place of a file's kinds of rows to skip: each of its chunks has its own */
+    TALLY_BY_CHUNK = 8  /* for a file: the rows to skip are given for each of its chunks instead */
 };
 
 struct tally_entry {
     uint64_t place, kind;
     double first, last; /* the rows' first and last time; in a chunk of a file, the first row's number */
-    uint64_t anchor;    /* the hash that marks the start of a chunk (slots.h) at the first row; or 0 */
+    uint64_t anchor;    /* if the first row begins a chunk of a file (slots.h), the hash that cut there; or 0 */
     uint64_t n_all;
     uint64_t n_rows; /* the rows summed here, without the negative ones that training drops */
     uint64_t sums[]; /* the rows' checksums and counts (enum slot_list) */
@@ -33,10 +33,10 @@ struct tally_entry {
  * The caller sets the first members, which are borrowed, and zeroes the others. */
 struct tally {
     const struct learnt_slots *record; /* the checksums of the learnt rows, arranged for the data set's tasks */
-    const uint64_t *listed;            /* NULL, or a bit for each parsed row: learnt, by the list of learnt files */
-    /* NULL, or a flag for each file, for recovering the checksums of an earlier run: set if that run has read the
-     * whole file with today's filters. In the other files, the filters are not applied, and the rows in `listed`
-     * count as its training rows. */
+    const uint64_t *listed; /* NULL, or a bit for each parsed row: set if a file's record lists it as learnt */
+    /* NULL, unless the checksums of an earlier run are being recomputed. It then has a flag for each file, which is
+     * set if that run read the whole file with today's filters. In the other files, the filters are not applied, and
+     * the rows in `listed` count as that run's training rows. */
     const bool *whole_files;
     uint64_t ignored_tasks; /* a learnt_task_bit() for each task whose labels are left out of the checksums */
     /* Two sets of tasks, as bits, for learnt_verdict_make(): those that are frozen at the run's first step, and
@@ -47,9 +47,10 @@ struct tally {
     uint64_t chunk_level; /* files without times are cut into chunks of about 2^chunk_level rows; 0: not cut */
 
     struct buffer entries; /* struct tally_entry, sorted by `place` and then by time */
-    unsigned level;        /* of the grid that divides new times into spans (slots_cell()) */
-    /* NULL, or for each cached segment of rows: the numbers (places) of the time spans or files that its rows lie
-     * in. A list is filled only if this worker has read the segment, and all its rows pass `where`. */
+    unsigned level;        /* the coarseness of the time grid that cuts new rows into spans (slots_cell()) */
+    /* NULL, or a list for each cached segment of rows: the numbers of the time spans or files that its rows lie in,
+     * as the top of this file defines them. A list is filled only if this worker has read the segment, and all its
+     * rows pass `where`. */
     struct buffer *places;
     size_t n_segments;
     struct buffer chunks; /* the first row's number of each chunk of the files without times, ascending */
@@ -72,8 +73,8 @@ uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *r
 enum status tally_take(const struct dataset *d, struct tally *t, struct error *err) MUST_USE;
 size_t tally_count(const struct tally *t);
 struct tally_entry *tally_at(const struct tally *t, size_t i);
-/* Returns the number of the interval of the time grid (slots_cell()) in which the entry's rows lie. Entries that
- * agree in this and in `place` are recorded as one time span. */
+/* New rows are cut into time spans by a regular grid (slots_cell()). Returns the number of the grid interval in
+ * which the entry's rows lie. Entries that agree in this and in `place` are recorded as one time span. */
 double tally_cell(const struct tally *t, const struct tally_entry *e);
 
 static inline size_t tally_place_of_file(const struct tally *t, size_t file)
@@ -87,8 +88,8 @@ size_t tally_chunk_of(const struct tally *t, uint64_t row);
 /* Collective. Makes the data set leave out the rows that a hot start skips. `skipped` has an element for each time
  * span, file and chunk, numbered as at the top of this file. Its TALLY_ flags say which rows to leave out there. */
 enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err) MUST_USE;
-/* Gives a bit for each parsed row (mem_free, also after a failure), which is set for the selected rows that
- * tally_skip() would leave out with `skipped`. Collective, and not with one_pass. */
+/* Collective, and not with data.one_pass. Gives a bitmap of the parsed rows, in which those are set that the data
+ * set selects and that tally_skip() would leave out with `skipped`. Free it with mem_free(), also after a failure. */
 enum status tally_mark(const struct dataset *d, const struct tally *t, const uint8_t *skipped, uint64_t **bits,
                        struct error *err) MUST_USE;
 

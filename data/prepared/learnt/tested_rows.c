@@ -130,8 +130,8 @@ static enum status spare_rows_of(struct training_sets sets, const struct dataset
     return st;
 }
 
-/* Collective. Leaves the rows of data.eval and of validation files out of training. Those rows are usually few and
- * new, so they are first checked for any training row, before the training data is searched for them. */
+/* Collective. Leaves the rows of data.eval and of validation files out of training. Searching the training data for
+ * them is slow, so it is done only if a search of these few rows finds some training row among them. */
 static enum status spare_rows(struct training_sets sets, struct error *err)
 {
     const bool has_valid_files = sets.valid && sets.valid->spec.source != sets.train->spec.source;
@@ -167,7 +167,7 @@ enum status tested_rows_leave_out(struct training_sets sets, struct error *err)
     const struct settings *settings = sets.train->spec.schema->settings;
     const struct data_cfg *data = &settings->data;
     const struct team *team = sets.train->spec.team;
-    if (settings->split_by) return ST_OK; /* data.holdout divides the rows itself */
+    if (settings->split_by) return ST_OK; /* data.holdout has already split off the test rows */
     if (!sets.train->spec.one_pass) return spare_rows(sets, err);
     enum status st = team_self(team) ? ST_OK : check_one_pass(data, &data->eval, "data.eval", err);
     if (st == ST_OK && !team_self(team)) st = check_one_pass(data, &data->valid.source, "data.valid", err);

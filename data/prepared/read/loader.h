@@ -1,4 +1,4 @@
-/* Reads rows of a data set into a store, on several threads that each take whole blocks. */
+/* Reads rows of a data set into memory (store.h), on several threads that each take whole blocks of rows. */
 #ifndef MTPS_DATA_PREPARED_READ_LOADER_H
 #define MTPS_DATA_PREPARED_READ_LOADER_H
 

@@ -28,9 +28,9 @@ struct record {
     float negative_weight;      /* the weight factor of negative rows; if it is 1, no row stores a factor */
     size_t *id_word;            /* [n_ids] the word of a stored row with the feature's key or, for a list, its offset */
     uint64_t **bucket_keys;     /* [n_ids] the key of each bucket, and last that of a missing number */
-    struct key_set *level_keys; /* [O] */
-    /* [n_ids] The histories of a list feature without times, for which a row stores only a struct list_reference;
-     * NULL for other features. */
+    struct key_set *level_keys; /* [O] the keys of each one-hot feature's levels */
+    /* [n_ids] For a list feature that is a history in a log without times: the histories of all users or other
+     * groups. A row then stores only a reference into them (struct list_reference). NULL for other features. */
     const struct counter_histories **histories;
     const struct label_mask *masks; /* labels that a hot start's tasks have learnt already, and skip; or NULL */
     struct arena arena;

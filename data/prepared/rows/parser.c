@@ -65,8 +65,8 @@ struct parser {
     struct page page;
     struct parse_report report;
     bool starts_file, complete, skips_dictionaries;
-    /* The parsed row that is added to the page next. The reader skips unreadable lines by itself, and they are added
-     * as bad rows before this one. */
+    /* The row that was read, and is added to the page next. If the reader skipped unreadable lines to reach it,
+     * those are added first, as bad rows. */
     const struct raw_row *pending;
     uint64_t n_unreadable, n_bad, ignored_values;
     bool at_end;
@@ -434,8 +434,8 @@ static bool is_truth_or_time(const struct values_cfg *values, struct text cell)
     return values_truth(cell) >= 0 || is_readable(values_time(values, cell, &seconds));
 }
 
-/* Returns ST_DATA if a filter reads a kept column as a number, and the row's text is none. Unless the column is
- * strict, a truth value or a time counts as a number. */
+/* Checks the columns whose raw text a page keeps for filters. Returns ST_DATA if a filter reads one as a number, and
+ * this row's text is no number. Unless the column is `strict`, a truth value or a time counts as a number. */
 static enum status check_kept(struct parser *p, const struct raw_field *fields, struct error *err)
 {
     const struct layout *l = p->all->layout;
@@ -642,8 +642,8 @@ static enum status set_up(struct parser *p, const char *path, const struct raw_r
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
     TRY(raw_take_range(p->raw, path, range, err));
     p->starts_file = !range->begin;
-    /* The first values of a column are all checked for being misread, and later ones only in part (feature_notes.c).
-     * A range that does not begin its file counts as later from the start. */
+    /* feature_notes.c checks all of a column's first values for being misread, and later ones only in part. A range
+     * from the middle of a file has no first values, so it starts as if many had been seen. */
     if (p->starts_file || !p->scratch->notes) return ST_OK;
     for (size_t c = 0; c < l->schema->plan->n_columns; c++) p->scratch->notes[c].seen = UINT16_MAX;
     return ST_OK;
@@ -717,7 +717,7 @@ enum status parser_next(struct parser *p, uint64_t most, const struct page **out
     if (p->skips_dictionaries) page_writer_clear(&p->writer);
     TRY(fill_page(p, most, err));
     if (!p->writer.n_rows && !p->writer.n_skipped) {
-        /* Unreadable lines that no page has counted yet are still to come. */
+        /* The range has not ended while some unreadable lines have yet to be added to a page as bad rows. */
         bool has_ended = p->at_end && !p->n_unreadable;
         return has_ended && !p->complete ? complete(p, err) : ST_OK;
     }

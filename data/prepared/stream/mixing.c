@@ -65,10 +65,11 @@ uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, si
 {
     enum {
         MOST_SWEEPS = 32,
-        /* One more sweep is allowed for every so many dense parameters per id that a row has. Training those takes
-         * over 30 times as long as reading the id. */
+        /* One more sweep through the log is allowed for every so many dense parameters per id in a row. Training
+         * that many parameters takes over 30 times as long as reading one id. */
         WORK_PER_CELL = 400,
-        /* A log with more values, about 1 GB, gets only one sweep, since each might have to read it from the disk. */
+        /* A log with more values than this, about 1 GB, is read only once per epoch, since each further sweep might
+         * have to read it from the disk. */
         MOST_CELLS = 1 << 28
     };
     const uint64_t rows = dataset_rows(d);
@@ -101,8 +102,8 @@ static void split_by_label(struct mixer *m, size_t task, const struct step_shape
     for (size_t b = 0; b < d->n_blocks; b++) total += positives[b];
     const double rate = (double)total / (double)dataset_rows(d);
     const double rare = fmin(rate, 1 - rate);
-    /* The expected rows of the rarer class in a shuffle window. A window is taken to have at least a block's rows
-     * here. For a tiny one, blocks would be split into so many parts that reading took many times as long as
+    /* The expected rows of the rarer class in a shuffle window. A window counts as at least one block of rows here.
+     * Otherwise a tiny window would split blocks into so many parts that reading took many times as long as
      * training. */
     const double in_window = rare * fmax((double)window_rows(cut), BLOCK_ROWS);
     for (size_t b = 0; rare > 0 && b < d->n_blocks; b++) {

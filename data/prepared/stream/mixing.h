@@ -22,9 +22,9 @@ static inline uint64_t mixing_window_steps(const struct step_shape *cut)
     return steps ? steps : 1;
 }
 
-/* Chooses, for new batch settings, how many times an epoch goes through the log, taking a part of each block of rows
- * each time. It chooses as many as cost little beside the training of a model with so many dense parameters. It is 0
- * if no shuffle windows are read, or if one has the whole epoch. */
+/* Returns how many times an epoch goes through the log, taking a part of each block of rows each time. It is as many
+ * as keep the reading cheap compared with training a model of n_params dense parameters. It is 0 if rows are not
+ * shuffled in windows, or if one window holds the whole epoch. */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params);
 
 /* Orders the blocks of rows, or their parts, for each epoch, and keeps its memory from one epoch to the next. A

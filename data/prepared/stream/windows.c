@@ -18,7 +18,7 @@
 /* A thread is started to shuffle only for so many rows; fewer are shuffled sooner than it starts. */
 enum { ROWS_PER_THREAD = 1 << 15 };
 
-/* The shuffle windows that this worker's lanes have in the same steps. */
+/* The rows that this worker trains on in some consecutive steps: one shuffle window for each of its lanes. */
 struct window {
     struct windows *owner;
     struct epoch_part part;
@@ -162,8 +162,9 @@ static enum status remove_part(struct windows *s, const struct epoch_part *p, st
         const struct range whole = {window_positions(p, lane, 0).first, last.first};
         const struct rng r = window_rng(s, p, lane, number);
         if (begun) TRY(remove_shuffled(s, last, &r, begun, err));
-        /* `whole` is the lane's finished windows. If the epoch sweeps the log (mixing.h), those of all lanes lie
-         * together before lane 0's current window, so lane 0 removes them all. */
+        /* `whole` is the range of the shuffle windows that the lane has finished. If the epoch sweeps the log
+         * (mixing.h), the finished windows of all lanes form one range before lane 0's current window, so it is
+         * removed only once, for lane 0. */
         if (!p->cut.sweeps || !lane) TRY(block_order_remove(&s->order, whole, NULL, &s->arena, err));
     }
     return ST_OK;
@@ -201,8 +202,8 @@ static enum status shuffle_lane(void *window, UNUSED size_t thread, size_t lane,
     return shuffle_order(&rows, &r, w->order + w->first[lane], err);
 }
 
-/* Loads a shuffle window's rows, or all rows once. Its processor time is booked as CPU_POOLED even on one thread,
- * since more cores would share the work. */
+/* Loads a shuffle window's rows, or all rows once if they stay in memory. The CPU profile counts this as parallel
+ * work (CPU_POOLED) even on one thread, since more cores would share it. */
 static enum status load_window(struct windows *s, struct window *w, struct error *err)
 {
     const enum cpu_use before = cpu_account_switch(CPU_POOLED);
@@ -277,8 +278,8 @@ static enum status start_reading(struct windows *s, const struct record *record,
     }
     s->n_threads = parallel_threads(s->d->spec.threads, s->d->n_blocks);
     TRY(loader_open(s->d, s->n_threads, &s->loader, err));
-    /* If the two shuffle windows of this worker's lanes would hold all rows anyway, the rows are read into memory
-     * only once. A window is then just a list of indexes into them. */
+    /* A worker holds two shuffle windows at a time. If those have room for all rows anyway, the rows are read into
+     * memory only once, and a window is just a list of indexes into them. */
     if (n <= 2 * most && n <= UINT32_MAX) {
         TRY(make_store(s, record, &s->all, err));
         ARENA_WITH(mem_array, &s->arena, s->indexes, most);

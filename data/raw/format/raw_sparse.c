@@ -55,9 +55,9 @@ struct raw_sparse {
     struct fragment *fragments; /* the fragments of the current row */
     size_t n_fragments, capacity;
     struct chain *chains; /* [names] */
-    char *joined;         /* columns joined from several fragments */
+    char *joined;         /* text buffer for columns whose items are scattered over the line */
     size_t joined_capacity;
-    char *scaled; /* items multiplied by their namespace's weight */
+    char *scaled; /* text buffer for items whose weights a vw namespace has scaled */
     size_t n_scaled, scaled_capacity;
     struct text record;
     struct raw_fault *fault;

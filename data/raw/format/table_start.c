@@ -74,7 +74,7 @@ static bool is_title(struct text line, bool is_first, const struct shape *shape,
 struct start {
     const char *delimiter;
     size_t line;
-    size_t evidence; /* that the line is the header; 0: none; 1: the next has as many cells; else 1 + known names */
+    size_t evidence; /* for the line as header: 1 + its configured names; 0: no header was found */
     bool is_in_doubt;
 };
 
@@ -98,8 +98,9 @@ static void propose(struct start *best, struct start start, size_t cells)
         best->is_in_doubt = true;
 }
 
-/* Looks for a header line with this delimiter, and updates *best. A configuration with only name patterns names no
- * column to look for, so as a last resort the first line counts if the second has as many cells. */
+/* Looks for a header line with this delimiter, and updates *best. A header is recognised by the configured column
+ * names. A configuration may have only name patterns, so as a last resort the first line counts if the second has as
+ * many cells. */
 static enum status try_delimiter(struct search *s, const char *delimiter, struct start *best, struct error *err)
 {
     const size_t n = s->named->source->skip_lines ? 1 : s->n;

@@ -10,7 +10,7 @@
 
 /* The keys that are being prefetched, for one table and one thread. A zeroed struct is ready. */
 struct side_ahead {
-    uint64_t at_directory, at_keys; /* key hashes: to prefetch the directory for, and the stored key for */
+    uint64_t at_directory, at_keys; /* hashes of the keys whose directory entry and stored key are prefetched next */
     size_t at_offsets;              /* the row whose cell offsets are prefetched next */
 };
 

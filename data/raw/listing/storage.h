@@ -19,8 +19,8 @@ enum status storage_error(const char *path, int code, struct error *err);
  * clock_seconds(). For an address, the other storage functions answer from those results. `deep` says that the
  * subfolders will be wanted too. It does nothing for a local path. */
 int storage_survey(const char *path, bool deep, double since);
-/* Lists the folder of an object, unless the object's state is known already. One listing then also answers for its
- * neighbours, which will be asked for next. */
+/* Lists the folder that has this object of an object store, unless the object's state is cached already. Later
+ * questions about the folder's other objects then need no request. */
 void storage_survey_beside(const char *path);
 
 struct storage_info {
@@ -70,8 +70,8 @@ struct file_progress storage_progress(const char *path);
 struct storage_changes;
 enum status storage_changes_open(double poll_seconds, struct storage_changes **out, struct error *err) MUST_USE;
 void storage_changes_close(struct storage_changes *c);
-/* Polls the objects at and below an address from now on, at most every `poll_seconds`. Each call gives the outcome
- * of the last poll. It does nothing for a path. ST_USAGE only if the first poll is refused. */
+/* Starts to poll the objects at and below an address, at most every `poll_seconds`. Later calls return the status of
+ * the last poll. It does nothing for a local path. ST_USAGE only if the store refuses the first poll. */
 enum status storage_changes_follow(struct storage_changes *c, const char *path, struct error *err) MUST_USE;
 /* Whether a poll of this followed address has ever succeeded. */
 bool storage_changes_has_listed(const struct storage_changes *c, const char *path);

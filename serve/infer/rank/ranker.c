@@ -23,7 +23,7 @@ struct ranker {
     struct arena arena;
     struct roles roles; /* how the last request's features divide into user, item and pair; .split is NULL if unset */
     struct item_reader *reader; /* reads the features of many items at once, for `roles`; or NULL */
-    struct item_groups groups;  /* the items' cached counter keys, for `roles` */
+    struct item_groups groups;  /* the items' cached counter keys; valid only for the current `roles` */
     /* The items' partial results of the forward pass. They do not depend on which other inputs vary between
      * candidates, so the cache is kept when `roles` changes, as long as the same input has the item's id. */
     struct item_cache cache;
@@ -275,8 +275,9 @@ static bool read_missed(const struct job *j)
     return item_reader_fill(r->reader, &j->s->parser, &ids, &j->s->chunk, r->spans);
 }
 
-/* Adds an uncached item to the chunk. The work for an item that the cache may keep has been counted at a flat rate,
- * so that a request's count does not depend on what is cached. For any other item it is counted as the item is read. */
+/* Adds an uncached item to the chunk, and counts its work against the request's limit. An item that the cache may
+ * keep (is_usual) is not counted here: it was charged a flat rate, so that whether a request is refused does not
+ * depend on what is cached. */
 static enum status add_item(struct job *j, struct fresh_item item)
 {
     struct meter *meter = &j->s->parser.meter;
@@ -292,7 +293,7 @@ static enum status compute_items(const struct job *j)
 {
     struct meter *meter = &j->s->parser.meter;
     uint64_t limit = meter->limit;
-    meter->limit = 0; /* pause the count of work: these items' lookups were charged when they were parsed */
+    meter->limit = 0; /* stops counting against the request's work limit: parsing has charged these lookups */
     enum status st = compute_partials(j, ROLE_ITEM, j->r->fresh);
     meter->limit = limit;
     return st;

@@ -35,7 +35,7 @@ enum status ranker_cache_items(struct mtps_scorer *s, const struct mtps_request 
 /* Moves the scorer's cache of items to the caller, as a read-only one. The scorer may only be destroyed afterwards. */
 struct item_cache;
 void ranker_give_cache(struct mtps_scorer *s, struct item_cache *to);
-/* Makes the memory of the cache's first items resident. */
+/* Touches the item cache's memory for its first items, so that the first requests cause no page faults there. */
 void ranker_touch_cache(struct mtps_scorer *s);
 
 #endif

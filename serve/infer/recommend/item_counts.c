@@ -20,14 +20,14 @@ struct key_part {
      * missing value. */
     uint64_t of_user;
     uint64_t *of_slots;            /* [n_slots] the expression's value for the item in each cache slot */
-    uint64_t of_items[CHUNK_ROWS]; /* the expression's value for each current item */
+    uint64_t of_items[CHUNK_ROWS]; /* the expression's value for each item of the current call */
 };
 
 struct counted_column {
     const struct loaded_counter *counter;
     uint64_t seed;
-    struct key_part **parts; /* [of.n] */
-    size_t total;            /* its index among the totals that are cached for each item; SIZE_MAX: not cached */
+    struct key_part **parts; /* [of.n] the expressions of the counter's `of` */
+    size_t total;            /* the counter's index among an item's cached totals; SIZE_MAX: not cached */
     struct fading_total totals[CHUNK_ROWS]; /* the counter's totals for the current items */
 };
 
@@ -39,10 +39,11 @@ struct item_counts {
     struct key_part *parts;
     size_t n_parts;
     struct row_part user_part, item_part;
-    struct mtps_value *item_row; /* [n_wide] */
-    /* The cache of items. An item's slot is its number modulo MOST_SLOTS. */
+    struct mtps_value *item_row; /* [n_wide] the inputs of the item that is being parsed */
+    /* The cache of the items' key values and counter totals. An item's slot is its catalogue index modulo
+     * MOST_SLOTS. */
     uint32_t *owners;            /* [n_slots] 1 + the item; 0: the slot is empty */
-    struct fading_total *totals; /* [n_slots, n_totals] */
+    struct fading_total *totals; /* [n_slots, n_totals] each cached item's totals of decaying counters */
     size_t n_slots, n_totals;
 };
 
@@ -54,8 +55,8 @@ struct planner {
     struct item_counts *x;
     const struct mtps_model *model;
     struct arena *arena;
-    bool *of_user, *of_item, *chosen; /* [columns of the schema] */
-    bool *is_read;                    /* [n_places] */
+    bool *of_user, *of_item, *chosen; /* [columns of the schema] sets: the user's, the item's, not yet assigned */
+    bool *is_read;                    /* [n_places] the model's inputs that the `chosen` columns come from */
     bool is_possible;
 };
 
@@ -172,7 +173,8 @@ ALWAYS_INLINE uint64_t add_part(uint64_t key, size_t k, uint64_t part)
     return (key || !k) && part ? longer : 0;
 }
 
-/* Fills keys[n] with a counter's keys for the current items from `first` on. */
+/* Fills keys[n] with the key of a counter's group for the user and each of n items, from item `first` of the current
+ * call on. */
 static void make_keys(const struct counted_column *column, size_t first, size_t n, uint64_t *keys)
 {
     size_t k = 0, n_parts = column->counter->cfg->of.n;
@@ -248,8 +250,8 @@ static void copy_slots(struct item_counts *x, const uint32_t *items, size_t firs
                 c->totals[i] = x->totals[items[i] % MOST_SLOTS * x->n_totals + c->total];
 }
 
-/* Gathers n items' values of `of` and their counters' totals, and caches the missing ones. A slot is copied before
- * another of the items can take it. */
+/* Gathers from the cache n items' values of `of` and their counters' totals, and computes those that it lacks. Two
+ * of the items may share a slot, so all slots are read before any is refilled. */
 static enum status gather_items(struct item_counts *x, const uint32_t *items, size_t n, struct error *err)
 {
     bool is_cached[CHUNK_ROWS];

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-static const double LEAST_GAIN_OF_TERM = 0.02; /* nats for each user's choice that a term must gain to stay */
+static const double LEAST_GAIN_OF_TERM = 0.02; /* a term stays if it lowers the loss by so many nats per choice */
 /* The model's predictions count as weaker than the score's terms about the item, such as popularity, only if the
  * latter's recall is higher by this factor. The model wins a close contest, because only its lists are personalised. */
 static const double MARGIN = 1.03;

@@ -12,7 +12,7 @@
 #include "serve/score/blend/choices.h"
 
 enum term_kind {
-    TERM_OF_ITEM,  /* any other term, such as the item's demand */
+    TERM_OF_ITEM,  /* any other term, such as the item's popularity */
     TERM_OF_MODEL, /* the term reads a task's prediction */
     TERM_OF_PAIR   /* the term counts the user-item pair, and is 0 for an item that is new to the user */
 };
@@ -26,7 +26,8 @@ struct blend_problem {
 /* Fits the weights[n_terms] of a score's terms, and then drops or halves those that may not hold in the next period. */
 void cautious_fit(const struct blend_problem *p, double *weights);
 
-/* The summed weight of the candidates that a user chose and that get into the top k. An unchosen one wins a tie. */
+/* The recalls of a score: the summed weight of the candidates that users chose and that it ranks in the top k. In a
+ * tie, an unchosen candidate ranks first. */
 struct blend_recall {
     double all, repeats; /* the recall among all candidates, and its part from items the user has had */
     double discovered;   /* the recall when only the items that are new to the user are ranked */

@@ -1,4 +1,5 @@
-/* Keeps the scanned rows in the order of their files, so that those of a file can be dropped. */
+/* Scans the times and counter inputs of a delivery's rows. They are kept file by file, so that those of a file which
+ * gives no rows to a pass can be dropped. */
 #include "data/prepared/follow/joins/delivery.h"
 
 #include <assert.h>

@@ -16,7 +16,7 @@ struct delivery {
     double arrival;          /* Unix time at which the delivery's last file appeared */
     /* The rows' times, by data.time. */
     struct time_span span; /* the times of the rows, without outliers */
-    struct time_span bulk; /* the rows' time span without outliers and late rows */
+    struct time_span bulk; /* `span` without its tails of late rows (times_bulk()) */
     double most_until;     /* the end of `span`, or somewhat later if many rows lie just beyond it */
     struct time_stretches stretches;
     uint64_t n_far; /* rows whose times are so far from the others that they count as wrong */

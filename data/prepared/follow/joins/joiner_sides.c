@@ -26,8 +26,8 @@ void joiner_outdate_sides(struct joiner *j, const struct side_change *change)
     }
 }
 
-/* Tells the joiner's caller whether rows wait for side table i, except in a replayed pass, which never waits for
- * long. */
+/* Reports to the joiner's caller that the job is waiting for side table i (`idle`), or no longer is. A replayed pass
+ * reports nothing, since it never waits for long. */
 static void set_idle(const struct joiner *j, size_t i, bool idle)
 {
     if (!j->record) j->spec.set_awaited(j->spec.arg, idle ? &j->cfg->joins[i] : NULL);

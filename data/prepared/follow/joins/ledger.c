@@ -46,7 +46,7 @@ struct retired_copy {
 struct ledger {
     uint64_t pass, learnt;
     LIST_OF(table_entry) tables; /* the versions of side tables, oldest first */
-    LIST_OF(table_entry) sides;  /* `tables` under its key in older stored ledgers; moved there on loading */
+    LIST_OF(table_entry) sides;  /* `tables` as older checkpoints stored it; converted on loading */
     LIST_OF(log_entry) events;
     LIST_OF(retired_copy) retired;
     struct delivery_files delivery;
@@ -89,8 +89,8 @@ static enum status status_of(const struct ledger *l, struct error *err)
     return arena_status(&l->arena, "the state of the joins", err);
 }
 
-/* Enlarges one of the ledger's lists by room for `more` elements, by copying it within the arena. False when memory
- * is short, which the arena remembers. */
+/* Makes room for `more` elements in one of the ledger's lists, by copying it to a larger array in the arena. False
+ * when memory is short, which the arena remembers. */
 #define MAKE_ROOM(l, list, more) make_room(l, &(list).v, (list).n, more, sizeof *(list).v)
 static bool make_room(struct ledger *l, void *array, size_t n, size_t more, size_t size)
 {

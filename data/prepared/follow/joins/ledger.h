@@ -15,7 +15,7 @@
 
 struct ledger_log {
     double from, until;        /* the time span of the events that the last delivery needed */
-    struct time_spans unknown; /* the times at which the last delivery's rows get no label */
+    struct time_spans unknown; /* periods whose rows get no label, as their events are not available */
     /* All event files that rows have used. Those with a hash are *held*: they have a copy in the run directory, and
      * their events are in memory. */
     struct event_batches batches;

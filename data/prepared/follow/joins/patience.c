@@ -1,11 +1,11 @@
-/* Decides how long a delivery waits for its events. If its times are far ahead of the log's clock, they are either
- * wrong, and no events will come, or the traffic has paused, and they will. So the delivery waits, unless other
- * evidence shows that its times are wrong. */
+/* Decides how long a delivery waits for its late labels in an event log. A delivery whose times are far ahead of the
+ * log's clock is the hard case. If its times are wrong, no events will come; if the traffic has only paused, they
+ * will. So it waits, unless other evidence shows that its times are wrong. */
 #include "data/prepared/follow/joins/patience.h"
 
 #include <math.h>
 
-/* The present time of the training log. Before the first delivery, only the event log can tell it. */
+/* Returns the present time of the training log. Before its first delivery, that is the event log's watermark. */
 static double present(const struct waiting_rows *w)
 {
     double now = log_clock_now(w->clock);

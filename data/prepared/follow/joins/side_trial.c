@@ -165,7 +165,8 @@ static bool remember(const struct side_trial *spec, const struct trial *t)
     return known->keys.n == expected && copies_add_hashes(spec->copy, &known->folders);
 }
 
-/* Checks the bad rows and the memory of a side table, for the files just read together with those in spec->known. */
+/* Checks a side table against the limits on bad rows and memory. It adds up the files just read and those that were
+ * checked before (spec->known). */
 static enum status judge(const struct side_trial *spec, struct trial *t, struct side_version *v, struct error *err)
 {
     struct known_rows *known = spec->known;

@@ -1,7 +1,7 @@
-/* Reads the copy of a side table on trial, to find out whether rows could be joined with it.
+/* Checks a followed job's copy of a side table, by reading it as a join would.
  *
- * It remembers the keys of the last table that has passed. If the next one only adds files, it reads
- * just these. One thread owns a `struct known_rows`. */
+ * It remembers the keys of the last table that has passed. If the next one only adds files, it reads just these. One
+ * thread owns a `struct known_rows`. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_TRIAL_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_TRIAL_H
 
@@ -29,11 +29,11 @@ struct side_trial {
  * the original files. */
 enum status side_trial_read(const struct side_trial *spec, struct side_version *v, struct error *err) MUST_USE;
 
-/* Whether the rows of each file of this table stand by themselves. They replace another file's
- * only with join->replaces. */
+/* Whether each file of this side table can be read by itself. A file's rows replace those of another file only with
+ * join->replaces. */
 bool side_trial_has_separate_files(const struct join_cfg *join);
-/* Whether a side table of independent files, which now has `files`, can gain a file: it is configured as a folder or
- * a pattern. */
+/* Whether new files can be added to a side table one by one: each must be readable by itself, and the table must be
+ * configured as a folder or a pattern. `files` are its present files. */
 bool side_trial_takes_uploads(const struct join_cfg *join, struct text_list files);
 
 /* Returns ST_DATA if a side table or an event file has more bad rows than data.bad_rows allows. `bad` has counted

@@ -19,8 +19,7 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/listing.h"
 
-/* A side table that gains rows keeps its name (side_watch_name()), and so does not count as changed, until it has
- * grown by this share. */
+/* A side table that only gains rows does not count as changed (side_watch_name()) until it has grown by this share. */
 static const double MOST_ADDED = 0.1;
 static const double LEAST_KEPT = 0.9; /* a new version with a smaller share of the old one's rows may be cut off */
 
@@ -190,8 +189,8 @@ bool side_watch_may_be_cut(uint64_t rows_before, uint64_t rows)
     return (double)rows < LEAST_KEPT * (double)rows_before;
 }
 
-/* Refuses a new version of a side table that looks half written compared with the current one. The first version is
- * believed, and so is one that its own done file vouches for. */
+/* Refuses a new version of a side table that looks half written compared with the current one. It accepts the first
+ * version, and one in which each file has a done file. */
 static enum status check_whole(const struct side_files *f, const struct side_version *current,
                                const struct side_version *next, struct error *err)
 {

@@ -15,11 +15,11 @@ struct side_watch {
     /* Keeps a refusal of the side table from being reported twice. It has a hash of the names, sizes and times of
      * the files at the last report. All watches of one table share it. */
     _Atomic uint64_t *reported;
-    /* Only for a watch that copies into a folder of its own: a version of the side table whose copied files a new
-     * version may reuse instead of copying them again. They may lie in the run directory. NULL stands for the
-     * current version. */
+    /* The version of the side table whose copied files a new version may reuse instead of copying them again; NULL:
+     * the current version. It is set only if the watch copies into a folder of its own, though these files may lie
+     * in the run directory. */
     const struct side_version *held;
-    uint64_t seen;     /* files with this hash of names, sizes and times count as unchanged too */
+    uint64_t seen;     /* a hash of the files' names, sizes and times that the caller knows already */
     uint64_t n_copies; /* how often the watch has begun to copy the side table */
     uint64_t refused;  /* a hash of the files' names, sizes and times when they were last refused */
     bool retries;      /* the table was refused for an I/O error, so it is tried again */
@@ -27,7 +27,7 @@ struct side_watch {
     bool is_idle;      /* no rows wait for the check of the side table */
     /* A hash of the files' names, sizes and times when the watch last waited for them to be complete. */
     uint64_t awaited;
-    double awaited_since; /* when the files were first seen as in `awaited`, by clock_seconds() */
+    double awaited_since; /* when the files first had the hash `awaited`, by clock_seconds() */
     struct known_rows known;
     uint64_t prepared;       /* identifies the version whose keys side_watch_prepare() has read */
     struct key_set left_out; /* hashes of the bad new files that have been reported */
@@ -36,8 +36,8 @@ struct side_watch {
      * again as long as the table only gains files. */
     struct key_set unfit;
     char unfit_with[COPY_HASH_TEXT];
-    bool lacked_schema; /* set by the caller when it uses a version that no schema has checked */
-    uint64_t unusable;  /* the `state` hash of a version that was found to have bad vectors, or 0 */
+    bool lacked_schema; /* set by the caller if it took a version before a schema could check its values */
+    uint64_t unusable;  /* the hash of names, sizes and times of a version with bad vectors, or 0 */
 };
 void side_watch_close(struct side_watch *w);
 
@@ -47,8 +47,9 @@ void side_watch_close(struct side_watch *w);
 enum status side_watch_check(struct side_watch *w, const struct schema *schema, const struct side_version *current,
                              struct side_version **version, struct error *err) MUST_USE;
 
-/* Whether a side table's version has bad vectors, so that the job must wait for another. This checks the first
- * version of a new model, which gave the model its columns before there was a schema to check its values with. */
+/* Whether a side table's version has bad vectors, so that the job must wait for another. It is for the first version
+ * of a new model. That was accepted unchecked, because its columns were needed to build the schema by which values
+ * are checked. */
 bool side_watch_has_bad_vectors(struct side_watch *w, const struct schema *schema, const struct side_version *version);
 
 /* Reads the keys of a side table's version ahead of time, if it can gain files, so that the next added file is
