@@ -41,7 +41,7 @@ struct parser {
     const struct cli_option *open_list;     /* the list option that takes the next words, or NULL */
     char **words;                           /* the words that belong to no option */
     size_t n_words;
-    char *text, *text_end; /* free room for assignments */
+    char *text, *text_end; /* the unused part of the buffer for KEY=VALUE texts */
     enum status status;
 };
 

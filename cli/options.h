@@ -34,7 +34,7 @@ enum common_options {
     WITH_CONFIG /* also adds -c, --set, --run-dir and --seed */
 };
 
-/* What the functions of a command see while its command line is parsed. */
+/* The state of parsing a command line, as a command's callbacks get it. */
 struct cli_parser {
     void *args; /* the command's struct args */
     struct common_args *common;

@@ -1,5 +1,5 @@
-/* Where the rows of a checkpoint's tables have come from, besides its own training data: the source of its hot
- * start, or vectors and the checkpoint into which they were imported. */
+/* Finds where a checkpoint's embedding rows came from, apart from its own training. That is either the model that
+ * its hot start loaded, or a file of imported vectors together with the checkpoint that they were added to. */
 #ifndef MTPS_CLI_CKPT_TABLE_ORIGIN_H
 #define MTPS_CLI_CKPT_TABLE_ORIGIN_H
 

@@ -23,7 +23,7 @@
 #include "worker/session/data_warnings.h"
 
 struct findings {
-    struct metric_result *results; /* [n_scores * (1 + n_members)] */
+    struct metric_result *results; /* [n_scores * (1 + n_members)] the metrics of the model, and of each member */
     size_t n_members;
     struct health_result health;
     struct slice *slices;

@@ -10,9 +10,9 @@ struct train_again {
     char text[1200];
 };
 
-/* Advises to train again with --fresh. In all three functions, `typed` is the user's command from shell_put_typed().
- * If it is NULL, as when a launcher has started the job, or too long for a line of the log, the advice names only
- * the change. */
+/* Advises to train again with --fresh. Here and in the other advising functions, `typed` is the user's command from
+ * shell_put_typed(), or NULL if a launcher has started the job. If it is NULL or too long for a line of the log, the
+ * advice names only the change, and not the whole new command. */
 struct train_again train_again_fresh(const char *typed);
 /* Advises to run `mtps retrain` once with another seed than the present `seed`, and without --hot if `is_hot`. The
  * changed setting makes it train again instead of reusing its last run. */

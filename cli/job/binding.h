@@ -23,7 +23,8 @@ struct binding binding_remove_default(void);
 /* Binds all threads of this process. */
 void binding_move_threads(const cpu_set_t *cores);
 
-/* Whether a command line starts mtps through a tool that binds it. It cuts the line into words. */
+/* Whether a command line starts mtps through a tool that pins it to cores, such as taskset. `line` is split into
+ * words in place. */
 bool binding_is_in_command(char *line);
 
 /* What a rank knows of the cores that it runs on. All sets hold processors that it is allowed to use. */
@@ -34,7 +35,7 @@ struct binding_place {
      * `given`. */
     cpu_set_t core, socket, node;
 };
-/* Whether Open MPI's default may have bound a rank in this way. */
+/* Whether the cores that a rank was given look like those of Open MPI's default binding. */
 bool binding_looks_default(const struct binding_place *p);
 
 #endif

@@ -34,8 +34,9 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     return hot_mode_choose(s, config, err);
 }
 
-/* Takes the settings that a run inherits from a stored configuration. `may_change` is for a followed job that
- * continues its own run: it hot-starts from its own model when it gains a task, which may then need own_dim. */
+/* Takes the settings that a run inherits from a stored configuration. `may_change` is set for a followed job that
+ * continues its own run, perhaps with a changed configuration. It adds a task by a hot start from its own model, and
+ * that task may then need private embeddings (own_dim). */
 static enum status inherit_from_config(struct settings *s, const char *config, bool may_change, struct error *err)
 {
     TRY(settings_inherit(s, config, INHERIT_RUN, err));

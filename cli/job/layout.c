@@ -240,7 +240,7 @@ static void log_ranks(const struct job *j)
 void layout_log(const struct job *j, const struct session_spec *spec)
 {
     bool trains = spec->uses & SESSION_TRAIN;
-    bool is_run = spec->carried || spec->columns; /* a training run, not a scoring of training rows */
+    bool is_run = spec->carried || spec->columns; /* a training, not a command that only scores data.train */
     char ranks[160];
     if (!j->leader || !j->threads) return; /* a job without threads only makes decisions, and does not train */
     if (!trains) log_ranks(j);

@@ -1,4 +1,4 @@
-/* Work that only the leader does, and that may have to verify a checkpoint. */
+/* Runs a function at the leader alone, while the other workers help it to verify any checkpoint that it opens. */
 #ifndef MTPS_CLI_JOB_LEAD_H
 #define MTPS_CLI_JOB_LEAD_H
 

@@ -62,8 +62,8 @@ enum status place_lock(const struct settings *s, struct place *p, struct error *
     TRY(file_mkdirs(s->run_dir, err));
     if (is_unused(s->run_dir)) privacy_limit_folder(s->run_dir);
     enum status locked = lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err);
-    /* Tests the folder's file system also if locking has failed, since a mounted bucket may refuse even the lock's
-     * file. */
+    /* Checks that the file system can hold checkpoints, even if locking has failed. An unsuitable one, such as a
+     * mounted bucket, may be why the lock file could not be made. */
     if (locked != ST_BUSY && locked != ST_STOPPED) TRY(ckpt_rehearse(s->run_dir, err));
     TRY(locked);
     return earlier_run_finish_move(s->run_dir, err);

@@ -15,7 +15,7 @@ struct place {
     /* Whether the training is skipped: training_options.review has called it off, or it is a first training for
      * which data.holdout leaves too few rows. */
     bool is_skipped;
-    /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
+    /* The status of loading the hot start on the servers. If it is a failure, all workers know of it. */
     enum status loading;
     struct error loading_error;
     /* At the leader: ST_OK, or the error with which publishing has refused the model as worse than the served one. */

@@ -38,7 +38,8 @@ enum { MAX_RANKS = 4096, MAX_RETRIES = 1000000, MAX_WAIT_S = 86400 };
 static const double HEALTHY_IDLE_S = 60;
 /* How long a host may take to answer. Slurm runs a node's prolog before its first step. */
 static const double LOGIN_S = 120, PROLOG_S = 600, SHORTEST_LOGIN_S = 10, RESTART_LOGIN_S = 30;
-/* Ranks that have lost their peers end within cluster.deadline and this time. */
+/* Ranks that have lost their peers end within cluster.deadline plus LOST_RANKS_END_S. While they hold the run
+ * directory's lock, launch tries again every LOST_RANKS_PAUSE_S. */
 static const double LOST_RANKS_END_S = 60, LOST_RANKS_PAUSE_S = 5;
 
 struct args {
@@ -105,7 +106,7 @@ struct launch {
     struct hosts hosts;
     struct host_watch *watch;
     struct restart_policy policy;
-    struct long_wait storage; /* detects a hung run directory; every loop renews it */
+    struct long_wait storage; /* warns if the run directory hangs; every loop restarts its timer */
     size_t n;                 /* attempts so far */
     size_t n_healthy;         /* attempts that were idle, awaiting files, for HEALTHY_IDLE_S */
     bool message_printed;     /* the job itself has printed why it ended */
@@ -143,7 +144,8 @@ static void mark_as_restart(struct launch *l)
     add_option(l, option);
 }
 
-/* Adds a unique --launch-id, by which an attempt tells whether an earlier one has carried out --fresh. */
+/* Adds a unique --launch-id to the ranks' command. By it a restarted job can tell that --fresh was already carried
+ * out, and must not be repeated. */
 static void name_command(struct launch *l)
 {
     snprintf(l->id_option, sizeof l->id_option, "--launch-id=%08x%08x", unique_number(), unique_number());
@@ -418,7 +420,8 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     return run_attempts(l, err);
 }
 
-/* Whether the word is a command of mtps that runs on ranks. A program of such a name needs its path. */
+/* Whether the word is a subcommand of mtps that runs on ranks, so that mtps itself must be put before it. To run
+ * another program of such a name, the user must give its path. */
 static bool lacks_program(const char *word)
 {
     static const char *const commands[] = {"train",   "eval",  "predict", "importance",    "calibrate",

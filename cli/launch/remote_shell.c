@@ -29,8 +29,8 @@ void remote_shell_prepare_srun(void)
     setenv("SLURM_OVERLAP", "1", 0);
     /* Steps inherit sbatch's --export=NONE, and would lose the modules that the script loaded. */
     setenv("SLURM_EXPORT_ENV", "ALL", 1);
-    /* The variables to unset. A Slurm step has one task on each host, which starts all ranks there. Each of these
-     * stands for --cpus-per-task or --exact in some release, and would give that task the cores of only one rank. */
+    /* These variables are unset. srun starts one task on each host, and that task starts all ranks there. Slurm may
+     * read each variable as --cpus-per-task or --exact, which would limit all those ranks to the cores of one. */
     static const char *const limits[] = {"SLURM_CPUS_PER_TASK", "SRUN_CPUS_PER_TASK", "SLURM_TRES_PER_TASK",
                                          "SLURM_EXACT"};
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) unsetenv(limits[i]);
@@ -82,7 +82,8 @@ static void block_sigterm(void)
     sigprocmask(SIG_BLOCK, &blocked, NULL);
 }
 
-/* Puts the @ back into user@host. The daemon's command follows the host, and its list of hosts must stay as it is. */
+/* Turns the placeholder REMOTE_SHELL_AT back into the @ of user@host. It stops at the command that starts mpirun's
+ * daemon, whose list of hosts must keep the placeholder. */
 static void restore_user(char **argv)
 {
     for (; *argv && !strstr(*argv, " --guard "); argv++)

@@ -1,5 +1,6 @@
-/* Provides a temporary folder for mpirun and its daemons, which would otherwise fail without naming it or its host.
- * A login script may name a scratch disk that a host lacks, and a container's root may be read-only. */
+/* Makes sure that mpirun and its daemons have a writable temporary folder. Without one they fail, with an error that
+ * names neither the folder nor the host. A login script may name a scratch disk that a host lacks, and a container's
+ * root may be read-only. */
 #ifndef MTPS_CLI_LAUNCH_TEMPORARY_FOLDER_H
 #define MTPS_CLI_LAUNCH_TEMPORARY_FOLDER_H
 

@@ -24,7 +24,7 @@ struct listed_pass {
     uint64_t version;
     struct text_list files; /* the files that gave the pass rows */
 };
-/* A file that is set aside without becoming a pass. */
+/* A file that was set aside because it duplicates another, and so never became a pass. */
 struct listed_copy {
     double time;
     const char *file, *copy_of;

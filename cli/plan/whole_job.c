@@ -16,7 +16,8 @@
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/rows/layout.h"
 
-/* The queries of retrieval tasks are not timed. A row is taken to cost this share of a training row. */
+/* The assumed time of evaluating retrieval on one row, as a share of the time of training on one. It is not
+ * measured. */
 static const double RETRIEVAL_COST = 0.5;
 
 /* ---- measuring ---- */

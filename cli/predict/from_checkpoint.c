@@ -44,7 +44,7 @@ struct formatter {
     struct score_lines *lines;
     float *values;  /* [SCORE_BLOCK, width] what users see; NULL for vectors */
     float *logits;  /* [width] scratch */
-    size_t skipped; /* the next row that cannot be read */
+    size_t skipped; /* the index of the next unreadable row, among all unreadable ones */
     struct kept_reader kept;
     struct named_scores named;
 };

@@ -43,8 +43,8 @@ static enum status count_other_paths(const struct settings *then, const struct s
     out->in_path_text += is_respelt(then->data.cache, now->data.cache);
     if (!is_respelt(then->hot_start.from, source)) return ST_OK;
     out->in_path_text++;
-    /* Another spelling of hot_start.from changes the outcome only if it leads to another model than the run began
-     * from, as a link may by now. */
+    /* A different path in hot_start.from counts as a change only if it leads to another model than the one that the
+     * run began from. A symbolic link, for example, may have been repointed since. */
     out->in_outcome += hot_source_has_changed(now->run_dir, source);
     return ST_OK;
 }

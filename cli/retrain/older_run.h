@@ -1,12 +1,13 @@
-/* A run of `mtps retrain` is known by a hash of all keys, which a release with another key or default
- * cannot compute again. Such a run is known by the configuration of its checkpoint instead. */
+/* Tells whether a run of `mtps retrain` from another release has today's settings. Usually a hash of all settings
+ * shows that, but it changes when a release adds a key or changes a default. So the configuration in the run's
+ * checkpoint is compared instead. */
 #ifndef MTPS_CLI_RETRAIN_OLDER_RUN_H
 #define MTPS_CLI_RETRAIN_OLDER_RUN_H
 
 #include "cli/retrain/retrain_options.h"
 
-/* Whether another build has trained this run, with the settings that it would get today. False
- * if that cannot be told. */
+/* Whether this run was trained by another build of mtps, and with the same settings that `c` gives now. False if
+ * that cannot be told. */
 bool older_run_has_settings(const char *run_dir, struct retrain_config *c);
 /* Whether a run of any release has the settings of `c`, but spells one of their paths differently. */
 bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c);

@@ -114,7 +114,7 @@ struct scoring {
     size_t first_block;
     struct buffer own; /* the records of this worker */
     size_t n_gathered; /* bytes of records that the leader has gathered */
-    double *terms;     /* [SCORE_BLOCK, n_terms] */
+    double *terms;     /* [SCORE_BLOCK, n_terms] the terms of the named scores */
     float *logits;     /* [n_scores] scratch */
     struct arena arena;
 };

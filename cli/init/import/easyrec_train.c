@@ -127,8 +127,8 @@ static void import_optimizers(struct easyrec *e, struct proto *train)
 
 static const char EXPONENTIAL[] = "exponential_decay_learning_rate";
 
-/* The number in the field `name` of the schedule m, or the schema's default. The same value in
- * the schedules of other optimizers counts as imported too. */
+/* Returns the number in the field `name` of the learning rate schedule m, or else `otherwise`, EasyRec's default.
+ * Equal fields elsewhere in `train`, as in other optimizers' schedules, are marked as imported too. */
 static double setting(struct proto *train, struct proto *m, const char *name, double otherwise)
 {
     double x;
@@ -236,7 +236,7 @@ void easyrec_train(struct easyrec *e)
     if (!epochs && !steps && !e->torch)
         import_lose(e->g, "num_epochs: 0 (the default)", NULL,
                     "EasyRec then trains until it is stopped, and the draft for one epoch; set train.epochs");
-    p->epochs = epochs ? epochs : steps ? "1000000" : "1"; /* the steps end the training */
+    p->epochs = epochs ? epochs : steps ? "1000000" : "1"; /* max_steps ends the training first */
     p->max_steps = steps;
     p->batch_size = batch ? (size_t)strtoul(batch, NULL, 10) : e->torch ? 1024 : 32;
     p->keeps_batch = true;

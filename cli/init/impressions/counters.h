@@ -25,7 +25,8 @@ size_t drafted_counters_count(struct guess *g);
 /* The time after which an idle user or item is forgotten, such as "7 d". It needs g->survey. */
 const char *drafted_counters_memory(struct guess *g);
 
-/* Append the counters' entries to `data:`, to `features:`, and to the end of the draft. */
+/* These append YAML to the draft: the counters under `data:`, their features under `features:`, and at the end the
+ * `publish` setting that puts the counters into bundles. */
 void drafted_counters_write(struct guess *g, struct buffer *b);
 void drafted_counters_write_features(struct guess *g, struct buffer *b);
 void drafted_counters_write_publish(struct guess *g, struct buffer *b);

@@ -22,7 +22,7 @@ struct list_column {
     size_t bracketed;                   /* the number of cells in brackets */
     /* Counts of the list elements in this column: all of them, those that also occur in the column last tried as the
      * shown items, those that are 0 or 1, and those that end in a label, as N1-0 does. */
-    size_t items, shown, flags, marked; /* counts of list elements */
+    size_t items, shown, flags, marked; /* list elements: all; also shown; 0 or 1; ending in a label */
 };
 
 struct list_sample {

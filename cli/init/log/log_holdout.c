@@ -64,8 +64,8 @@ static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieva
     guess_hold_out_newest(g, r->time.column, (double)(l->n_times - kept) / (double)l->n_times);
     const char *note = g->split_note;
     if (wanted < most) note = guess_append(g, note, ", ", "which cover about the lifetime of an item");
-    /* Rows without a time are training rows, so the filter needs coalesce() if there are any. If only a sample of
-     * the log was read, the rest may have some. */
+    /* Rows without a time must pass the training filter, so it reads a missing time as 0 with coalesce(). That is
+     * also done if only a sample of the log was read, since the rest may have such rows. */
     bool has_gaps = l->n_times < l->table.n_rows || l->table.n_rows < l->table.all_rows;
     hold_out(g, guess_print(g, has_gaps ? "coalesce(%s, 0) < %s" : "%s < %s", r->seconds, cut),
              guess_print(g, "%s >= %s", r->seconds, cut), note);

@@ -127,7 +127,7 @@ static struct free_ids find_free_ids(struct log_reading *l)
         /* Skips numbers with a long tail (column->log, set in a log with labels), which are more likely durations
          * than ids. */
         if (!is_candidate(l, c) || c->column->log || is_described(l, c)) continue;
-        if (l->user.c && decides(l, c, l->user.c)) continue; /* The column is a session of the user. */
+        if (l->user.c && decides(l, c, l->user.c)) continue; /* Each value has one user, as a session does. */
         size_t i = ids.n++;
         for (; i > 0 && pattern_variety(ids.v[i - 1]) < pattern_variety(c); i--) ids.v[i] = ids.v[i - 1];
         ids.v[i] = c;
@@ -167,8 +167,8 @@ enum user_sign { USER_NONE, USER_FIRST, USER_EVEN, USER_SORTED, USER_VISITS, USE
 static enum user_sign sign_of_user(struct log_reading *l, const struct event_column *a, const struct event_column *b)
 {
     if (a->is_numbered && !b->is_numbered) return USER_STEPS;
-    /* Column a is rather the item if a few of its values have most of the rows, while b is evenly spread and the
-     * files are sorted by it. */
+    /* Column a is more likely the item than the user if a few of its values have most of the rows, while b is evenly
+     * spread and the files are sorted by b. */
     if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b)) return USER_NONE;
     if (log_has_visits(l, a, b)) return USER_VISITS;
     /* The tests below are weak evidence that a is the user. They are skipped if a is much less evenly spread than b,

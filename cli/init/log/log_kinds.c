@@ -1,5 +1,5 @@
-/* Makes kinds of events from the values of a column, which may spell one kind in several ways, and
- * may have more kinds than a draft can. */
+/* Derives the kinds of events, such as view and purchase, from a column's values. It merges different spellings of
+ * one kind, and merges rare kinds if there are too many for a draft. */
 #include <assert.h>
 #include <ctype.h>
 

@@ -103,7 +103,8 @@ static enum status add_columns(struct log_reading *l, struct error *err)
 
 /* ---- the whole ---- */
 
-/* Hides the ids of guests in the columns whose names say "user", or else in all that may hold ids. */
+/* Treats placeholder ids such as "guest" as missing, so that they distort no statistic. It does so in the user's
+ * column if that is known, else in the columns that are named like a user, or else in all that may hold ids. */
 static enum status hide_guests(struct log_reading *l, struct error *err)
 {
     if (l->user.c) return log_hide_guests(l, l->user.c, err);

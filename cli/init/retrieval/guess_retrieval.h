@@ -1,5 +1,5 @@
-/* The draft of a retrieval task, for a log of users and items without labels. Private to cli/init.
- * Its stages take the place of those that deal with labels (guess_impl.h). */
+/* Drafts a retrieval task for a log of users and items without labels. These functions replace the stages of `mtps
+ * init` that deal with labels (guess_impl.h). Private to cli/init. */
 #ifndef MTPS_CLI_INIT_RETRIEVAL_GUESS_RETRIEVAL_H
 #define MTPS_CLI_INIT_RETRIEVAL_GUESS_RETRIEVAL_H
 
@@ -24,7 +24,7 @@ enum { GUESS_BEHAVIOURS = 16 }; /* the most kinds of events in a draft */
 struct guess_behaviour {
     const char *value; /* the kind of event, as the log mostly writes it */
     const char *label; /* a task's label: true for the behaviour's rows, unless they have failed */
-    const char *test;  /* a counter's filter: `label` and guess_retrieval.usable */
+    const char *test;  /* selects its rows for a counter: `label` and guess_retrieval.usable */
     const char *name;  /* a valid task name that no column or other behaviour has */
     double rows;       /* the rows of --data that pass `test` and have an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
@@ -94,7 +94,7 @@ struct guess_retrieval {
      * writes it as the `where` of the data sources and of every counter. It cannot be part of the label, which must
      * not read ids. */
     const char *usable;
-    bool has_false_users; /* `usable` leaves out some users, and `seen` includes that filter */
+    bool has_false_users; /* the filter `usable` drops guests or bots, and so does `seen` */
     const char *label;    /* a task's label: true for positive rows; NULL: all rows are */
     const char *positive; /* the filter `label` and `usable`, for counters of positive rows; NULL: all rows */
     bool repeats;         /* users come back to the same items, so none is left out as seen */

@@ -63,7 +63,7 @@ struct object_counts {
 };
 
 struct json_objects {
-    struct text_set names, members; /* dotted paths, such as outer.inner */
+    struct text_set names, members; /* dotted paths (outer.inner) of the objects, and of their members */
     struct object_counts *v;        /* [names.n] */
     size_t capacity;
     char name[NAME_BYTES]; /* the path that is being read */

@@ -12,7 +12,7 @@ struct formula {
     struct expr *expr;
     size_t column, *inputs; /* indexes in the reader's names */
     struct text *cells;     /* the inputs in the current row */
-    double *number;         /* where the result is stored; NULL: it replaces `column` */
+    double *number;         /* gets the result as a number; NULL: the result replaces the cell of `column` */
     struct buffer text;
     struct text value; /* the computed value, which points into `text` */
 };
@@ -44,7 +44,8 @@ const char *times_text(struct guess *g, const struct guess_column *c)
     return c->has_parts ? c->formula : guess_print(g, "concat(%s)", times_expression(g, c));
 }
 
-/* A large number may grow to eight digits, and would then be read as a date. */
+/* A column of large numbers gets a fraction added instead of 0. They may grow to eight digits, and a whole number of
+ * that length would be read as a date. */
 const char *times_plain_number(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;

@@ -111,7 +111,8 @@ static double validated_plain_loss(const json_t *line, const struct guess_task *
     return plain_loss(t);
 }
 
-/* Reads one line of metrics.jsonl. The last of the wanted validations counts. */
+/* Reads one line of metrics.jsonl. Each of the first n_wanted validation results replaces the one before, so the
+ * last of them is kept. */
 static void read_line(void *arg, const struct run_log_line *line)
 {
     struct score_reader *s = arg;

@@ -21,8 +21,9 @@ struct trial_fold {
 struct trial_result {
     double auc;  /* within the lists of shown items, if any; XAUC for a regression task */
     double loss; /* log loss or RMSE, divided by that of always predicting the mean label */
-    /* The `loss` of the best constant prediction for the validation rows. It would be 1 if their mean label were
-     * that of all rows, but differs if labels are rare or drift. */
+    /* The `loss` that the best constant prediction has on the validation rows. As `loss` is relative to predicting
+     * the mean label of all rows, this is 1 unless the validation rows have another mean, as with rare or drifting
+     * labels. */
     double constant;
     double variance; /* of `auc`, from the chance in the validation rows */
     /* For a retrieval task, in place of the other members: the recall at 20, and the number of users that it is

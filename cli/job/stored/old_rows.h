@@ -13,7 +13,7 @@ struct old_rows {
     struct list_cfg old;  /* the patterns of the old files, as seen from the current folder */
     struct list_cfg both; /* the patterns of the old and the new files */
     const char *where;    /* chooses the old and the new rows in `both`; NULL for all rows */
-    bool is_loose;        /* `where` may also select rows of neither run, as their files and filters both differ */
+    bool is_loose;        /* `where` may also select rows that neither run trains on */
     const char *labelled; /* an added task that has positive labels in the old rows, or NULL */
 };
 
@@ -25,7 +25,7 @@ enum status old_rows_find(const struct settings *now, struct arena *arena, struc
 /* Logs a note if the run leaves out old rows that have the label of an added task. */
 void old_rows_tell(const struct settings *now);
 
-/* Whether these files exist, and have positive labels of each task that the hot start adds. */
+/* Whether the files of `test` exist, and have positive labels of each task that the hot start adds. */
 bool old_rows_can_test(const struct settings *now, const struct source_cfg *test);
 
 /* Whether a file of `b` is one of `a` too. */

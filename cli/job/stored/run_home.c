@@ -21,7 +21,7 @@ struct search {
     const char *likely;
     char run[PATH_MAX], real_run[PATH_MAX]; /* the run's absolute path, as typed and without links */
     struct ckpt *ckpt;                      /* the run's checkpoint, or NULL */
-    char *found;                            /* [PATH_MAX] */
+    char *found;                            /* [PATH_MAX] gets the folder in which the run was started */
 };
 
 /* ---- tests of a folder ---- */
@@ -122,9 +122,9 @@ static bool find(struct search *x)
     read_recorded(x->run, recorded);
     if (try_near_run(x, has_run)) memcpy(by_run, x->found, sizeof by_run);
     const bool agree = file_is_same(recorded, *by_run ? by_run : x->likely);
-    /* If the recorded folder is not the one that the run's location suggests, the run may have been copied. A folder
-     * that has the run's training files wins, and the one near the run is tried first, so copied data files are
-     * preferred. */
+    /* The start folder that the run has recorded may differ from the one that its present location implies, as when
+     * the run was copied. A folder that has the run's training files is then chosen. The implied one is tried first,
+     * so that a copied run uses the data that were copied with it. */
     if (!agree && open_checkpoint(x) &&
         (try_folder(x, by_run, has_same_rows) || try_folder(x, recorded, has_same_rows) ||
          try_near_run(x, has_same_rows)))

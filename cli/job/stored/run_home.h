@@ -16,7 +16,7 @@ struct run_home {
 struct run_home_spec {
     const char *run, *config;      /* the run directory, and its config.yaml */
     const struct settings *stored; /* the settings of the file `config` */
-    const char *likely;            /* the absolute path of the likely home folder; NULL: the current one */
+    const char *likely;            /* a guess at the absolute path where the run began; NULL: the current folder */
 };
 
 enum status run_home_find(const struct run_home_spec *spec, struct run_home *out, struct error *err) MUST_USE;

@@ -18,8 +18,8 @@ struct unseen_rows {
  * open. Only the leader has that version, which may be NULL, and gets the result. */
 enum status unseen_rows_survey(struct session *s, const struct mtps_model *served, struct unseen_rows *out,
                                struct error *err) MUST_USE;
-/* Whether there may be test rows that neither model knows. They are those after *old_until, or all rows if that is
- * NaN. Only the leader calls it. */
+/* Whether there may be test rows that neither the new model (`candidate`) nor the served one has learnt or counted.
+ * They are the rows after the time *old_until, or all rows if that is NaN. Only the leader calls it. */
 bool unseen_rows_find(const struct unseen_rows *u, const struct session *s, const struct mtps_model *candidate,
                       const struct mtps_model *served, double *old_until);
 
