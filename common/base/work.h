@@ -1,8 +1,8 @@
-/* Tells whether the background threads of this process are working, so that a rank whose main
- * thread waits for them is not taken for a hung one. The measure is their CPU time. It grows
- * with each call of a file system that returns, and stands still while a call hangs.
+/* Tells whether the background threads of this process are working, so that a rank whose main thread waits for them
+ * is not taken for a hung one. The measure is their CPU time, which grows as long as their file system calls return,
+ * and stands still while one hangs.
  *
- * Every thread of background.h counts from its start. Any thread may call these functions. */
+ * A thread started through background.h is included automatically. Any thread may call these functions. */
 #ifndef MTPS_BASE_WORK_H
 #define MTPS_BASE_WORK_H
 

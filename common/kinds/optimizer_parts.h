@@ -1,4 +1,5 @@
-/* What the files of optimizers/ share: rows for the usual keys, and the kernels around a loop. */
+/* Macros that the files in optimizers/ share. They declare the usual configuration keys, and build an optimiser's
+ * kernels from its update loop. */
 #ifndef MTPS_KINDS_OPTIMIZER_PARTS_H
 #define MTPS_KINDS_OPTIMIZER_PARTS_H
 

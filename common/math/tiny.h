@@ -17,8 +17,8 @@
 
 /* The least weight, gradient or mean of gradients that is kept: about 9e-16. */
 #define TINY_VALUE 0x1p-50F
-/* The least optimiser state that is kept, other than a mean of gradients. Adam weighs a square by 1 - beta2 >=
- * 2^-20, so this keeps the square of every gradient that is kept. */
+/* Optimiser state below this is flushed to zero, except for means of gradients. Adam multiplies a squared gradient
+ * by 1 - beta2 >= 2^-20, so the contribution of any gradient of at least TINY_VALUE stays above this limit. */
 #define TINY_STATE (TINY_VALUE * TINY_VALUE * 0x1p-20F)
 
 /* Returns x, or zero if its magnitude is below the limit. It masks bits, because with a choice between floats a

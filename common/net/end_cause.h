@@ -9,10 +9,12 @@
  * them, because it sees only the ranks' stderr. */
 #define END_CAUSE_UNKNOWN "its process has ended while"
 
-/* Sets the failure that this rank's last heartbeats report. Call it before transport_take_word(). */
+/* Sets the error that this rank's last heartbeats tell the other ranks. Call it before transport_take_word(), which
+ * decides which rank prints the error. */
 void transport_set_cause(struct transport *t, enum status st, const struct error *err);
 
-/* The failure of the first rank that was heard to end the job, or ST_OK. It does not wait. */
+/* Returns the error of the first rank that has told this one that it ends the job, or ST_OK if none has. It does not
+ * wait. */
 enum status transport_heard_cause(struct transport *t, struct error *err) MUST_USE;
 
 #endif

@@ -27,7 +27,7 @@ struct key_merge {
     struct key_list {
         const uint64_t *keys;
         size_t first, at, end;
-        key_rank next; /* the key_rank of the key after `at`; hashed early, so that no comparison waits */
+        key_rank next; /* the sort value of the key after `at`, computed early to hide the hash's latency */
     } * lists;
     key_rank *tree; /* [2 n] a tournament: node i is the lesser of nodes 2 i and 2 i + 1; list i is leaf n + i */
 };
@@ -98,7 +98,7 @@ ALWAYS_INLINE bool key_merge_is_at(const struct key_merge *m, uint64_t key)
     return !key_merge_ended(m) && key_merge_key(m) == key;
 }
 
-/* Moves past the least key. */
+/* Removes the least key from the merge, and returns its list and its index there. */
 ALWAYS_INLINE struct key_source key_merge_take(struct key_merge *m)
 {
     key_rank *tree = m->tree;

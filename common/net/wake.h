@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 struct wake {
-    int readable, writable; /* epoll sets of the sockets */
+    int readable, writable; /* epoll sets that watch the process's TCP sockets */
     int pipe[2];            /* the pipe that other ranks write to; -1: none */
 };
 
@@ -36,6 +36,6 @@ void wake_listen(const struct wake *w, int alarm, double seconds);
 /* Opens pipe[1] of another process for wake_up(), or gives -1. The caller closes the
  * descriptor. */
 int wake_connect(long pid, int their_pipe);
-void wake_up(int connected); /* wakes that process; never blocks */
+void wake_up(int connected); /* wakes the process given to wake_connect(); never blocks */
 
 #endif

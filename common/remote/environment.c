@@ -33,8 +33,8 @@ static const char *const back_ends[] = {
     "SEAFILE_", "SFTP_", "SHADE_", "SHAREFILE_", "SIA_", "SMB_", "STORJ_", "SUGARSYNC_", "SWIFT_",
     "TARDIGRADE_", "ULOZTO_", "UNION_", "WEBDAV_", "YANDEX_", "ZOHO_", NULL};
 
-/* The environment variables that mtps and the stores' libraries read, and for which stores. The first entry that
- * fits decides. */
+/* Masks of object stores, for the table below, which says which stores need each environment variable. The first
+ * entry that matches a variable decides. */
 enum {
     FOR_S3 = 1U << ADDRESS_S3 | 1U << ADDRESS_OSS | 1U << ADDRESS_RCLONE,
     FOR_GCS = 1U << ADDRESS_GCS | 1U << ADDRESS_RCLONE,

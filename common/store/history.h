@@ -72,8 +72,8 @@ const char *history_undone_config(const struct history *h);
 
 /* ---- files ---- */
 
-/* How far a followed job has read each file, in order: a later entry supersedes an earlier one. A job may know very
- * many files, so this is read only where it is needed. */
+/* Entries that say how far a followed job has read each file. A later entry for a file supersedes an earlier one.
+ * There may be very many, so they are not part of struct history, and are read only where needed. */
 struct history_files {
     struct file_entries entries;
     size_t capacity;

@@ -68,8 +68,8 @@ static bool grow_keys(struct key_set *s, size_t n)
     return true;
 }
 
-/* Copies the set, and takes out all keys after the first n. That leaves no gap in a chain of probes, because no
- * key's probes pass the slot of a key that was added later. */
+/* Copies the set, and then empties the slots of all keys after the first n. That is safe with linear probing,
+ * because the search for a key passes only slots of keys that were added before it. */
 bool key_set_copy(struct key_set *to, const struct key_set *from, size_t n)
 {
     assert(n <= from->n && !to->max);

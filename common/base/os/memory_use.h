@@ -16,7 +16,8 @@ uint64_t memory_use_resident(const char *root, int pid);
 /* Resident bytes of a process without the pages of files, which processes share and the system can drop. */
 uint64_t memory_use_private(const char *root, int pid);
 
-/* The peak of memory_use_private(), assuming that the process's files took no more then than now. */
+/* Estimates the peak of memory_use_private(): the peak of resident memory, minus the file pages that are resident
+ * now. */
 uint64_t memory_use_private_peak(const char *root, int pid);
 
 /* The peak resident bytes of this process; 0 when unknown. */

@@ -49,7 +49,7 @@ size_t float_text(float value, char out[FLOAT_TEXT_BYTES])
     int decimals = 8;
     const uint32_t digits = magnitude > 0 && magnitude < 1e9 ? nine_digits(magnitude, &decimals) : 0;
     if (!digits && value != 0) return (size_t)snprintf(out, FLOAT_TEXT_BYTES, "%.9g", (double)value);
-    const int exponent = decimals > EXACT_DECIMALS ? decimals - 8 : 0; /* the magnitude of a negative exponent, or 0 */
+    const int exponent = decimals > EXACT_DECIMALS ? decimals - 8 : 0; /* the N of e-N, or 0 for none */
     decimals -= exponent;
     const char first = (char)('0' + digits / 100000000);
     const uint64_t rest = spread_digits(digits % 100000000), text = rest | UINT64_C(0x3030303030303030);

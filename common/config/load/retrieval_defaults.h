@@ -45,8 +45,8 @@ enum retrieval_trait {
     RETRIEVES_BESIDE_RANKING = 1 << 1,
     RETRIEVES_FINISHED = 1 << 2,
     RETRIEVES_FOLLOWED = 1 << 3,
-    /* The conditions from here on are about what the configuration file sets. They decide only whether a default
-     * applies, and are ignored when a key inherits a checkpoint's value. */
+    /* The remaining conditions depend on which keys the configuration file sets. They restrict when a default
+     * applies, but not when a key is inherited from a checkpoint. */
     RETRIEVES_UNTUNED = 1 << 4,
     RETRIEVES_AT_USUAL_RATES = 1 << 5,
     RETRIEVES_WITH_OTHER_OPTIMIZER = 1 << 6,
@@ -72,8 +72,9 @@ struct retrieval_trait_text {
 };
 extern const struct retrieval_trait_text retrieval_traits[];
 
-/* Adds the defaults of retrieval to the user's configuration tree, where it lacks those keys. `earlier` is the tree
- * of a stored configuration, or NULL. The tree is not checked yet, and its errors are reported later. */
+/* Adds the defaults of retrieval to the user's configuration tree `written`, where it lacks those keys. `earlier` is
+ * the tree of a checkpoint's configuration, whose values may replace the defaults, or NULL. `written` has not been
+ * validated yet; its errors are reported later. */
 enum status retrieval_defaults_add(struct arena *a, struct node *written, const struct node *earlier,
                                    enum inheritance how, struct error *err) MUST_USE;
 

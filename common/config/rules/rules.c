@@ -92,7 +92,7 @@ enum { MOST_TRAITS = 15 };
 struct rule {
     enum rule_stage stage;
     enum { EXCLUDES, NEEDS, SKIPPED_WITH } effect;
-    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* traits before and after `effect`; end with TRAIT_NONE */
+    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* as in "subjects exclude objects"; end with TRAIT_NONE */
     const char *reason, *hint;
 };
 
@@ -119,7 +119,7 @@ struct check {
 /* What a rule is applied to: the whole job, or one feature, task, table, side table or counter. */
 struct owner {
     size_t index;
-    char path[300]; /* begins a message, as "features.price: "; empty for the job */
+    char path[300]; /* the prefix of error messages, such as "features.price: "; empty for the whole job */
     struct origin at;
 };
 
@@ -191,7 +191,7 @@ static enum status add_hint(const struct check *c, const struct rule *r)
                       (int)(offer - r->hint), r->hint);
 }
 
-/* Returns the value of the configuration key behind a trait, or NULL. */
+/* Returns the value of the configuration key that a rule's condition `t` is about, or NULL. */
 static const struct node *value_of(const struct check *c, enum trait t, const struct owner *o)
 {
     char key[64], path[sizeof o->path + sizeof key];

@@ -24,7 +24,7 @@ enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTIN
 /* What the caller knows about a job beyond its settings, for the rules of what does not go together. */
 struct rule_facts {
     bool has[N_TRAITS];
-    const char *feature; /* the feature that `has` describes, or NULL */
+    const char *feature; /* the feature whose properties are in `has`, or NULL */
     struct origin at;    /* where the setting that a rule may refuse is written, if that is known */
     bool is_published;   /* the export is a published version: messages name publish.rows, not --rows */
 };

@@ -40,7 +40,7 @@ static void library_setup(void)
 
 void h5_enter(void)
 {
-    static _Thread_local bool quiet; /* each thread has errors of its own, and would print them */
+    static _Thread_local bool quiet; /* HDF5's printing of errors must be turned off in each thread */
     pthread_once(&library_once, library_setup);
     pthread_mutex_lock(&library_lock);
     if (!quiet) H5Eset_auto2(H5E_DEFAULT, NULL, NULL);

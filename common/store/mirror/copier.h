@@ -23,8 +23,8 @@ struct copier {
     uint64_t next_object, next_index;
     struct {
         struct index_name name; /* the mirror's index, its list of files, that was last written and checked */
-        uint64_t hash;        /* a hash of that index's text; 0 after an upload of a newer one that may have arrived */
-        uint64_t checkpoints; /* a hash of the checkpoint files that the index lists */
+        uint64_t hash;          /* a hash of the index's text; 0 if the outcome of a newer upload is unknown */
+        uint64_t checkpoints;   /* a hash of the checkpoint files that the index lists */
         struct checkpoint_name newest;
         char last_journal[64];
     } index;

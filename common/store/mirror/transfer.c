@@ -34,7 +34,7 @@ struct pool {
     struct mirror_files *files;
     item_work *work;
     atomic_size_t next;
-    atomic_bool failed; /* the first thread that fails sets this, and the members after it */
+    atomic_bool failed; /* set by the first thread that fails, which also stores its error below */
     enum status status;
     struct error err;
 };

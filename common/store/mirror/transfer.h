@@ -19,8 +19,8 @@ struct transfer {
     struct mirror_pulse pulse; /* a progress callback, called by the calling thread after each file that it moves */
 };
 
-/* Uploads each file to the object that it names. A file that is not uploaded gets NULL as its object. ST_NOINPUT if
- * a file is no longer as it was listed. */
+/* Uploads each file under the name in its member `object`, which is set to NULL for a file that was not uploaded.
+ * ST_NOINPUT if a file has changed since it was listed. */
 enum status transfer_upload(const struct transfer *t, struct mirror_files *files, struct error *err) MUST_USE;
 
 /* Downloads these files into the run directory, except those that it has already. A missing or damaged object gives
