@@ -138,26 +138,27 @@ double label_rules_rise(const struct fit *f, size_t task, double slope)
     return factor_with_cap(f, task, wider * f->weight_caps[task]) / label_rules_unit_factor(f, task);
 }
 
-/* The result is the factor by which the loss is scaled automatically. For a Tweedie loss, it is only the cap on that
- * factor, because even its "unscaled" loss is divided by the labels' unit. */
+/* This limit equals the factor by which the loss is scaled automatically. For a Tweedie loss it is only the part of
+ * that factor that caps the gradients, because even its "unscaled" loss is divided by the labels' unit. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
     return loss_outputs_label(t->loss) ? label_rules_unit_factor(f, task) : fmin(f->weight_caps[task], 1);
 }
 
-/* Returns the task's `weight`, read as a factor of the loss before any automatic scaling, as a multiple of what
- * `weight: 1` gives. */
+/* Returns the task's `weight` divided by the automatic scale of its loss. That is its strength relative to `weight:
+ * 1`, if it is meant to multiply the unscaled loss. */
 static double unscaled_weight(const struct fit *f, size_t task)
 {
     return f->schema->settings->tasks[task].weight / label_rules_highest_raw_weight(f, task);
 }
 
-/* A `weight` usually multiplies the automatically scaled loss. But the user may have chosen one below 1 to make up
- * for large labels, and scaling would then do that twice. So it multiplies the unscaled loss if that gives more, but
- * never counts more than a weight of 1. The same holds in reverse for weights above 1 and small labels. Only an
- * explicit `standardize: true` on mse or huber turns this off. With other losses, configurations of earlier releases
- * have that key beside weights for the unscaled loss. */
+/* A `weight` usually multiplies the automatically scaled loss. But the user may have chosen one below 1 to
+ * compensate for large labels, and scaling would compensate a second time. So such a weight multiplies the unscaled
+ * loss if that gives more, up to what `weight: 1` gives. The reverse holds for weights above 1 and small labels.
+ *
+ * An explicit `standardize: true` turns this off, but only for mse and huber. With other losses, older
+ * configurations have that key although their weights are meant for the unscaled loss. */
 double label_rules_relative_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -166,8 +167,8 @@ double label_rules_relative_weight(const struct fit *f, size_t task)
     return t->weight <= 1 ? fmax(t->weight, fmin(unscaled, 1)) : fmin(t->weight, fmax(unscaled, 1));
 }
 
-/* Finds the `weight` that gives this multiple of label_rules_balanced_factor(). With other losses than mse and
- * huber, a weight below 1 multiplies the unscaled loss. */
+/* With losses other than mse and huber, a `weight` below 1 is read as a factor of the unscaled loss, so the multiple
+ * must be converted to such a factor. */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];

@@ -1,12 +1,12 @@
-/* How the statistics of a task's labels decide the weight of its loss.
+/* Scales the loss of a regression task by the statistics of its labels.
  *
- * The loss of a regression grows with its labels, and would decide alone what the shared layers learn. A *unit
- * factor* makes up for that, and the task's `weight` multiplies it. It has two parts. The first takes the unit out
- * of a standardised or Tweedie loss. The second, the *cap*, applies beside other tasks, and limits the gradients. It
- * is one rule for every regression loss, which needs only the loss's derivative (docs/spec/formulas.md).
+ * Such a loss grows with the size of the labels, and large ones would dominate the shared layers. So it is
+ * multiplied by a *unit factor*, and then by the task's `weight`. The unit factor has two parts. The first makes a
+ * standardised or Tweedie loss independent of the labels' unit. The second, the *cap*, limits the gradients if there
+ * are other tasks; it works for any regression loss, from its derivative alone (docs/spec/formulas.md).
  *
- * A configuration may also have made up for the unit itself, with a small `weight`. fit.h declares
- * fit_task_weight(), which gives the result. */
+ * The user may already have compensated for large labels with a small `weight`. fit_task_weight() in fit.h allows
+ * for that, and gives the final weight. */
 #ifndef MTPS_FEATURE_LABEL_RULES_H
 #define MTPS_FEATURE_LABEL_RULES_H
 
@@ -44,15 +44,15 @@ const struct label_facts *label_rules_facts(const struct fit *f, size_t task);
 /* Whether the task is a regression, whose labels are quantities of any sign, rather than classes or items. */
 bool label_rules_apply_to(const struct task_cfg *t);
 
-/* Whether labels of this scale are learnt well as they are, as ratings are. */
+/* Whether labels with this mean and standard deviation can be learnt without scaling, as ratings can. */
 bool label_rules_is_usual_size(struct label_scale s);
 
 /* Whether the labels are ratings, judged by their scale and range. A rating has no unit, and the binary tasks beside
  * it are usually its thresholds. They gain from its full weight, so scaling it down would harm both. */
 bool label_rules_is_rating(enum loss_kind loss, const struct label_facts *l);
 
-/* Returns the factor of a regression's unscaled loss with which it still learns, but does not drown the other tasks.
- * It is 0 for a rating, and if the labels' statistics do not tell. */
+/* Returns the factor by which to multiply a regression's unscaled loss, so that it still learns but its gradients do
+ * not dominate those of the other tasks. It is 0 for a rating, and if the labels' statistics do not suffice. */
 double label_rules_balanced_factor(const struct fit *f, size_t task);
 
 /* The derivative of a task's loss by the output z, for this target. */
@@ -68,31 +68,31 @@ void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula, c
 double label_rules_unit_factor(const struct fit *f, size_t task);
 
 /* Returns the factor, at least 1, by which a regression's loss weight may rise when rare binary tasks are boosted.
- * Its label_rules_unit_factor() is limited to suit the binary task with the smallest gradients, and `slope` is that
- * task's typical derivative with the boost. */
+ * The regression was scaled down to match the binary task with the smallest gradients, and the boost enlarges those.
+ * `slope` is that task's typical derivative with its boost. */
 double label_rules_rise(const struct fit *f, size_t task, double slope);
 
 /* The task's weight in training, as a multiple of the one that `weight: 1` would give. */
 double label_rules_relative_weight(const struct fit *f, size_t task);
 
-/* A small `weight` on a regression is taken to make up for large labels, and so multiplies the loss before any
- * automatic scaling. Returns the highest `weight` below 1 that is read in this way. */
+/* Returns the highest `weight` below 1 that multiplies a regression's unscaled loss, instead of the automatically
+ * scaled one. So small a weight is assumed to be the user's own compensation for large labels. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task);
 
 /* Returns the `weight` that a configuration with `standardize: true` must give the task to get this multiple of
  * label_rules_balanced_factor(). */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple);
 
-/* Whether a regression's `weight` is replaced by 1. That happens if it is ambiguous: below 1, so that it would lower
- * the automatically scaled loss, but so large that it would raise it as a weight of the unscaled loss. The reverse
- * case counts too. */
+/* Whether a regression's `weight` is replaced by 1 because its intent is ambiguous. For example, with an automatic
+ * scale of 0.01, `weight: 0.1` would lower the scaled loss, but raise it tenfold if it is meant for the unscaled
+ * one. The same goes for weights above 1 with a larger scale. */
 bool label_rules_limit_weight(const struct fit *f, size_t task);
 
-/* Returns the usual size of the task's loss, relative to which learnt task weights measure it. Otherwise they would
- * make up for the unit of the labels a second time, after label_rules_unit_factor(). */
+/* Returns the usual size of the task's loss. Learnt task weights see the loss divided by this. Otherwise they would
+ * compensate for the size of the labels, which label_rules_unit_factor() has done already. */
 double label_rules_usual_loss(const struct fit *f, size_t task);
 
-/* The weight of a task whose checkpoint does not store one. */
+/* Returns the loss weight to assume for a task if its checkpoint does not store one. */
 double label_rules_implied_weight(const struct fit *f, size_t task);
 
 #endif

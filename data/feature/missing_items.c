@@ -173,8 +173,8 @@ static enum status find_leaders(struct schema *s, struct error *err)
 
 /* ---- the plan ---- */
 
-/* Gives the warning about lists that keep the items which their `missing` names, or NULL. Call it before the
- * `skipped` of such lists is cleared. */
+/* Returns a warning that names the lists whose missing items, such as padding, are read as ids because of
+ * `keep_missing_items`; or NULL. Call it before their member `skipped` is cleared. */
 static const char *describe_kept_items(struct schema *s)
 {
     const struct feature_plan *plans = s->plan->features;
@@ -278,8 +278,8 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
     return cell.n && gaps->leader == leader && raw_text_equal(cell, (struct text){gaps->cell.text, gaps->cell.n});
 }
 
-/* An empty leading list counts as one skipped position. Its cell may have held a single missing item, such as 0,
- * which makes the whole cell missing, while the aligned lists still have their one item. */
+/* An empty leading list counts as one skipped position. A cell with just one missing item, such as 0, is read as an
+ * empty list, while the lists aligned with it still have one item, which they must skip. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out, struct error *err)
 {
@@ -315,8 +315,8 @@ static size_t follow(const struct schema *s, size_t feature, const struct list_g
     return n_kept;
 }
 
-/* Removes the items that the feature's own `missing` names, and looks only at those that `max_len` may keep. A
- * weight of 0 removes an item later, so all weighted items count. */
+/* Removes the items that the feature's own `missing` names. It stops once `max_len` items are kept, except in a
+ * weighted list: items with the weight 0 are removed later, so more may be needed. */
 static size_t skip_own(const struct named_items *named, const struct feature_cfg *c, struct list_item *items, size_t n)
 {
     const size_t most = c->max_len && c->max_len < n && !named->weight_split ? c->max_len : n;

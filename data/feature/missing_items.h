@@ -19,7 +19,7 @@ struct list_item {
 /* The positions that the leading list of a sequence skips in one row, and so the lists aligned with it too. Its
  * memory is kept between rows. */
 struct list_gaps {
-    bool *is_skipped; /* [n] */
+    bool *is_skipped; /* [n] for each position of the list */
     size_t n, n_kept, capacity;
     /* The raw text of the leading list in which these positions were found. An aligned list that finds the same text
      * in its row reuses the positions, and need not split it again. It is empty if that list was not a single text. */

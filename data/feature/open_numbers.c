@@ -55,7 +55,7 @@ enum status open_numbers_begin(struct fit *f, struct error *err)
 
 void open_numbers_offer_mean(struct fit *f, size_t feature, double mean, uint64_t rows)
 {
-    /* The sparse formats leave out a number to say that it is 0. */
+    /* In a sparse text format an absent number means 0, so the mean must not be its default. */
     if (source_is_sparse(f->schema->settings->data.train.format)) return;
     if (open_numbers_has_key(f->schema, feature, "default") && values_of(f, feature)->count == (double)rows)
         column_of(f, feature)->default_value = mean;

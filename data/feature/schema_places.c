@@ -82,7 +82,7 @@ static void place_id(struct schema *s, struct schema_feature *f, struct feature_
     f->weighted = f->multi && c->weight_split;
     f->pool = c->pool;
     if (c->bucketize && !f->multi) {
-        p->store = STORE_NUMBER; /* its values are stored after those of the dense columns */
+        p->store = STORE_NUMBER; /* the raw number is stored, after those of the dense features */
         p->width = 1;
     } else if (f->multi) {
         p->store = STORE_MULTI;

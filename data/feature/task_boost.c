@@ -67,9 +67,9 @@ static double largest_slope(const struct fit *f)
 }
 
 /* Returns the typical derivative of the task's loss; the smaller it is, the larger is the boost. The loss is a mean
- * over the labelled rows, so each has a larger gradient if they are few. That adds noise rather than signal, so it
- * counts only if fewer than a quarter of the rows have a label, where the boosted gradients would be over twice
- * those of the strongest task. */
+ * over the labelled rows, so each has a larger gradient if they are few. The result is raised for that only if under
+ * a quarter of the rows have a label. The boosted gradients would otherwise be over twice those of the strongest
+ * task. */
 static double own_slope(const struct fit *f, size_t task)
 {
     const double labelled = fmin(4 * f->label_facts[task].labelled, 1);

@@ -25,8 +25,9 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column);
 #define TASK_COLUMNS_WHOLE_RUN 1000000000000ULL
 
 /* Whether a label's column is expected to be absent, so that it needs no warning. That is so in a hot start that
- * loads the network and lists the column in data.optional_columns, as --from does for the old tasks' labels. The
- * list must come from the command line, or the loaded weights must be frozen for the whole run. `s` may be NULL. */
+ * loads the network and lists the column in data.optional_columns, as --from does for the old tasks' labels. In
+ * addition, either that setting must come from the command line, or the loaded weights must be frozen for the whole
+ * run. `s` may be NULL. */
 bool task_columns_expects_absent(const struct settings *s, const char *column);
 /* Whether a file may lack the column without a warning. In a hot start, the older files lack the label of an added
  * task, but they have some other label. `absent` has all the wanted columns that the file lacks. */

@@ -15,7 +15,7 @@ enum status raw_path_names(const char *file, struct raw_names *out, struct error
 /* Copies a column's value into the buffer and returns its length; -1 if it is missing. */
 int raw_path_value(const char *file, const char *name, char buffer[RAW_PATH_TEXT]);
 
-/* The requested columns that come from paths, because the files do not have them. */
+/* The requested columns whose values come from folder names such as dt=2026-01-05, because the files lack them. */
 struct raw_path_columns;
 /* Divides the wanted columns between the paths and the parser. *parser gets those that remain to be parsed; it
  * borrows from want and *out. *out is NULL if no requested name occurs in a path. */

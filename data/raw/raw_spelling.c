@@ -134,7 +134,7 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
             if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
         return false;
     }
-    if (is_usual(s->want->source)) return true; /* examining the file's start costs less than testing every row */
+    if (is_usual(s->want->source)) return true; /* cheaper than testing each row: examine the file's start */
     if (lacks_signs(row)) return false;
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
@@ -400,8 +400,8 @@ static enum status refuse(const struct raw_spelling *s, const char *path, const 
     return error_hint(err, ST_DATA, "name the file's sign with --set data.decimal=point or --set data.decimal=comma");
 }
 
-/* Decides the file's decimal sign or order of dates. A file in doubt is refused, unless the model has
- * `matches_spelling`, which reads it as configured. */
+/* Decides the file's decimal sign or order of dates. A file whose decimal sign is ambiguous is refused, except by a
+ * model with `matches_spelling`, which uses the configured sign. */
 static enum status settle(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row, struct error *err)
 {
     struct evidence e = {0};
@@ -431,8 +431,8 @@ static enum status check_strings(const struct raw_spelling *s, const struct raw_
     return ST_OK;
 }
 
-/* Whether the model may have been trained on files like this one, and have read them by data.decimal against their
- * own sign. A model with `matches_spelling` reads its training files in that way. */
+/* Whether the model may have learnt files like this one untranslated, reading them by data.decimal although they
+ * have the other decimal sign. A model with `matches_spelling` reads its training files in that way. */
 static bool may_have_learnt_otherwise(const struct raw_spelling *s)
 {
     return s->configured->matches_spelling && s->configured->decimal != DECIMAL_OPEN &&
@@ -465,8 +465,8 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     if (!is_table(s->spec->form) && !cell_has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
     const struct text number = column_kind_has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
-    /* A model that matches values by their spelling may have learnt ids such as 17,0 with their commas, so they stay
-     * unless a decimal sign is set. */
+    /* A model that matches values by their exact spelling may have learnt an id such as 17,0 with its comma. So ids
+     * are left untranslated for it, unless the configuration or the command sets a decimal sign. */
     const bool keeps_ids =
         to.matches_spelling && s->configured->decimal == DECIMAL_OPEN && s->want->source->named.decimal == DECIMAL_OPEN;
     if (!has_ids(kind) || s->of_file.decimal != DECIMAL_COMMA || keeps_ids) return t;

@@ -1,13 +1,15 @@
-/* Reads each file by its own decimal sign and order of dates (data/feature/values/spelling.h).
+/* Reads each file by its own decimal sign and order of day and month (data/feature/values/spelling.h).
  *
- * Features read all texts by data.decimal and data.dates. So if a file proves another spelling, and nowhere the
- * configured one, its numbers and times are translated into the configured one. Training and scoring follow the same
- * rules, so that a model reads a copy of its training file as it has learnt it. Only files that a command names
- * (struct named_files) can settle an open order of dates. JSON Lines and Parquet prove no decimal sign.
- * A model with data.match_spelling reads the files of its configuration by the keys alone.
+ * Features read all texts by data.decimal and data.dates. So if a file's values prove another convention, and none
+ * proves the configured one, its numbers and times are translated into the configured one. Training and scoring
+ * follow the same rules, so a model reads a copy of its training file as it has learnt it.
  *
- * Nothing is read twice until a row has a value that a spelling could change. The file is then probed from its start,
- * so the result depends neither on ranges nor on threads. */
+ * If data.dates is unset, the order is detected only for files on the command line (struct named_files). No decimal
+ * sign is detected in JSON Lines and Parquet. A model with data.match_spelling reads the files of its configuration
+ * by the two settings alone.
+ *
+ * A file is examined only once a row has a value that the convention could change. It is then read from its start,
+ * so the result does not depend on how it is divided among threads. */
 #ifndef MTPS_DATA_RAW_RAW_SPELLING_H
 #define MTPS_DATA_RAW_RAW_SPELLING_H
 

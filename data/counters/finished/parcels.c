@@ -49,7 +49,7 @@ struct opening {
     const struct parcel_inbox *box;
     size_t n_senders, n_stretches;
     size_t *ends;         /* [n_stretches + 1] the offsets that divide the inbox into parts, from 0 on */
-    struct buffer *rooms; /* [n_threads] */
+    struct buffer *rooms; /* [n_threads] scratch for one parcel's unpacked records */
 };
 
 static const struct parcel *parcel_at(const struct parcel_inbox *box, size_t at)

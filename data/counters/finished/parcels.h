@@ -8,7 +8,7 @@
 
 struct parcel_label {
     uint32_t from;       /* the sending process */
-    uint32_t bin : 31;   /* the records' bin, or whatever else the receiver needs to know */
+    uint32_t bin : 31;   /* a number for the receiver, such as the records' hash bin */
     bool is_ordered : 1; /* one thread unpacks all such parcels of one sender, in their order */
 };
 

@@ -165,10 +165,10 @@ enum status counter_timeline_horizon(const struct counter_timeline *t, const str
     return st;
 }
 
-/* Returns the time from which on the rows are a full redelivery of what earlier runs have counted. That is the start
- * of the first series of periods in which the events read now exceed a third of the stored ones, by `least` in all.
- * Rows before it are only late additions, such as the conversions for a day that has left a sliding window of days.
- * This sorts the periods. */
+/* Returns the time from which on the rows deliver again, in full, what earlier runs have counted. That is the start
+ * of the first series of ten-minute periods in which the events read now exceed a third of the stored ones, by
+ * `least` events in total. Earlier rows are only late additions, such as conversions for a day that is no longer
+ * exported. This sorts the periods. */
 static double first_full_stretch(struct counter_timeline *t, double least)
 {
     double begin = -(double)INFINITY, gain = 0;

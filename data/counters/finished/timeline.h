@@ -21,8 +21,8 @@ struct counter_timeline {
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
-/* Counts a row that an earlier run may have counted, but that now lacks the outcomes, such as labels, of n counters.
- * It gives no events now, but may have given some then. */
+/* Counts a row that gives no event to n counters because it lacks their outcomes, such as labels. An earlier run may
+ * have read the same row with its outcomes, so it can still be a repeat. */
 void counter_timeline_add_unknown(struct counter_timeline *t, double time, uint64_t n);
 void counter_timeline_merge(struct counter_timeline *to, const struct counter_timeline *from);
 /* Gives every process the event counts of all. Collective. */
@@ -30,10 +30,10 @@ enum status counter_timeline_unite(struct counter_timeline *t, const struct team
 /* Adds to the timeline the events that earlier runs have stored one by one (as pending) for the plan's counters. */
 void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan);
 
-/* Gives the time from which on events can be stored one by one: the earliest time after which there are at most
- * `most` events. It counts the events of all processes, and those that the stored states still have one by one. It
- * reaches back before this run's own events only until the total is a quarter above their number. It is -INFINITY if
- * all events fit. Collective. */
+/* Gives the time from which on events are stored one by one, so that the next run can recognise repeats. It is the
+ * earliest time with at most `most` events after it, counting those of all processes and those still stored one by
+ * one from earlier runs. Events before this run's own may add only a quarter to their number. It is -INFINITY if all
+ * events fit. Collective. */
 enum status counter_timeline_horizon(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, uint64_t most, double *out, struct error *err) MUST_USE;
 

@@ -247,8 +247,8 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     bool is_first = isnan(times->folded);
     *found = counter_past_find(d->past->snapshots, d->x.cfg);
     if (is_first) times->era = (uint32_t)found->n;
-    /* Uses only the oldest times->era stored states. Before it was resumed, the job may have left out newer ones,
-     * whose rows it has read again. */
+    /* Of the states that earlier runs have stored, use only the oldest times->era. Before a resume, the job may have
+     * discarded the newer ones, because it read their rows again. */
     if (times->era < found->n) found->n = times->era;
     if (!found->n) found->v[found->n++] = counter_snapshot_empty();
     TRY(load_past(&c->pasts[d->x.counter], d->past->files, &d->overlap, err));

@@ -22,7 +22,7 @@
 /* The times that one counter has reached in the log, measured by its own `time` expression. Checkpoints store them. */
 struct counter_times {
     struct log_clock clock;
-    double folded;  /* the latest time up to which any group's events were folded into totals; NaN at first */
+    double folded;  /* the latest time up to which any group's events were added to its totals; NaN at first */
     double present; /* a safe "now" for expiry: both the clock and the last delivery have reached it; or NaN */
     double until;   /* the time of the latest counted row, ignoring wrong times; NaN if there is none */
     uint32_t has_parked;
@@ -55,14 +55,14 @@ void loaded_past_close(struct loaded_past *p);
 struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
-    uint64_t *definitions; /* [data->n_counters] */
-    /* [data->n_counters] For each counter, the counter_definition(), or hash of its settings, under which its groups
-     * were stored. It differs from `definitions` if a changed counter continues an earlier one, and is set equal
-     * after that counter's first delivery. */
+    uint64_t *definitions; /* [data->n_counters] a hash of each counter's settings */
+    /* [data->n_counters] The hash of each counter's settings (counter_definition()) at the time when its groups were
+     * stored. It differs from `definitions` if the counter was changed but keeps its old states, until its first
+     * delivery has been counted. */
     uint64_t *loaded_definitions;
     struct loaded_past *pasts; /* [data->n_counters] */
     struct followed_layer committed, ended, current;
-    size_t ended_bytes;  /* how many bytes of the pass's recorded rows have been counted into `ended` */
+    size_t ended_bytes;  /* bytes of the pass's recorded rows that are counted in the uncommitted layer `ended` */
     bool is_accepting;   /* followed_counts_commit_accepted() is at work */
     double said_full;    /* clock_seconds() at the last notice that memory is full */
     struct buffer saved; /* the copy of the committed groups that followed_counts_save() gives out */
@@ -146,7 +146,7 @@ bool followed_is_beyond_past(const struct followed_counts *c, const struct count
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
-    struct counter_first_events first; /* the log's first events, with these rows', for `prior: auto` */
+    struct counter_first_events first; /* the log's first events so far, from which `prior: auto` is estimated */
 };
 void divided_set_close(struct divided_set *d);
 /* Prepares a set of rows for counting, by splitting it by the kind of group state (enum state_role) that each row

@@ -13,7 +13,7 @@ static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* spells "counts2" in 
 
 struct stored_head {
     uint64_t mark, n_counters;
-    uint64_t oldest, sweep; /* where the live groups begin, and where the search for expired ones goes on */
+    uint64_t oldest, sweep; /* positions in the groups' log: the first live group, and the next to check for expiry */
 };
 
 struct stored_counter {

@@ -14,8 +14,9 @@ struct unmatched {
     bool has_next;
 };
 
-/* Returns how many events of its latest time a group's state has in its total already. It is 0 unless the counter
- * counts rows, because a repeated row changes no seconds, session or age. */
+/* Returns how many events of a group's latest time are already summed into its stored total, and so cannot be
+ * matched one by one. It is 0 unless the counter counts rows, because a counter of seconds, sessions or age is not
+ * changed by a repeated row. */
 static double n_folded_last(const struct counter_cfg *cfg, struct text state)
 {
     const struct counter_head *head = counter_layout_of(cfg, state).head;

@@ -12,8 +12,9 @@
 struct counter_holding {
     const struct counter_cfg *cfg;
     struct text state;
-    /* The latest time that the log is believed to have reached. A row with a wrong time may have put the state's own
-     * latest time further ahead. A request's events after `until` count as new all the same. */
+    /* The latest time that the log is believed to have reached when the counter state was stored. A request's events
+     * after it always count as new, even if a row with a wrong time has put the state's own latest time further
+     * ahead. */
     double until;
     /* Whether the counter reads an event log. Its stored events then cannot be matched with rows, so a request's
      * rows of the state's latest time are all taken to be counted already. */

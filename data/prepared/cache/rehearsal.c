@@ -40,8 +40,9 @@ static enum status decode_page(void *rehearsal, UNUSED size_t thread, size_t ran
     return st;
 }
 
-/* Opens the parsers, and decodes a page on each thread. With counters, no row can be parsed before all have been
- * counted. It then only computes the counters, and only with `counts`. */
+/* Opens the parsers, and decodes a page on each thread. A model with counters cannot parse a row before the counters
+ * are computed from all rows. For it, this computes the counters instead if `counts` is set, and otherwise does
+ * nothing more. */
 static enum status rehearse(struct rehearsal *r, bool counts, struct error *err)
 {
     const struct dataset *d = r->d;

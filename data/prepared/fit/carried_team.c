@@ -37,8 +37,8 @@ static enum status tell_answer(const struct team *team, bool *answer, struct err
     return team_fold(team, answer, sizeof *answer, add_answer, &own, err);
 }
 
-/* Whether data.cache can be written. With data.one_pass it is not used: a job that prepares nothing need not have a
- * cache that all workers share. */
+/* Whether the counters' states can be kept in data.cache, which must be writable. Never with data.one_pass: such a
+ * job caches no rows, so its workers need not share that folder. */
 static bool can_use_cache(const struct carried *c)
 {
     const char *cache = c->data->cache;
@@ -198,7 +198,8 @@ static enum status find_hash(struct carried *c, const struct state_file *f, char
     return st;
 }
 
-/* Appends the file's id, its hash, and the path of a sound copy if it is damaged. */
+/* Hashes a file of counter states, and appends its id and hash to `out`. If the file is damaged, the path of an
+ * intact copy follows, and otherwise an empty text. */
 static enum status hash_file(struct carried *c, const struct state_file *f, struct buffer *out, struct error *err)
 {
     char hash[SHA256_HEX], copy[PATH_MAX] = "";

@@ -1,5 +1,6 @@
-/* How the workers of a training come by the counters' states (carried.h). Only summaries and the names of files
- * travel between them. All functions but the last two are collective, and come in this order. */
+/* Loads or computes the counters' states that a training's checkpoints store (carried.h), and shares them among the
+ * workers. The states stay in files, and only summaries and file names are sent. All functions but the last two are
+ * collective, and are called in the order of this file. */
 #ifndef MTPS_DATA_PREPARED_FIT_CARRIED_TEAM_H
 #define MTPS_DATA_PREPARED_FIT_CARRIED_TEAM_H
 

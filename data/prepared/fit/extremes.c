@@ -8,8 +8,8 @@ enum {
     LEAST_VALUES = 100,
     NARROW_GAP = 7, /* a few labels are outliers if a gap of a factor 2^7 separates them from the rest */
     STRAY = 2000,   /* up to one label in so many, or a single one, counts as a stray outlier */
-    WIDE_GAP = 13,  /* beyond a gap of a factor 2^13, even a frequent label is an outlier */
-    MARKED = 4,     /* such a frequent outlier may be in up to one of so many rows */
+    WIDE_GAP = 13,  /* a label that is 2^13 times above the usual ones is an outlier even if it is frequent */
+    MARKED = 4,     /* outliers beyond WIDE_GAP may be up to one in so many labels */
     WIDEST_GAP = 24,
     ROBUST_GAP = 6
 };

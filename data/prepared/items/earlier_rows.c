@@ -51,7 +51,7 @@ static void add_own(void *earlier_rows, void *total)
         for (size_t k = 0; k <= N_RESTS; k++) sums[i].in[k] += e->repeated[i].in[k];
 }
 
-/* Subtracts n rows from an item's count, but at most *most, which it lowers by as many. */
+/* Subtracts min(n, *most) both from an item's count and from *most. */
 static void subtract(struct catalogue *from, struct text id, uint64_t n, uint64_t *most)
 {
     uint32_t place = from ? catalogue_find(from, id) : SET_NONE;

@@ -8,17 +8,17 @@
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/histories.h"
 
-/* Counts the positive rows that the catalogue of a hot start has from the earlier run already. Set the first four
- * members, and zero the rest. */
+/* Counts the positive rows of a hot start that the earlier run has already counted in the inherited catalogue. Set
+ * the first four members, and zero the rest. */
 struct earlier_rows {
     struct catalogue *catalogue; /* the earlier run's catalogue; borrowed, like `seen` */
-    /* The earlier run's seen items, or NULL. This and the next two members tell whether a row without a time is a
-     * repeat. With seen items, it is one if the earlier run has learnt a row of the same user and item. */
+    /* The earlier run's seen items, or NULL. If they are given, a row without a time counts as a repeat when that
+     * run has learnt a row of the same user and item. The next two members are other ways to tell. */
     const struct counter_histories *seen;
     uint64_t *learnt; /* owned: a bit for each training row, set if it was learnt; or NULL */
     bool repeats_all; /* if nothing better is known, a row without a time counts as a repeat */
     struct repeated_rows {
-        uint64_t in[N_RESTS + 1]; /* the repeated rows in each catalogue, by positive_row.part */
+        uint64_t in[N_RESTS + 1]; /* indexed by the catalogue that the rows count in (positive_row.part) */
     } * repeated;                 /* for each item of `catalogue`: how many of this worker's rows repeat earlier ones */
 };
 /* Gets `e` ready for counting. Close it also after a failure. */

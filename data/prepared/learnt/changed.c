@@ -84,8 +84,8 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
         /* A file is intact if the checkpoint's own run has read it, and it is unchanged or has only grown. If two of
          * today's files match the same one, only the first counts. */
         const bool is_intact = m.entry >= l->n_earlier && m.relation >= FILE_GROWN && c.fates[m.entry].n_files;
-        /* Empty files are skipped, and so are unchanged files that only runs before the checkpoint's own have read.
-         * A retraining may leave those unread, but its counters include their rows all the same. */
+        /* Skips empty files, and unchanged files that only runs before the checkpoint's own have read. A retraining
+         * need not read the latter again, since the inherited counters include their rows. */
         if (!c.files[i].state.bytes || (m.entry < l->n_earlier && m.relation == FILE_SAME)) continue;
         log_file_pattern(paths[i], pattern);
         const char *name = arena_strdup(arena, pattern);
@@ -95,8 +95,9 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
         if (!is_intact && !n_others++) out->other = paths[i];
     }
     out->n_lost = out->n - out->intact.n;
-    /* A file was deleted if more are lost than could have been rewritten. A rolling window of days gains a file for
-     * each that it loses, so it also counts if the oldest file is gone while others are intact. */
+    /* Some file was deleted, and not just rewritten, if more files are gone than are new or changed. That misses a
+     * rolling window of days, which gains a file for each that it loses. So it also counts if the oldest file is
+     * gone while others are intact. */
     out->has_deleted = out->n_lost > n_others || (out->intact.n && lacks_oldest);
     return arena_status(arena, "learnt files", err);
 }

@@ -20,7 +20,7 @@ enum { LEAST_MATCHES = 8 };
 struct copied_stretch {
     double first, last; /* the times, or row numbers, of the first and last sampled row that is learnt */
     uint64_t n_learnt;
-    uint64_t n_before, n_within, n_after; /* the file's unlearnt sampled rows before, within and after first..last */
+    uint64_t n_before, n_within, n_after; /* sampled rows that are not learnt: before, within and after first..last */
 };
 
 static bool is_timed(const struct learnt_copies *c)
@@ -28,7 +28,8 @@ static bool is_timed(const struct learnt_copies *c)
     return c->head->kind.way == FINGERPRINT_TIMED;
 }
 
-/* Whether equal fingerprints may be different examples, as when the same users get the same items again. */
+/* Whether different examples may have equal fingerprints, as when the same users get the same items again. A match
+ * then does not prove that a row was learnt. */
 static bool is_ambiguous(const struct learnt_copies *c)
 {
     return c->head->kind.way == FINGERPRINT_ALONE || (is_timed(c) && c->head->chance > LEARNT_MOST_CHANCE);
@@ -160,9 +161,9 @@ void learnt_copies_close(struct learnt_copies *c)
     mem_free(c->files);
 }
 
-/* Rows outside the sample are judged by the sampled rows around them. A file's learnt stretch is taken to extend
- * outwards if no sampled row there is unlearnt. But logs grow at their end, so it never extends beyond the last
- * learnt time. */
+/* A row outside the sample is judged by the sampled rows around it. The learnt part of a file is assumed to reach to
+ * its start or end if no sampled row in between is new. But logs grow at their end, so rows after the last learnt
+ * time are always new. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i)
 {
@@ -171,8 +172,8 @@ enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struc
     if (c->head->is_partial || is_ambiguous(c)) return COPY_AMONG_FEW;
     if (is_probe(c, f, i)) return is_learnt(c, f->v[i]) ? COPY_SAMPLED : COPY_NONE;
     double at = position_of(c, s, f, i);
-    /* Rows before the first learnt sampled row are new if some sampled row there is unlearnt. If the learnt stretch
-     * has unlearnt rows inside too, a few of them prove nothing, and more are required. */
+    /* Rows before the first learnt row of the sample count as new if some sampled row among them is new. If new rows
+     * also occur within the learnt part, a few may be chance, and more than LEAST_MATCHES are required. */
     bool begins_here = t->n_before > (t->n_within ? LEAST_MATCHES : 0);
     if (isnan(at) || (at < t->first && begins_here)) return COPY_NONE;
     if (at > t->last && (t->n_after || !is_timed(c))) return COPY_NONE;

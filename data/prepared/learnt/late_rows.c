@@ -90,7 +90,7 @@ static bool was_learnt(const struct row_selection *j, const struct group *g, siz
 static bool differs_little(const struct row_selection *j, const struct group *g)
 {
     if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
-    /* A record of the oldest format lacks the counts for this comparison. */
+    /* Checksums stored in the oldest format lack the row counts that this comparison needs. */
     if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered) return false;
     if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share = fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
@@ -130,8 +130,8 @@ static uint8_t learnt_by(const struct row_selection *j, const struct group *g, s
     if (!selection_has_other_rows(j, g))
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k] ? TALLY_OFFERED : 0;
     if (g->is_spared || g->is_remnant) return TALLY_OFFERED;
-    /* The time span has lost rows, but some lie in files that were learnt. That happens when a day's file is
-     * deleted, while its late rows remain in the files of later days. Those rows are still learnt. */
+    /* The time span has fewer rows than when it was learnt, as when a day's file is deleted while its late rows
+     * remain in the files of later days. Remaining rows that lie in learnt files still count as learnt. */
     const bool is_left_over = selection_is_shortened(g) && g->sums[LISTED][0];
     if (!is_left_over) return 0;
     return g->sums[LISTED][0] == g->sums[LISTED_OR_TRAINING][0] ? TALLY_OFFERED : TALLY_LISTED;
@@ -197,9 +197,9 @@ static void find_few_corrections(const struct row_selection *j, struct group *fi
     }
 }
 
-/* Whether the labels of task k - 1 have changed in those time spans of [first, end) that would be skipped although a
- * few of their rows differ. The labels' checksums cannot tell, since those rows change them anyway. So the labels
- * count as changed if far more labels than rows differ, or if the number of positive ones has moved by more than the
+/* Whether task k - 1 has changed labels in those time spans of [first, end) that would be skipped because only a few
+ * of their rows differ. The labels' checksums cannot tell, since any differing row changes them too. So the labels
+ * count as changed if far more labels than rows differ, or if the number of positives has moved by more than the
  * differing rows can explain. */
 static bool hides_labels(const struct row_selection *j, const struct group *first, const struct group *end, size_t k)
 {
@@ -281,10 +281,10 @@ static void spare_slots(const struct row_selection *j, struct group *groups, siz
     for (struct group *g = groups; g < groups + n; g++) g->is_spared = differs_little(j, g);
 }
 
-/* Whether task k - 1 would be biased if it learnt the late rows alone, without the other rows of their periods. That
- * is so if the late rows move this run's odds of a positive label away both from those of the new rows and from
- * those of the whole periods. Late positives are harmless if they only make up for the positives that the newest
- * rows still lack. */
+/* Whether task k - 1 would be biased if it learnt late rows without the rest of their day or file. That is so if
+ * this run's odds of a positive label, with the late rows, differ both from those of its new rows alone and from
+ * those of the whole days or files. So late positives are harmless if they only replace the positives that have yet
+ * to arrive for the newest rows. */
 static bool is_biased(const struct row_selection *j, struct group *groups, size_t n, size_t k)
 {
     static const double MOST_FACTOR = 1.1;

@@ -21,7 +21,7 @@ enum status slots_status(const struct learnt_slots *p, struct error *err)
     return mem_error(err, "the record of learnt periods", p->timed.n + p->files.n);
 }
 
-/* The borders of the grid's intervals are round times, at which exports are usually cut. */
+/* The intervals begin at round times, such as whole hours, because exports of a log are usually cut there. */
 double slots_cell(double time, unsigned level)
 {
     static const double SECONDS[SLOTS_LEVEL_OF_DAYS] = {1, 10, 60, 300, 900, 3600, 14400};

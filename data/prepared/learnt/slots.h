@@ -19,7 +19,8 @@
 /* The most time spans that the record of learnt rows keeps. Beyond that, neighbouring ones are joined. */
 enum { SLOTS_MOST = 1 << 13 };
 
-/* Consecutive files may overlap by so many seconds. The days of KuaiRand overlap by up to two hours. */
+/* The times of consecutive files may overlap by so many seconds without their rows counting as late. The daily files
+ * of the KuaiRand data set overlap by up to two hours. */
 enum { SLOTS_OVERLAP_S = 3 * 3600 };
 
 /* The checksums and counts that describe a set of rows. Each kind is a list of slots_width() numbers, and those of
@@ -46,7 +47,7 @@ struct learnt_slot {
     /* For a time span: the first and last time of its rows. For a whole file without times, they are 0. For a chunk
      * of such a file, `first` is the hash that marks its beginning, or 0 at the start of the file. */
     double first, last;
-    double period;   /* equal for slots that are learnt again together: their first time, or a serial number */
+    double period;   /* names the day or file that is learnt again as a whole: a time, or a serial number */
     double fraction; /* the share of these rows that data.valid.fraction has held out */
     uint64_t n_offered;
     /* First come the checksums of the rows that were learnt. The checksums and counts (enum slot_list) of all rows
@@ -69,7 +70,7 @@ struct learnt_slots {
     struct buffer files;  /* a struct learnt_slot for each file without times, the oldest first */
     struct buffer chunks; /* a struct learnt_slot for each chunk of the last run's files, in order */
     uint64_t chunk_level;
-    uint64_t rules; /* enum slot_rules */
+    uint64_t rules; /* the version of the rules for skipping rows (enum slot_rules) */
     /* The hashes of the names of the features that the rows' checksums cover, and then zeros
      * (tally_choose_features()). */
     uint64_t features[SLOTS_FEATURES];
@@ -105,7 +106,8 @@ enum { SLOTS_LEVEL_OF_DAYS = 7 };
 /* Hashes a feature's name for learnt_slots.features. */
 uint64_t slots_hash_feature(const char *name);
 
-/* Gives the record of learnt rows the tasks of the settings. A task that it lacked has learnt nothing. */
+/* Rearranges the checksums of learnt rows for the tasks of the settings `s`. A task that had none counts as having
+ * learnt nothing. */
 enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s, struct error *err) MUST_USE;
 /* Rearranges a checkpoint's checksums of learnt rows for the tasks of the settings `s`, as slots_set_tasks() does. A
  * renamed task gets the checksums of its old name in `then`, the checkpoint's settings. With a NULL `then`, no task

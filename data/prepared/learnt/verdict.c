@@ -112,9 +112,9 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
         return TALLY_OFFERED;
     if (g->sums[LISTED][0] && covers(j, k, s->sums[k], g->sums[LISTED][k]))
         return g->sums[LISTED][k] == g->sums[LISTED_OR_TRAINING][k] ? TALLY_OFFERED : TALLY_LISTED;
-    /* If a file is rewritten, its rows get other numbers, so data.valid.fraction holds out other rows. With the same
-     * fraction and the same rows in all, they still count as learnt. The rows that were held out before then stay
-     * unlearnt. */
+    /* data.valid.fraction holds out rows by their numbers, so it holds out other rows once a file is rewritten. If
+     * the fraction and the set of all rows are unchanged, the rows still count as learnt. Those that were held out
+     * before are then never learnt. */
     const bool splits_alike = j->fraction > 0 && j->fraction == s->fraction;
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
@@ -169,27 +169,26 @@ static double period_of(const struct row_selection *j, size_t place)
     return period == timed_slot(j, (place - 1) / 2)->period ? period : (double)NAN;
 }
 
-/* Finds the first recorded time span, numbered as in tally.h, whose rows count as part of this run's new period.
- * Usually that is after the last one. But deliveries often overlap a little in time. So if the run also has later
- * rows, new rows within the last learnt hours begin the new period. Otherwise they would count as late rows of the
- * old one. */
+/* Finds the time span, numbered as in tally.h, at which this run's new rows begin. Usually that is after the last
+ * learnt span. But consecutive files often overlap a little in time. So if the run has later rows too, added rows
+ * within the last learnt hours count as the start of the new data, and not as late rows of the old. */
 static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;
     if (j->n_slots < 2 || !j->n_timed || j->groups[j->n_timed - 1].place != end) return end;
     const double last = timed_slot(j, j->n_slots - 1)->last;
-    /* If less than a day was learnt, the allowed overlap of deliveries is shorter in proportion. */
+    /* Files may overlap by SLOTS_OVERLAP_S, or by proportionally less if under a day was learnt. */
     const double from = last - fmin(last - timed_slot(j, 0)->first, 86400) * (SLOTS_OVERLAP_S / 86400.0);
-    if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* spans are too coarse, as with dates */
+    if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* too coarse to show an overlap, as with dates */
     const struct group *g = j->groups;
     while (g->first < from || !selection_has_other_rows(j, g)) g++;
     return g->place;
 }
 
-/* Adds the recorded checksums of a time span to today's in `g`, because the span's learnt rows lie in files that
- * this run leaves unread. Otherwise its new rows would seem to replace the old ones. A frozen task's recorded
- * checksums are multiplied by FROZEN_FACTOR, so they will not match once it is unfrozen, and it then learns the
- * span. */
+/* Adds the recorded checksums of a time span to those of today's rows in `g`, because the span's learnt rows lie in
+ * files that this run does not read. Otherwise its new rows would seem to replace the old ones. A task that was
+ * frozen for the span still learns it once it is unfrozen, since its recorded checksums are multiplied by
+ * FROZEN_FACTOR and then do not match. */
 static void add_unread_rows(const struct row_selection *j, struct group *g)
 {
     g->n_offered += g->slot->n_offered;
@@ -355,8 +354,8 @@ static void write_files(const struct row_selection *j, struct learnt_slots *afte
     for (size_t i = j->n_timed; i < j->n_groups; i++) write_slot(j, &j->groups[i], 0, &after->files);
 }
 
-/* Writes the checksums of today's chunks of files into the next record of learnt rows. Each file's new chunks are
- * one period. */
+/* Records, for the next run, the checksums of the chunks into which files without times are cut. The new chunks of
+ * one file get the same `period`, so that they are only ever learnt again together. */
 static void write_chunks(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;

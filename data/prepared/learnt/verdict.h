@@ -26,12 +26,12 @@ struct learnt_verdict {
     uint64_t n_rows;      /* training rows */
     uint64_t n_skipped;   /* training rows that are skipped */
     uint64_t n_again;     /* rows that are not skipped, although their time span or file was learnt before */
-    uint64_t n_cut;       /* those of n_again in the data's first or last time span, if that has lost rows */
+    uint64_t n_cut;       /* the part of n_again in a first or last time span that is only partly in the data */
     uint64_t n_spared;    /* about how many rows are skipped although they came late and were never learnt */
     uint64_t n_corrected; /* about so many changed labels are among the skipped rows */
     uint64_t n_unlisted;  /* skipped rows that are in no learnt file, but whose checksums match learnt rows */
-    bool has_news;        /* some row or label that passes `where` is new, if only for validation */
-    uint64_t hash;        /* a hash of `skipped` */
+    bool has_news;        /* some row or label that passes `where` is new, even if it is a validation row */
+    uint64_t hash;        /* a hash of the array `skipped` */
     /* By task: the labels of the training rows that are not skipped, and those above 0. */
     uint64_t n_labelled[MOST_MASKED_TASKS], n_positive[MOST_MASKED_TASKS];
 };

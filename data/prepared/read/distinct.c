@@ -13,9 +13,9 @@ enum {
 };
 _Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a rank begins with the bucket");
 
-/* Returns the position at which a key first occurs, from its *rank*, the 64-bit word by which it is sorted. From the
- * top, a rank has the key's bucket, the first bits in which the keys differ, and in its lower half that position.
- * Two ranks are in the order of their keys, unless their upper halves are equal. */
+/* Returns the position at which a key first occurs, from its *rank*, the 64-bit word by which it is sorted. A rank's
+ * upper half has the key's hash bucket and then the highest bits in which the keys differ, and its lower half has
+ * that position. So ranks sort like their keys, unless their upper halves are equal. */
 static uint32_t cell_of(uint64_t rank)
 {
     return (uint32_t)rank;
@@ -114,7 +114,7 @@ static uint32_t start_bins(uint32_t *bins, size_t n_bins)
     return most;
 }
 
-/* A radix sort by key alone, for keys that are not hashes. */
+/* Radix-sorts r[n] by the full keys. It is for a crowded bin, which arises when keys are not evenly spread hashes. */
 static void sort_by_key(const uint64_t *cells, uint64_t *r, uint64_t *spare, size_t n)
 {
     enum { DIGITS = 1 << DIGIT_BITS };

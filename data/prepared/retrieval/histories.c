@@ -134,7 +134,8 @@ static size_t search(const struct group_history *g, uint32_t code)
     return j;
 }
 
-/* Makes an id the group's latest. */
+/* Moves or adds an id to the end of the group's history. The oldest id is dropped if there would be more than
+ * `last`. */
 static enum status append(struct group_history *g, uint32_t code, size_t last, struct error *err)
 {
     size_t leaving = search(g, code);
@@ -197,9 +198,9 @@ static enum status set_moment(struct group_history *g, size_t j, double moment, 
     return ST_OK;
 }
 
-/* Returns the earlier of two moments since which an item counts as seen (histories.h). An item of a left-out row is
- * seen by all test rows, although MOMENT_LEFT_OUT is the larger number. So together with MOMENT_EVAL it gives
- * MOMENT_VALID, the moment before the test rows. */
+/* Combines two times since which an item counts as seen (histories.h) into the earlier one. That is the minimum,
+ * with one exception. An item marked MOMENT_LEFT_OUT is seen by all test rows, although that constant is above
+ * MOMENT_EVAL. So those two give MOMENT_VALID, which precedes the test rows. */
 static double earlier_moment(double a, double b)
 {
     bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;
@@ -292,7 +293,8 @@ enum status histories_remove(struct counter_histories *c, const struct histories
     return ST_OK;
 }
 
-/* Estimates a group's memory, from what a checkpoint has alone and not from how the arrays have grown. */
+/* Estimates a group's memory from its number of ids. It ignores the arrays' capacity, which a checkpoint does not
+ * store. */
 static uint64_t bytes_of(const struct group_history *g)
 {
     return GROUP_BYTES + 2 * sizeof *g->codes * g->n;

@@ -28,10 +28,10 @@
 #define MOMENT_LEARNT (-(double)INFINITY)
 #define MOMENT_VALID 1e300
 #define MOMENT_EVAL 2e300
-/* An item from a row with one of the next two moments counts as seen at all times. The exception is when that very
- * row is evaluated later: it must not hide its own item. */
+/* The next two constants mark items from rows without a time that were not trained on. Such an item counts as seen
+ * by the user, except when that very row is evaluated later: it could then never be recommended. */
 #define MOMENT_LEFT_OUT 3e300            /* neither training, validation nor testing selects the row */
-#define MOMENT_UNUSED ((double)INFINITY) /* training has not selected the row, but data.eval may */
+#define MOMENT_UNUSED ((double)INFINITY) /* the row is not trained on, but may be a test row */
 
 struct group_history {
     uint32_t *codes; /* [n] the group's ids, as indices into counter_histories.ids, the oldest first */
@@ -128,7 +128,8 @@ struct histories_expiry {
  * are removed from everybody's seen items. Removing copies all that remains, so it is put off until some group or id
  * is older than steps.overdue. Call it after each pass; the groups and ids of that pass get the step steps.now. */
 enum status histories_expire(struct counter_histories *c, struct histories_expiry steps, struct error *err) MUST_USE;
-/* The serial number (`turn`) with which to merge the next rows. It is above those of all groups. */
+/* Returns the serial number (`turn`) for the next histories_merge(). It is above that of any merge that has changed
+ * a group. */
 uint64_t histories_next_turn(const struct histories *h);
 /* Begins a new record of which groups change. Call it after copying all changes so far. */
 void histories_restart_changes(struct histories *h);

@@ -14,7 +14,7 @@
 #include "data/prepared/rows/erased_rows.h"
 #include "data/prepared/rows/unix_times.h"
 
-enum { MOST_TEXTS = 2 * PAGE_ROWS + 1 }; /* a column's texts: of rows, of bad rows, and the missing one */
+enum { MOST_TEXTS = 2 * PAGE_ROWS + 1 }; /* in a page's column: one per good or bad row, plus "missing" */
 
 /* ---- expressions ---- */
 
@@ -384,7 +384,8 @@ static size_t list_candidates(struct filter *f, const struct page *p, uint64_t f
     return n;
 }
 
-/* Keeps those of rows[*n] for which a condition holds, if the whole page can be evaluated at once. */
+/* Keeps those of rows[*n] for which the condition holds, by evaluating the whole page at once. Returns false, and
+ * changes nothing, if that is not possible. */
 static bool test_at_once(struct row_expr *e, uint32_t *rows, size_t *n)
 {
     double unused;
@@ -399,8 +400,8 @@ static bool test_at_once(struct row_expr *e, uint32_t *rows, size_t *n)
     return true;
 }
 
-/* Applies `where`, and a validation split that reads columns, to f->rows[*n]. They share a loop, so that an error is
- * that of the first bad row. */
+/* Filters f->rows[*n] by `where`, and by the validation split if that depends on column values. Both are tested in
+ * one loop, so that an error is reported for the first row that has any. */
 static enum status test_values(struct filter *f, size_t *n, struct error *err)
 {
     const bool has_where = f->where.expr && !test_at_once(&f->where, f->rows, n);

@@ -27,12 +27,12 @@ struct row_expr {
     const struct page *page;
     struct unix_times *unix_times; /* evaluates a whole page of Unix times at once; or NULL */
     const double *results;         /* the result for each dictionary code; NULL unless the page has only Unix times */
-    /* Whether `results` has been tried, and `parsed` has been filled, for the current page. Each is done only when a
-     * row first needs it. */
+    /* Whether evaluating the current page at once (`results`) has been tried, and whether its texts have been parsed
+     * (`parsed`). Each is done only when a row first needs it. */
     bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
     char text[ROW_EXPR_TEXT];
-    char warning[FILTER_WARNING]; /* the first warning about its values, or "" */
+    char warning[FILTER_WARNING]; /* the first warning about values that may be misread, or "" */
     struct arena arena;
 };
 
@@ -87,7 +87,8 @@ void filter_override(struct filter *f, struct row_overrides o);
 void filter_close(struct filter *f);
 bool filter_splits(const struct filter *f);
 bool filter_selects_all(const struct filter *f);
-/* Whether the selection depends on the rows' numbers, and so on the files before them. */
+/* Whether the selection depends on the rows' numbers in the data set, as a random split does. A file's selected rows
+ * then depend on the files before it. */
 bool filter_uses_numbers(const struct filter *f);
 /* Gives the selected rows of a page whose first row has this number in the data set. They
  * are valid until the next call. */

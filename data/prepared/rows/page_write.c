@@ -11,7 +11,7 @@ enum { PAGE_BYTES = 4 << 20 };
 
 /* A hash table for the values of one column at a time. */
 struct page_dictionary {
-    uint64_t *cells, *values; /* [capacity] */
+    uint64_t *cells, *values; /* [capacity] each row's value, and the distinct values */
     uint32_t *codes;          /* [capacity] */
     uint32_t *slots;          /* [4 * capacity] codes; UINT32_MAX is empty */
     size_t capacity;

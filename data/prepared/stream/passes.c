@@ -84,8 +84,8 @@ static enum status list_records(const struct pass *pass, struct store *store, st
     return ST_OK;
 }
 
-/* Reads the next pass straight into its store, and orders it. A single worker sends no messages, so this thread may
- * do the collective feed.finish() too. */
+/* Reads the next pass straight into the memory that batches are taken from, and orders its rows. This is for a job
+ * with a single worker, whose collective calls send no messages. So feed.finish() may run on this background thread. */
 static enum status read_into_hand(struct passes *p, struct error *err)
 {
     struct hand *hand = &p->hands[1];

@@ -30,7 +30,7 @@ enum status raw_boundary_header(const struct source_cfg *source, const char *pat
 struct raw_bounds {
     uint64_t begin, end;
     uint64_t header_lines;     /* lines before the first row, skipped ones included */
-    struct source_hash header; /* of the header's bytes, and of `begin` and `end` */
+    struct source_hash header; /* a hash of the header's bytes, `begin` and `end` */
 };
 enum status raw_boundary_find(const struct source_cfg *source, const char *path, const struct raw_range *range,
                               struct raw_bounds *out, struct error *err) MUST_USE;

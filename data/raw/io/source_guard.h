@@ -39,7 +39,7 @@ static inline int64_t source_guard_seconds(const struct source_guard *g)
 
 /* Records a file's inode, size and times, for a later source_guard_check(). ST_NOINPUT if it does not exist. */
 enum status source_guard_take(const char *path, struct source_guard *out, struct error *err) MUST_USE;
-/* Checks that a file is unchanged. ST_NOINPUT if the path leads to another file, to none, or to changed contents. */
+/* Checks that a file is unchanged. ST_NOINPUT if it has been replaced, deleted or modified. */
 enum status source_guard_check(const struct source_guard *guard, const char *path, struct error *err) MUST_USE;
 /* Checks an open file without looking up its path, which is only for the message. */
 enum status source_guard_check_open(const struct source_guard *guard, int fd, const char *path,

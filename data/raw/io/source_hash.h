@@ -51,9 +51,8 @@ void source_hashing_close(struct source_hashing *h);
  * bytes are hashed in chunks, of which the last may be empty. The copy is not synced. */
 enum status source_copy(const char *from, const char *to, struct source_hash *hash, struct error *err) MUST_USE;
 
-/* Hashes 16 evenly spaced samples of a file, which cover all of a file of up to
- * SOURCE_SAMPLE bytes. For an object it hashes the checksum that the store has, or else the
- * size and the time. False if it cannot be read. */
+/* source_sample() hashes 16 evenly spaced samples of a file, which cover all of it up to SOURCE_SAMPLE bytes. For an
+ * object in a store it hashes the store's checksum, or else the size and the time. False if the file cannot be read. */
 enum { SOURCE_SAMPLE = 256 << 10 };
 bool source_sample(const char *path, uint64_t *out);
 

@@ -197,11 +197,12 @@ static struct time_span inner_part(const struct silences *all, struct time_span 
 /* Returns the times of the rows that get no label because of a long silence of the event log. */
 static struct time_span rows_of_silence(const struct silences *all, struct time_span x, double early, double wait)
 {
-    const double most_factor = 1.75; /* below 2, since a lost day doubles the usual gap of a log with only dates */
+    const double most_factor = 1.75; /* below 2, so that one lost day stands out in a log with only dates */
     if (recurs(all, x, DAY_S) != RARELY || recurs(all, x, WEEK_S) != RARELY)
         return (struct time_span){x.first + early, x.last - wait};
-    /* The silence does not recur, so it is a holiday or an outage, and the rows inside it get no label. On a holiday
-     * there are no such rows. After an outage, the warning about these rows reveals it. */
+    /* The silence does not recur, so it is a holiday or an outage, and the rows inside it get no label. That costs
+     * nothing on a holiday, which has no rows either. After an outage, the warning about unlabelled rows tells the
+     * user of it. */
     if (length_of(x) < fmin(wait, most_factor * all->common_length)) return inner_part(all, x);
     return (struct time_span){x.first - wait, x.last + early};
 }
@@ -215,9 +216,9 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
     qsort(s.v, s.n, sizeof *s.v, compare_firsts);
     const struct silences all = find_silences(s, arena);
     const double edge = EVENTS_AT_EDGE * mean_distance(s);
-    /* Before the event log's start and after its end, a row loses its label only if its whole time window lies
-     * outside the log. A partial overlap is normal: even with a sound log, the windows of the first and last rows
-     * reach beyond its events. */
+    /* Before the event log's start and after its end, a row loses its label only if all the time in which its events
+     * may come lies outside the log. A partial overlap is normal: even with a complete log, that time reaches beyond
+     * the log for the first and last rows. */
     rows.v[0].last = all.log.first - edge - wait;
     for (size_t i = 0; i < all.spans.n; i++)
         if (length_of(all.spans.v[i]) > all.chance_length)

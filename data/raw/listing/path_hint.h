@@ -1,4 +1,4 @@
-/* The hint for a file that is not there. A command that has changed its directory replaces it. */
+/* The hint in the error for a missing file. A command that has changed its working directory replaces this text. */
 #ifndef MTPS_DATA_RAW_LISTING_PATH_HINT_H
 #define MTPS_DATA_RAW_LISTING_PATH_HINT_H
 

@@ -131,8 +131,9 @@ enum status table_log_apply_delta(struct table_log *log, char *commit, size_t n,
 
 /* ---- Spark's streaming file sink ---- */
 
-/* Returns the part of a path below the table's folder. Spark records absolute addresses, and the folder may have
- * been copied or mounted elsewhere since. Then that part is known by its form: folders NAME=VALUE, and the file. */
+/* Returns a file's path relative to the table's folder `root`. Spark records absolute paths, which lack `root` if
+ * the folder has been copied or mounted elsewhere. The result is then the file's name with the NAME=VALUE folders
+ * directly above it. */
 static struct text below_root(struct text path, const char *root)
 {
     const char *end = path.s + path.n, *slash = strrchr(root, '/');

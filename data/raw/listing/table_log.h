@@ -12,7 +12,7 @@
 /* The files that a table's log has added and removed so far. A zeroed struct is an empty log. */
 struct table_log {
     struct text_set paths; /* of all files that were ever added, relative to the table's folder */
-    bool *live;            /* [paths.n] */
+    bool *live;            /* [paths.n] the file is still part of the table */
     size_t capacity;
     /* Why the table's current files, read as they are, do not give its rows; else NULL. */
     const char *unusable;

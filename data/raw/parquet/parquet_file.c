@@ -149,7 +149,7 @@ static enum status receive_groups(struct parquet_file *f, struct error *err)
     memcpy(&f->rows_before, f->message, sizeof f->rows_before);
     memcpy(f->groups, f->message + sizeof f->rows_before, n * sizeof *f->groups);
     f->n_groups = n;
-    /* Some old writers misstate the sizes of column chunks. */
+    /* Clamps the row groups' byte ranges to the file, since some old writers misstate the sizes of column chunks. */
     for (struct parquet_group *g = f->groups; g < f->groups + n; g++) {
         if (g->end > f->guard.bytes) g->end = f->guard.bytes;
         if (g->begin > g->end) g->begin = g->end;

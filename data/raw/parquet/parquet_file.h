@@ -22,7 +22,7 @@ struct parquet_selection {
     const char *const *columns; /* [n_columns] the batches have at least these columns */
     size_t n_columns;
     bool marks_empty; /* a row that is null in all columns of the file is null in its batch */
-    bool only_groups; /* no batches are wanted */
+    bool only_groups; /* only list the row groups, and read no rows */
     /* If not 0, only a sample is read: the names of all columns, and about so many rows of the map columns. */
     uint64_t sample;
 };
@@ -43,7 +43,7 @@ struct parquet_file {
     size_t next_group, groups_capacity;
     uint64_t rows_read, sample;
     const char *message; /* the bytes of the last message */
-    char *buffer;        /* for what is read from the file itself */
+    char *buffer;        /* holds bytes that are read directly, without the decoder */
     size_t buffer_capacity;
     struct arrow_batch batch;
 };

@@ -193,8 +193,9 @@ static enum status next_batch(struct parquet_rows *r, struct error *err)
     return ST_OK;
 }
 
-/* Whether a row is to be skipped for having no value. The decoder marks such rows, since its batches lack the unread
- * columns. A stored frame has all columns, and pandas marks a missing float as NaN. */
+/* Whether a row is skipped because all its columns are null. For Parquet the decoder marks such rows, since only it
+ * sees the columns that are not read. A stored data frame has all columns, so they are tested here, and NaN counts
+ * as null, as in pandas. */
 static bool is_skipped(const struct parquet_rows *r, size_t row)
 {
     if (!r->file.is_frame || !source_skips_null_rows(r->spec.want->source)) return !arrow_is_valid(r->root, row);

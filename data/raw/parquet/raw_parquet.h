@@ -17,7 +17,8 @@
 
 extern const struct raw_kind raw_parquet_kind;
 
-/* Whether a source with so many files has its column names read from all of them, and not from a sample. */
+/* Whether the column names of a source with n_files files are read from every file. With more files, only a sample
+ * of them is read. */
 bool raw_parquet_names_are_complete(size_t n_files);
 
 /* Appends about n_rows rows of the source's map columns as JSON Lines, so that `init` can

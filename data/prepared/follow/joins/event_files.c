@@ -22,8 +22,8 @@ enum status event_files_read(const struct event_log *l, struct events *table, st
     TRY(arena_status(&p->arena, "event log", err));
     TRY(events_add(table, &batch, bad, &read, err));
     p->batch.n = read.n;
-    /* Reading a copy does not set the file's times again. It keeps those found in the original, with any marks that
-     * they are wrong. */
+    /* A file with an id is read from the job's copy. It keeps the times that were found in the original, including
+     * any marks that they are wrong. */
     if (batch.id) return ST_OK;
     stretches_drop_strays(&read.stretches);
     p->batch.stretches = read.stretches;
@@ -69,8 +69,8 @@ enum status event_files_push(struct event_log *l, const struct event_batch *batc
     return ST_OK;
 }
 
-/* Marks the times of events in files that no rows have needed yet as wrong, if they are far ahead and the log has
- * gone on without them. The events stay, but no longer advance the watermark. */
+/* Marks events in the pending files, which no rows have needed yet, as wrongly timed if they lie far ahead of the
+ * rest of the event log. The events are kept, but no longer advance the watermark. */
 static void doubt_times_ahead(struct event_log *l)
 {
     double limit = l->clock.highest + log_clock_reach(&l->clock);
@@ -87,8 +87,8 @@ static void doubt_times_ahead(struct event_log *l)
     }
 }
 
-/* Moves the event log's clock to the stretch of time that has most of a file's events, and returns whether the clock
- * has changed. */
+/* Advances the event log's clock to the end of the period without long silences that has most of a file's events.
+ * Returns whether the clock has changed. */
 static bool note_times(struct event_log *l, struct time_stretches times)
 {
     double before = log_clock_now(&l->clock);
@@ -110,9 +110,9 @@ static void note_advance(struct event_log *l, const char *path)
     if (age >= 0) l->advanced_at = fmax(l->advanced_at, clock_seconds() - age);
 }
 
-/* The last entry of l->pending is a file that has just arrived. This removes the entries of its older versions. A
- * sound version is recognised by its id, even under another name. A broken one is recognised by its name, since its
- * repair has other contents. The file's events count as reported (`counted`) only if those of all its versions were. */
+/* Removes from l->pending the older versions of its last entry, a file that has just arrived. A readable version is
+ * recognised by its identity, even under another name. A broken one is recognised by its name, since its repair has
+ * other contents. The new entry stays `counted`, or included in the statistics, only if all its versions were. */
 static void drop_earlier_states(struct event_log *l)
 {
     assert(l->n_pending > 0);

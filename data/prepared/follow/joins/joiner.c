@@ -126,7 +126,8 @@ bool joiner_acquire(struct joiner *j)
 
 /* ---- changes ---- */
 
-/* Applies a change of joined files to the ledger (ledger.h), and marks the tables in memory that it outdates. */
+/* Records a change of a side table or event log in the ledger, the list of joined files in use (ledger.h). Tables in
+ * memory that the change makes stale are marked as such. */
 static enum status apply(struct joiner *j, const struct join_change *change, uint64_t *expired, struct error *err)
 {
     if (change->kind == JOIN_SIDE) joiner_outdate_sides(j, &change->side);
@@ -215,7 +216,8 @@ bool joiner_is_misconfigured(const struct joiner *j)
     return j && j->misconfigured;
 }
 
-/* A failure of the joins' expressions is the configuration's fault, and no other file would fare better. */
+/* An error in the joins' expressions sets j->misconfigured: it lies in the configuration, and would recur with any
+ * file. */
 enum status joiner_bind(struct joiner *j, const struct layout *layout, struct error *err)
 {
     assert(!j->schema);

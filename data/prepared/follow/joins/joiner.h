@@ -22,9 +22,10 @@ struct joiner_spec {
     struct join_state *state;
     const struct pass_record *records; /* the journal's passes that are not applied to `state` yet, in order */
     size_t n_records;
-    const struct journal_record *last_wait; /* the journal's newest wait for events, or NULL; read only on opening */
-    const char *replayed_run;               /* a run whose copies of joined files may be used, or NULL */
-    struct log_watch *watch; /* watches the log's folder; NULL if only the journal's passes are replayed */
+    const struct journal_record
+        *last_wait;           /* the journal's last record of waiting for events, or NULL; read only on opening */
+    const char *replayed_run; /* a run whose copies of joined files may be used, or NULL */
+    struct log_watch *watch;  /* watches the log's folder; NULL if only the journal's passes are replayed */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     /* Is called when the joiner can only wait, for new files of a side table or event log, or for a timeout.
@@ -57,7 +58,7 @@ bool joiner_shorten(const struct joiner *j, struct log_file *f);
 /* Whether an earlier process began to wait for the events of this file, with the contents that `f` describes. */
 bool joiner_has_waited_for(const struct joiner *j, const struct log_file *f);
 
-/* Whether the first rows of a file are hours older than the clock of the log. */
+/* Whether the first rows of a file are hours older than the time that the followed log has reached. */
 bool joiner_is_old(struct joiner *j, const char *path);
 
 /* Gets side tables, events and counters ready for a file. Call it before rows of the file are added to the pass
@@ -72,9 +73,9 @@ void joiner_added(struct joiner *j);
 /* Tells the joiner that the current delivery has no more rows. `entries` is the number of files in the pass being
  * made so far. */
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err) MUST_USE;
-/* Ends the pass being made: writes the note file with its time and its changes to the counters (join_state.h), and
- * completes its journal record with members that are valid until the next call. It may be called again after a
- * failure to write. With `record` NULL the pass is the one of joiner_replay(). */
+/* Ends the pass being made. Writes its time and its changes to the counters into a file (join_state.h), and fills in
+ * the joins' members of its journal record, which are valid until the next call. It may be called again after a
+ * failure to write. `record` is NULL for a pass begun by joiner_replay(). */
 enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *record, struct error *err) MUST_USE;
 
 /* Begins to replay a pass from its journal record. The caller ends it with joiner_finish() if it parses the rows
