@@ -5,8 +5,8 @@
 
 #include "common/math/bf16/bf16.h"
 
-/* Tells whether the products of so many items with a matrix [in, out] follow train.precision. The
- * bits of training depend on this rule. */
+/* Whether multiplying so many items by a matrix [in, out] is large enough for bf16, if train.precision asks for
+ * that. Smaller products stay in f32, so changing this rule changes the results of training. */
 static inline bool list_product_is_large(size_t items, size_t in, size_t out)
 {
     enum { LEAST_SIZE = 16, LEAST_WEIGHTS = 2048 };

@@ -279,7 +279,7 @@ static void begin_message(const struct reduction *r, size_t first, struct buffer
     buffer_extend(out, n * sizeof(struct metric_row));
 }
 
-/* Returns the first part of the examples that worker `member` receives in this round of messages. */
+/* Returns the index of the first bucket of the sort that worker `member` receives in this round of messages. */
 static size_t first_of(const struct reduction *r, size_t member)
 {
     return r->first + member * r->at_once;

@@ -22,7 +22,7 @@ enum {
 /* The 32-bit words by which examples are sorted. */
 enum metric_word {
     WORD_SCORE, /* the example's score, as metric_word_of() encodes it */
-    WORD_LABEL, /* from metric_word_of() too */
+    WORD_LABEL, /* the example's label, as metric_word_of() encodes it */
     WORD_GROUP,
     WORD_GROUP_HIGH,
     WORD_RANK, /* the example's rank by score, for counting wrongly ordered pairs */
@@ -105,7 +105,7 @@ struct metric_part {
 void metric_sort(struct metric_part *p, enum metric_word by);
 
 struct metric_reducer {
-    size_t summary_bytes; /* the size of a part's summary; a multiple of 8 */
+    size_t summary_bytes; /* the size of what `summarize` writes; a multiple of 8 */
     /* Summarises one part of the examples, at the worker that received it, on any of its threads. The summary is
      * zeroed beforehand. */
     void (*summarize)(const void *arg, struct metric_part *p, void *summary);

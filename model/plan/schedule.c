@@ -53,9 +53,9 @@ void schedule_levels(struct plan *p)
 
 /* ---- layer 1 ---- */
 
-/* Whether a node's first dense layer can be fused into the model's first layer (layer1.h). The node must read whole
- * features, none behind a stop_gradient, since that layer trains all of them. Its input fields must be exactly those
- * features, too. Each feature then finds its weights by name, so that layer may reorder them. */
+/* Whether a node's first dense layer can be fused into the model's first layer (layer1.h). The node's input must
+ * consist of whole features and nothing else. None may be behind a stop_gradient, since the fused layer trains all
+ * of them. The weights of each feature are then found by its name, so the fused layer may reorder the features. */
 static bool can_read_x(const struct plan *p, const struct plan_node *node)
 {
     if (node->sort != NODE_STACK || node->is_bias) return false;

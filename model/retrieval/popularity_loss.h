@@ -12,8 +12,8 @@
 struct popularity_loss {
     const struct side *side;
     const struct batch_pool *pool;
-    double n_items; /* the number of items that the pool of negatives stands for */
-    double factor;  /* multiplies all gradients */
+    double n_items; /* the number of items that the sampled negatives represent */
+    double factor;  /* scales this loss's gradients */
 };
 
 /* Sets up a lane's popularity loss on a pool of negatives that is not empty. All lanes have the same pool, so each

@@ -42,7 +42,7 @@ struct group {
     size_t first_key, n_keys; /* the range of keys that these queries attend to; not all keys if causal */
     size_t dim;               /* the columns of a head */
     float scale;
-    float *q, *dq, *result; /* [width, ld]; q is scaled, and result may hold its gradient */
+    float *q, *dq, *result; /* [width, ld] scaled queries, their gradient, and the output or its gradient */
     float *p, *dp;          /* [n_keys, ld] the weights of one head */
     float *dk, *dv;         /* [width, ld_keys] the gradients of keys and values, summed over all queries */
     size_t ld_keys;
@@ -116,7 +116,8 @@ static void sum_over_keys(const struct heads *h, const struct group *g, size_t c
                               .ldc = g->ld});
 }
 
-/* out[:, key] = the sum of weights[key, query] columns[:, query], over these and all earlier queries */
+/* out[:, key] = the sum of weights[key, query] columns[:, query] over this group's queries, added to the sum of the
+ * earlier groups */
 static void sum_over_queries(const struct group *g, size_t col, const float *weights, const float *columns, float *out)
 {
     float *sums = out + col * g->ld_keys + g->first_key;

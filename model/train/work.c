@@ -73,8 +73,8 @@ static bool y_has_norm(const struct net *net)
     return false;
 }
 
-/* Allocates layer 1's output and its gradient, as bf16 where its products are. A norm reads floats: it subtracts the
- * mean, which would magnify the rounding. */
+/* Allocates the first layer's output and its gradient. They are bf16 if that layer's products are, unless a
+ * normalization reads the output: subtracting the mean would magnify the rounding errors. */
 static void make_y(struct lane_work *w)
 {
     const struct model *m = w->m;
@@ -124,8 +124,7 @@ static enum status make_threads(struct lane_work *w, struct error *err)
         TRY(surgery_create(&m->net, &spec, &w->surgery, err));
     }
     /* Turn work stealing off if there are more threads than cores. A running thread would steal all the work of
-     * those that wait for its core. The measured times of the phases would then not show what each thread would do
-     * on a core of its own. */
+     * those that wait for its core, and timings would no longer predict a machine with enough cores. */
     bool steals = w->group.n > 1 && threads_size(w->group.pool) <= allowed_cores();
     steal_init(&w->tiles, w->group.n, steals, &w->arena);
     steal_init(&w->examples, w->group.n, steals, &w->arena);
@@ -202,7 +201,8 @@ static void lane_work_close(struct lane_work *w)
     arena_close(&w->arena);
 }
 
-/* Returns the most groups into which the threads can be divided so that each group computes equally many lanes. */
+/* Returns how many lanes are computed at the same time, each by one group of threads: the largest divisor of `lanes`
+ * that is at most `threads`. */
 static size_t count_groups(size_t threads, size_t lanes)
 {
     assert(threads > 0 && lanes > 0);
@@ -304,7 +304,7 @@ uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t
     const struct net *net = &m->net;
     size_t groups = count_groups(n_threads, n_lanes);
     uint64_t round = round_rows(m, caps->max_rows, n_threads / groups);
-    uint64_t floats = m->bf16 != NULL ? net->n_params : 2 * net->n_params; /* packed for both directions */
+    uint64_t floats = m->bf16 != NULL ? net->n_params : 2 * net->n_params; /* packed for forward and backward */
     if (m->bf16 != NULL) floats += round * narrow_floats(net);
     for (size_t i = 0; i < net->n_buffers; i++) {
         uint64_t grads = i == NET_Y ? caps->max_rows : round;

@@ -58,9 +58,9 @@ struct member_step {
     const double *scale, *weight;
     float *grad;
     const struct batch *b;
-    struct model_rows rows; /* the member's columns of the lane's embedding rows */
+    struct model_rows rows; /* the lane's embedding rows; in an ensemble, this member's columns */
     size_t rounds;
-    bool packs; /* the packed copies of the weights are out of date, and this step renews them */
+    bool packs; /* this step must repack the weights for the matrix products */
 };
 
 struct model_work {
@@ -68,12 +68,13 @@ struct model_work {
     struct threads *threads, *own_threads;
     size_t n_lanes;
     size_t n_groups;                    /* lanes that are computed at the same time */
-    struct lane_work *groups;           /* [n_groups] */
+    struct lane_work *groups;           /* [n_groups] the memory of each group of threads */
     struct member_step *steps;          /* [n_groups] what each group of threads is working on */
     const struct member_step **step_of; /* [threads] the step of each thread's group; NULL if it is in none */
 };
 
-/* model_step() for further lanes, with the parameters of the previous call, which are still packed. */
+/* Like model_step(), for further lanes with the same parameters. It reuses the weights that the previous call has
+ * packed for the matrix products. */
 bool model_step_more(const struct model *m, const struct model_step *step, struct model_work *w);
 
 /* Roughly the bytes that model_work_create() and model_work_reserve() take: their large arrays, in f32. */
