@@ -16,7 +16,7 @@ struct putting {
     struct server *server;
     size_t table;
     struct wire_keys keys;
-    const float *weights; /* [keys.n, dim], or NULL */
+    const float *weights; /* [keys.n, dim] the vectors to set; NULL: all other keys are removed */
 };
 
 static enum status put_row(const struct putting *p, struct shard *h, size_t i, uint64_t *removed, struct error *err)

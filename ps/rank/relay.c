@@ -14,8 +14,8 @@
 /* A step that has been forwarded and awaits the servers' replies. */
 struct pending_step {
     uint64_t step;
-    uint32_t half; /* the dense or the rows half of a step (step_halves.h); each is forwarded like a whole step */
-    struct combine_pull *pulls; /* [n_tables] */
+    uint32_t half;              /* a step's dense or embedding half (step_halves.h), forwarded like a whole step */
+    struct combine_pull *pulls; /* [n_tables] each worker's positions among the merged keys */
 };
 
 struct relay {
@@ -33,9 +33,9 @@ struct relay {
     uint64_t n_sent, n_answered;
 
     /* The dense parameters of the answer to a worker. */
-    float *dense;       /* [n_dense] */
-    const float **rows; /* [n_tables] into memory */
-    size_t *n_rows;     /* [n_tables] */
+    float *dense;       /* [n_dense] the dense parameters */
+    const float **rows; /* [n_tables] the embedding rows, which lie in `memory` */
+    size_t *n_rows;     /* [n_tables] the number of embedding rows in the answer */
     struct buffer memory;
 };
 

@@ -27,7 +27,8 @@ struct relay;
 enum status relay_create(const struct relay_spec *spec, struct relay **out, struct error *err) MUST_USE;
 void relay_destroy(struct relay *r);
 
-/* Lists the inboxes from which the relay can take a message, and gives their number. */
+/* relay_inboxes() lists the inboxes (message queues) from which the relay awaits a message, and returns their
+ * number. */
 enum { RELAY_INBOXES = 2 };
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES]);
 /* Receives the message that has arrived in one of the relay's inboxes. Once all workers' messages or all servers'

@@ -25,7 +25,7 @@ void changes_stop(struct table *t);
  * become too old since the last call count as changed; finding them takes a pass over the table. Apart from its age
  * limit moving on, the filter may change only if the next changes_take() asks for all keys. */
 void changes_set_filter(struct table *t, struct row_filter filter);
-/* Sets those of rows[n] to NULL that the filter leaves out. */
+/* Replaces by NULL each of rows[n] that the filter of changes_set_filter() leaves out. */
 void changes_filter_rows(const struct table *t, size_t n, struct row **rows);
 
 /* Whether the table has tracked all changed keys since the last changes_take(). It has not after it was loaded, for
@@ -33,8 +33,8 @@ void changes_filter_rows(const struct table *t, size_t n, struct row **rows);
 bool changes_are_known(const struct table *t);
 /* The most keys that changes_take() gives. */
 size_t changes_count(const struct table *t, bool all);
-/* Copies the keys changed since the last call, or with `all` those of every row that the
- * filter keeps, and starts a new list. `step` is that of the next push. Gives their number. */
+/* Copies to `out` the keys changed since the last call, and returns their number. With `all`, it copies every key
+ * that passes changes_set_filter(). Tracking then starts anew; `step` is the step of the next update. */
 size_t changes_take(struct table *t, bool all, uint64_t step, uint64_t *out);
 
 #endif
