@@ -1,6 +1,6 @@
-/* The rows of side tables that a bundle leaves out, because their key has an erased id. An undated row cannot be told
- * from the one that the id had before, so it stays out for good. A dated row counts again if it is later than the id's
- * old rows. */
+/* Leaves the rows of erased ids out of a bundle's side tables. In a table without times, a new row of the id cannot
+ * be told from its old one, so the id stays out for good. In a table with times, rows that are later than the erased
+ * ones are included. */
 #ifndef MTPS_SERVE_EXPORT_ERASED_SIDES_H
 #define MTPS_SERVE_EXPORT_ERASED_SIDES_H
 

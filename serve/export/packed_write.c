@@ -23,7 +23,7 @@ enum { LARGE_BYTES = 1 << 20 }; /* counter states of this size are verified as t
 struct packed_source {
     struct arena arena;
     const struct counter_cfg **counters; /* [n] */
-    uint64_t *definitions;               /* [n] */
+    uint64_t *definitions;               /* [n] a hash of each counter's settings */
     size_t n;
     struct snapshot_block *blocks;
     size_t n_blocks;
@@ -142,8 +142,9 @@ struct visit {
     struct buffer block, removal;
 };
 
-/* Emits an empty group, which marks a removal, for each counter group of the delta's base whose hash comes before
- * `next`. `next` is NULL at the end. */
+/* Emits removals for a delta. Groups are walked in the order of their hashes, so each counter group of the base
+ * version that comes before `next`, the next present group, no longer exists. A removal is written as an empty
+ * group. `next` is NULL at the end. */
 static enum status visit_removed(struct visit *v, const struct coded_group *next, struct error *err)
 {
     const struct coded_group *old = &v->base.group;
@@ -344,7 +345,7 @@ static enum status write_group(void *output, const struct coded_group *g, struct
 struct read_block {
     struct buffer groups;
     uint64_t first_entry;
-    struct buffer starts; /* where each further entry of the hash directory, after first_entry, begins in the block */
+    struct buffer starts; /* offsets in `groups` for the hash directory's entries after first_entry */
 };
 
 struct wave {

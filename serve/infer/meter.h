@@ -34,7 +34,7 @@ struct meter {
     /* The following members are the model's costs, in steps of about a nanosecond. */
     uint64_t per_row;             /* the work of the forward pass for one row */
     struct column_steps *columns; /* [columns of the schema] */
-    struct key_steps *keys;       /* [n_ids] */
+    struct key_steps *keys;       /* [n_ids] the work for one key of each id feature */
 };
 
 /* Computes the model's costs. The arrays are taken from the arena. */
@@ -80,7 +80,8 @@ enum status meter_add_fields(struct meter *m, const struct raw_field *fields, co
 enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error *err) MUST_USE;
 /* Counts the work of looking up the keys of the chunk's last row, as if the bundle had none of them. */
 enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c, struct error *err) MUST_USE;
-/* Counts the work of ranking n candidates that no cache has, for the user who is the chunk's only row. */
+/* Counts the work of ranking n candidates, assuming that nothing of them is cached. The chunk `user` has one row,
+ * the user's. */
 enum status meter_add_candidates(struct meter *m, const struct chunk *user, size_t n, struct error *err) MUST_USE;
 
 #endif

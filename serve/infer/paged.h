@@ -14,7 +14,7 @@
 /* Embedding rows of a mapped file, in the order of hash_mix(key). */
 struct paged_rows {
     size_t n;
-    unsigned bits; /* the index has 2^bits + 1 entries */
+    unsigned bits; /* how many top bits of a key's hash select one of the index's 2^bits + 1 entries */
     const uint32_t *index;
     const struct bundle_pieces *keys, *rows;
     const struct bundle_pieces *scales, *removed; /* each is NULL if the table lacks that section */

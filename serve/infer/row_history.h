@@ -46,8 +46,8 @@ struct row_history {
     struct state_finder finder;
     struct counter_reading *reading;
     struct raw_field *reader_fields;
-    struct remembered_value *remembered; /* [n_counters] */
-    double *happened;                    /* [data.n_joins] */
+    struct remembered_value *remembered; /* [n_counters] each counter's last computed value, as a cache */
+    double *happened;                    /* [data.n_joins] the time of the row's late label in each event log */
     struct expr_scratch *scratch;
     struct text *texts; /* the inputs of a time expression */
     struct arena arena;
@@ -67,7 +67,7 @@ enum status row_history_read_clock(struct row_history *h, size_t clock, const st
                                    struct error *err) MUST_USE;
 /* Narrows h->span, the range of times for which the current row's values hold, to its overlap with `span`. */
 void row_history_narrow(struct row_history *h, struct valid_times span);
-/* Prepares for the counters of a row, once its other fields and its times are there. */
+/* Prepares to compute a row's counters. Call it once the row's other fields and its times have been read. */
 void row_history_begin_counters(struct row_history *h, const struct raw_field *fields);
 /* Computes a counter for the current row. The field is valid until the counter is asked for another row. */
 enum status row_history_count(struct row_history *h, const struct loaded_counter *counter, struct raw_field *out,
@@ -89,7 +89,8 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
                                   size_t row, struct error *err) MUST_USE;
 void row_history_find_states(struct row_history *h, struct counter_choice counters, size_t n_rows);
 
-/* The keys[HISTORY_BATCH] that were noted for a counter. */
+/* Returns a counter's group key for each row of the batch, [HISTORY_BATCH], as row_history_note_keys() has stored
+ * them. */
 const uint64_t *row_history_noted_keys(const struct row_history *h, const struct loaded_counter *c);
 
 /* ---- for those who note rows, and compute their counters later (deferred_counters.h) ---- */
@@ -102,7 +103,7 @@ struct counter_reading *row_history_begin_reading(struct row_history *h, const s
 double row_history_time(const struct row_history *h, double asked);
 double row_history_prior(const struct row_history *h, const struct loaded_counter *c, double time);
 bool row_history_has_events(const struct row_history *h, const struct loaded_counter *c, uint64_t key);
-/* Gives the value of a counter of numbers for one group at a time from row_history_time(), or NaN. */
+/* Computes a numeric counter's value, or NaN, for the group `key`. `time` is a result of row_history_time(). */
 enum status row_history_count_group(struct row_history *h, const struct loaded_counter *c, uint64_t key, double time,
                                     double *out, struct error *err) MUST_USE;
 

@@ -224,8 +224,8 @@ static enum status write_table(struct side_job *job, bool has_grown, struct erro
     return put_part(job, 0, whole, err);
 }
 
-/* Publishes a side table again if its files have changed. Even for a table that needs no published file, the files
- * are compared to keep p->has_only_grown right, because it may fill a table of vectors. */
+/* Publishes a side table again if its files have changed. A table that versions do not contain may still fill a
+ * table of vectors, so its files are compared too, to update p->has_only_grown. */
 static enum status update(struct side_parts *p, struct side_job *job, struct error *err)
 {
     const struct key_set *before = &p->files[job->join];

@@ -21,7 +21,7 @@ enum { STACK_OF_DENSE, STACK_OF_CATALOGUE, STACK_OF_JOINS };
 struct side_parts {
     struct export *model;
     const struct version_folder *folder;
-    struct part_stack *stacks; /* [n_stacks] lists of parts; the next version rewrites an emptied one */
+    struct part_stack *stacks; /* [n_stacks] each table's list of parts; if empty, the table is written whole */
     size_t n_stacks;
     struct key_set *files; /* [n_joins] for each side table, hashes of the files that were read last */
     /* Whether some side table can gain files while the job runs. side_parts_update() sets this and the next member. */
@@ -33,10 +33,10 @@ struct side_parts {
 enum status side_parts_open(struct side_parts *p, struct export *model, const struct version_folder *folder,
                             struct error *err) MUST_USE;
 void side_parts_close(struct side_parts *p);
-/* Lets the next version build on the parts of the served one, after it has compared their contents. */
+/* Lets the next version reuse the parts (shared files) of the served version. It compares their contents first. */
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
-/* Forgets the parts that may have rows which newer parts hide: those of the dense parameters, of the catalogue, and
- * of each side table that has several. The next version writes these whole. */
+/* Makes the next version write in full whatever may be spread over several parts, where a newer part hides outdated
+ * rows of an older one. That is the dense parameters, the catalogue, and each side table that has several parts. */
 void side_parts_drop_layers(struct side_parts *p);
 /* Forgets the parts of all side tables, so that the next version writes them whole. */
 void side_parts_drop_tables(struct side_parts *p);

@@ -22,7 +22,7 @@ struct measuring {
     size_t n_tasks, n_slots;
     struct user_pasts *pasts; /* the users' earlier items; NULL: repeats are not measured */
     bool knows_all_seen;      /* the bundle stores every item that a user has had */
-    enum slot served_as;      /* BUY_AGAIN or DISCOVER if that list equals the served one, and is reused */
+    enum slot served_as;      /* BUY_AGAIN or DISCOVER if the served list equals that one, saving a request */
     struct list_hits *hits;   /* [queries.n, n_slots] */
     bool *is_target;          /* [n_threads, items] whether each item of a list is one that the user went on to have */
     struct arena arena;
@@ -79,8 +79,8 @@ static enum status ask_feed(const struct measuring *m, const struct list_turn *t
     return ST_OK;
 }
 
-/* Makes the query for a list without the items that the user has had. If the bundle does not know all of those, an
- * application has to send them. */
+/* Makes the query for a list without the items that the user has had. If the bundle does not store all of those, the
+ * query lists them as excluded, as an application would have to. */
 static struct mtps_query query_for_new(const struct measuring *m, struct own_items *own)
 {
     if (m->knows_all_seen) return (struct mtps_query){.top_k = m->top_k.v[0], .keeps_seen = MTPS_DROP_SEEN};

@@ -107,8 +107,9 @@ static bool has_generation(const struct bucket_index *index, uint64_t generation
     return false;
 }
 
-/* Removes a version from the store. The parts from an earlier start of a job go with that start's last version.
- * Those of the latest start stay, since that job may be about to use them. */
+/* Removes a version from the object store. Shared files (parts) belong to the start of the job that wrote them, and
+ * are removed with the last version of that start. Those of the latest start stay, since the running job may be
+ * about to use them. */
 static enum status remove_at_address(struct destination *d, uint64_t number, struct error *err)
 {
     struct bucket_index *x = &d->index;

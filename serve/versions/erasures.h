@@ -25,7 +25,7 @@ enum status erasures_write(const char *folder, const struct erasures *e, struct 
 
 struct added_erasures {
     struct erased_ids ids;
-    double learnt_until; /* the end of the model's data, used for infinite times in ids.until; or NaN */
+    double learnt_until; /* the last time in the model's data, or NaN; replaces infinite times in ids.until */
     bool are_fresh;      /* the ids have just been erased, perhaps for a second time */
 };
 /* Adds erased ids. An id that is there already keeps the later of its finite times in `until`. For a log without

@@ -11,7 +11,7 @@
 #include "serve/infer/loaded.h"
 
 enum { THOUSAND = 1000, BILLION = 1000000000, DAY_SECONDS = 86400 };
-enum { SOME_TIME = 1800000000 }; /* Unix seconds on which expressions are tried */
+enum { SOME_TIME = 1800000000 }; /* a sample Unix time, for finding the unit that a time expression expects */
 
 static enum status no_memory(struct error *err)
 {
@@ -145,11 +145,11 @@ static enum status add_time(struct list_columns *c, const struct text_cfg *time,
     int64_t ticks = 0;
     if (!time->text) return ST_OK;
     /* A text such as `event-time` could be a column's name or a subtraction, and a bundle does not say which. It is
-     * taken as a name, since no time is a difference. */
+     * taken as a name, since the difference of two columns would hardly be a point in time. */
     if (!strpbrk(time->text, "(*/+`")) return add_time_column(c, time->text, ticks_by_name(time->text), err);
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st == ST_NOMEM) return st;
-    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* a name, such as "time (UTC)" */
+    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* a column name, like "time (UTC)" */
     if (expr_n_columns(e) == 1) st = find_ticks(e, &ticks, err);
     if (ticks)
         st = add_time_column(c, expr_column(e, 0), ticks, err);

@@ -19,7 +19,7 @@ struct list_column {
     struct text key;
     struct logged_form form;
     bool is_derived; /* a side table or a counter fills it; it is logged only if it is sent */
-    bool is_cell;    /* it is a catalogue column, with the value of a recommended item */
+    bool is_cell;    /* its value comes from the recommended item's row in the catalogue */
     int64_t ticks;   /* units per second, if it holds the row's time; otherwise 0 */
 };
 
@@ -30,11 +30,11 @@ struct list_columns {
     struct text_set names;          /* the columns' names, numbered like v */
     struct text own[N_OWN_COLUMNS]; /* JSON keys of the columns that the server adds; empty for a served_at in v */
     size_t *cells;                  /* [catalogue.cells.n_cells] the index in v of each catalogue column */
-    struct logged_form text;        /* the form for logging a value as a string, if it has no column in v */
+    struct logged_form text;        /* how to log a value that belongs to no column of v: as a string */
     struct text *scores;            /* [names_n_outputs()] the JSON key of each score */
     /* The next two members name problems to warn of. Each is NULL if there is none. */
-    const char *clash;         /* a column of the server that was renamed, since the model uses its name */
-    const char *unfilled_time; /* a time expression that the server cannot make yield the time of serving */
+    const char *clash;         /* a column that the server adds, renamed because the model uses its name */
+    const char *unfilled_time; /* a time expression whose columns the server cannot fill in by itself */
     struct arena arena;
 };
 

@@ -55,8 +55,8 @@ static enum status make_folder(const struct list_files *f, struct error *err)
     return file_mkdirs(folder, err);
 }
 
-/* Opens a temporary file in the hidden folder MODEL/.writing. It has no name while it is written, if the file system
- * allows that. Otherwise a killed server leaves it behind, and any other server removes it later. */
+/* Opens a temporary file in the hidden folder MODEL/.writing. If the file system allows, the file has no name, and
+ * so vanishes if the server is killed. Otherwise it is left behind, until a later call in any server removes it. */
 static enum status open_hidden(struct list_files *f, struct atomic_file *file, struct error *err)
 {
     char folder[PATH_MAX], path[PATH_MAX + sizeof "/lists"];

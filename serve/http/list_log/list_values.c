@@ -174,8 +174,8 @@ void list_values_put_whole(struct buffer *out, uint64_t v)
     buffer_add(out, at, (size_t)(end - at));
 }
 
-/* Appends a number, with .0 if it is whole. Otherwise a file in which all values are whole would get a column of
- * integers. */
+/* Appends a number, with .0 if it is whole. Otherwise readers would infer an integer column for a file in which all
+ * values happen to be whole. */
 static void put_with_point(struct buffer *out, struct text digits)
 {
     buffer_add(out, digits.s, digits.n);

@@ -1,5 +1,5 @@
-/* Detects models that run a transformer over a user's list again for each candidate. That work counts against a
- * request's limit, but the meter (serve/infer/meter.h) only charges each candidate for attention. */
+/* Detects models that run a transformer over a user's list again for each candidate. That work must count against a
+ * request's limit, but the usual cost of a candidate (serve/infer/meter.h) covers only attention. */
 #ifndef MTPS_SERVE_INFER_RANK_ENCODED_LISTS_H
 #define MTPS_SERVE_INFER_RANK_ENCODED_LISTS_H
 

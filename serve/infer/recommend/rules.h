@@ -33,7 +33,7 @@ struct item_rules {
     bool has_new_if;            /* the current request has set `new_if` */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
-    struct pages pages;    /* the earlier pages; the caller begins them after rules_begin() */
+    struct pages pages;    /* the items shown on earlier pages; set up by the caller after rules_begin() */
     uint32_t last_scanned; /* the item that a scan has asked about last */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;

@@ -8,7 +8,7 @@
 
 /* ---- what a side reads ---- */
 
-/* A choice among the model's features and columns. */
+/* A subset of the model's features and columns, as a flag for each. */
 struct side_choice {
     bool *features, *columns;
 };
