@@ -32,7 +32,7 @@ struct lane_moves {
     double busy_before_s, train_before_s; /* the totals at the start of the current sample */
     /* Only the leader uses the members below. */
     const char *script;         /* fixed shares of lanes (deal/script.h), or NULL */
-    struct deal_choice *choice; /* chooses the workers' lanes; NULL if speeds decide nothing */
+    struct deal_choice *choice; /* assigns lanes by the workers' measured speeds, or NULL */
     double *all_busy_s;         /* [DEAL_MOST_SAMPLES, n_workers] */
     struct arena arena;
 };
@@ -172,8 +172,8 @@ static enum status move(struct train_run *r, struct error *err)
     memcpy(m->before, m->order->before, m->table_bytes);
     if (session_follows(r->spec->session)) return ST_OK;
     TRY(trainer_move(r->trainer, m->crew, err));
-    /* Waiting for the servers makes the measured time that of the whole move, because they answer only once the
-     * slowest worker has its rows. */
+    /* Wait for the servers, so that the measured time covers the whole move. They answer only once the slowest
+     * worker has its rows. */
     TRY(trainer_settle(r->trainer, err));
     double seconds = clock_seconds() - start;
     r->train_s += seconds;
@@ -201,9 +201,9 @@ enum status lane_moves_after_step(struct train_run *r, struct error *err)
     if (!m || r->state.stopped_early) return ST_OK;
     count_step(r);
     bool is_over = r->state.step == trainer_end_step(r->trainer);
-    /* The lanes of a followed log move between its passes, where that costs nothing. */
+    /* In a followed job, lanes move only between passes, where that costs nothing. */
     bool can_move = session_follows(r->spec->session) ? is_over : trainer_can_move(r->trainer);
     if (can_move && r->state.step >= m->order->next_check) TRY(check(r, err));
-    if (is_over) m->busy_before_s -= total_busy_s(r); /* the next trainer counts from 0 */
+    if (is_over) m->busy_before_s -= total_busy_s(r); /* the next pass's busy time restarts at 0 */
     return ST_OK;
 }

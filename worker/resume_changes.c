@@ -36,9 +36,7 @@ uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt)
     uint64_t n = has_rows ? *(const uint64_t *)rows->data : 0;
     double epochs = auto_epochs_for(s, n);
     if (new_rows_continue(ckpt)) epochs = auto_epochs_continued(s, epochs);
-    if (s->data.one_pass)
-        n = (uint64_t)((double)n /
-                       meta->epoch); /* estimates all rows, since the checkpoint has only those read so far */
+    if (s->data.one_pass) n = (uint64_t)((double)n / meta->epoch); /* extrapolates from the rows read so far */
     uint64_t steps = meta->shapes && n ? shape_history_end(*meta->shapes, n, epochs)
                                        : epochs_steps(epochs, (uint64_t)round((double)meta->step / meta->epoch));
     return steps < limit ? steps : limit;

@@ -4,8 +4,9 @@
 
 #include "worker/train_run.h"
 
-/* The step at which these settings end a training on the data of the checkpoint, whose state has been
- * read. It is UINT64_MAX if only the data's end does, or if the checkpoint has no step to tell from. */
+/* Returns the step at which a resume from this checkpoint would end with the settings `s`. The checkpoint's state
+ * must have been read. It is UINT64_MAX if only the end of the data stops the run, or if the checkpoint is from
+ * before the first step. */
 uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt);
 
 /* Collective, before the first step of a resumed run whose data has an end. Logs the consequences of the changed

@@ -17,12 +17,13 @@ struct train_run {
     struct lane_table lane_table;
     struct lane_moves *moves; /* changes lane_table; NULL with one worker */
     struct train_state state;
-    /* The steps of the run and of an epoch. Both are TRAINER_NO_END for a followed log. With data.one_pass, the
-     * first is a limit until the end of the data is known, and the second is an estimate. */
+    /* The number of steps in the run and in an epoch. Both are TRAINER_NO_END for a followed log. With
+     * data.one_pass, total_steps is only an upper limit until the end of the data is known, and steps_per_epoch is
+     * an estimate. */
     uint64_t total_steps, steps_per_epoch;
-    int64_t step_shift;       /* added to a step, counts it as if the batch settings had always been the present ones */
-    uint64_t expected_end;    /* the step that reports name as the last; 0 = none */
-    uint64_t start_rows;      /* rows that had been trained on at spec->start */
+    int64_t step_shift;       /* step + step_shift is the step that the present batch size would have reached */
+    uint64_t expected_end;    /* the last step, as progress reports show it; 0 = none */
+    uint64_t start_rows;      /* rows that had been trained on at the start or resume (spec->start) */
     bool pass_is_over;        /* data.one_pass has come to the end of the data */
     uint64_t until;           /* step of the next pause; 0 = none */
     uint64_t last_commit;     /* step of the newest checkpoint; UINT64_MAX = none */
@@ -31,7 +32,7 @@ struct train_run {
     struct train_state saved; /* the progress that is stored in the checkpoint being written */
     bool must_save;           /* the run ends if the checkpoint being written fails */
     struct saver_base base;   /* what the next checkpoint may build on */
-    struct spares *spares;    /* copies of counter files for the next checkpoint (worker/ckpt/spares.h), or NULL */
+    struct spares *spares;    /* background copies of counter files for the next checkpoint, or NULL */
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
@@ -40,12 +41,12 @@ struct train_run {
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
     uint64_t factor_step; /* the step at which the leader last measured the regressions' correction factors */
-    json_t *calibrated;   /* the result before and after calibration, or NULL */
+    json_t *calibrated;   /* the metrics before and after calibration, or NULL */
     bool *undefined;      /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
-    bool looked;    /* validation on data.valid is due at this step */
-    bool hurries;   /* a stop was asked for, which no calibration delays */
-    uint32_t asked; /* requests that this worker's timers have raised, and no step has handed back yet */
+    bool looked;                     /* validation on data.valid is due at this step */
+    bool hurries;                    /* a stop was requested, so no time is spent on calibration */
+    uint32_t asked;                  /* flags raised by this worker's timers that have not yet come back with a step */
     struct worker_progress *earlier; /* the counts of rows, losses and times from earlier passes' trainers, or NULL */
     uint64_t skipped_earlier, reported_step;
     struct run_parts parts;   /* what checkpoints store beside the weights; a followed job adds to it */
@@ -77,7 +78,7 @@ enum status run_measure_factors(struct train_run *r, struct error *err) MUST_USE
 /* At the leader of a run whose data has an end: measures r->skew, the statistics by which serving detects skew. It
  * uses the current model, with this calibration or NULL. */
 enum status run_measure_skew(struct train_run *r, struct calibration *maps, struct error *err) MUST_USE;
-/* Waits for the checkpoint that is being written; not collective. */
+/* Waits until the checkpoint that is being written is finished. Not collective. */
 enum status run_settle(struct train_run *r, struct error *err) MUST_USE;
 
 #endif

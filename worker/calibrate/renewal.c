@@ -26,7 +26,7 @@ struct renewal {
     struct histograms histograms;
     struct progressive *before, *after;
     struct metric_result *results; /* [2, n_tasks] before and after calibration */
-    float *calibrated;             /* [SCORE_BLOCK, n_tasks] */
+    float *calibrated;             /* [SCORE_BLOCK, n_tasks] a block's logits after calibration */
     /* Only the leader uses the members below. */
     struct evidence evidence;
     json_t *comparison;

@@ -13,7 +13,7 @@ enum { PULL_PIECE_BYTES = 8 << 20 };
 
 /* The embedding rows of one table in one reply. */
 struct pulled_run {
-    struct range keys; /* the run's range among the table's keys in the whole pull */
+    struct range keys; /* which of the table's requested keys these rows belong to */
     const float *rows;
 };
 

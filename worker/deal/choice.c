@@ -14,7 +14,7 @@
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
 static const double SAMPLE_S = 1;
 static const double MIN_GAIN = 0.05,
-                    CLEAR_GAIN = 0.25; /* the least share of a step that a move must save: always; with few samples */
+                    CLEAR_GAIN = 0.25; /* shares of a step that a move must save: at the least, and with few samples */
 static const double STANDARD_ERRORS = 3;
 static const double TIE = 0.01; /* if savings are this close, the assignment that sends fewer gradients wins */
 /* The work that a host has however few lanes it gets, mainly that of its parameter server, as a share of the average
@@ -31,13 +31,12 @@ struct deal_choice {
     struct sample samples[LONGEST_WINDOW]; /* timings under the present assignment of lanes, the newest first */
     size_t n_samples;
     bool is_warm;            /* the first sample after a move of lanes touches new memory, and is dropped */
-    uint64_t patience, calm; /* the factor on the length of timing samples, and the samples since it changed */
+    uint64_t patience, calm; /* a multiplier of the timing samples' length; samples taken since it changed */
     double move_s, subtree_s;
-    double old_rest_s,
-        added_subtrees; /* the overhead of a step before the last move; the gradients that this move added */
+    double old_rest_s, added_subtrees; /* a step's overhead before the last move; gradients sent in addition since */
     /* Scratch. */
-    double *lane_s, *doubt, *sorted; /* [n_workers] */
-    size_t *most, *tried, *best;     /* [n_workers + 1] */
+    double *lane_s, *doubt, *sorted; /* [n_workers] seconds per lane, a caution factor, and the times sorted */
+    size_t *most, *tried, *best;     /* [n_workers + 1] limits on lanes; a tried and the best assignment */
     struct arena arena;
 };
 
@@ -185,9 +184,9 @@ static void allow_lane(struct deal_choice *c)
     c->most[first]++;
 }
 
-/* Searches for the assignment of lanes that saves the most time, given the times c->lane_s, and puts it in c->best
- * unless it saves less than `least`. It tries ever looser limits on each worker's lanes: looser ones allow
- * assignments that send fewer gradients, but balance the load less evenly. */
+/* Searches for the assignment of lanes that saves the most time, given each worker's time per lane (c->lane_s). It
+ * goes to c->best unless it saves less than `least`. The search raises the limits on each worker's lanes step by
+ * step. Higher limits allow assignments that send fewer gradients, but balance the load less evenly. */
 static enum status try_tables(struct deal_choice *c, size_t window, const size_t *now, double least, struct gain *best,
                               struct error *err)
 {

@@ -12,7 +12,7 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/schema.h"
 
-/* The model of a checkpoint, as far as it tells where the ids of a column are kept. */
+/* What is needed of a checkpoint's model to find the tables and counters that hold the ids of a column. */
 struct erasure_model {
     struct settings *settings;
     struct raw_columns columns;

@@ -85,8 +85,8 @@ static enum status list_rows(struct session *s, struct error *err)
 /* ---- skipping ---- */
 
 /* Collective. Selects the data set's rows again, leaving out those that the ids of `erased` had before their
- * erasure. `erased` may be NULL. With spares_unsettled, the ids that were erased from this run itself keep their
- * rows. */
+ * erasure. `erased` may be NULL. With spares_unsettled, that applies only to ids erased from earlier runs, and not
+ * from this run's own checkpoint. */
 static enum status skip(struct dataset *d, const struct erased_ids *erased, bool spares_unsettled, struct error *err)
 {
     struct row_overrides *o = &d->overrides;

@@ -30,8 +30,8 @@ struct new_items_queries {
     const struct scorer_spec *spec;
     const struct queries *queries;
     const struct item_vectors *items; /* the item vectors of the catalogue's current slice */
-    const float *users;               /* [queries->n, items->width] */
-    const bool *is_known;             /* [queries->n] */
+    const float *users;               /* [queries->n, items->width] the users' vectors */
+    const bool *is_known;             /* [queries->n] whether the model knows the query's user */
 };
 
 enum { NEW_ITEMS_CLUSTERS = 1024 };
@@ -40,9 +40,10 @@ enum { NEW_ITEMS_CLUSTERS = 1024 };
  * is empty. */
 struct new_items_recall {
     struct user_mean model, cosine, lead;
-    /* For each new item that users should find, its weight in their recalls and its part in the model's lead over
-     * the baseline. They give a standard error clustered by item. Items share an entry if there are more items than
-     * entries. The numbers are fixed-point, so that their sums do not depend on the number of workers. */
+    /* Sums for the standard error of the model's lead over the cosine baseline, clustered by item. For each new item
+     * among the test items, they are its weight in the users' recalls and its contribution to that lead. Items share
+     * an entry if there are more items than entries. The numbers are fixed-point, so that their sums do not depend
+     * on the number of workers. */
     struct new_items_cluster {
         int64_t weight, lead;
     } clusters[NEW_ITEMS_CLUSTERS];

@@ -45,7 +45,7 @@ struct recall_thread {
     float *users;      /* [TOP_QUERIES, width] the users' vectors that are searched for */
     uint64_t *is_seen; /* a bit for each item; all clear between two queries */
     uint32_t *seen;    /* [most_seen] the seen items' positions in the catalogue */
-    bool *is_target;   /* [longest] */
+    bool *is_target;   /* [longest] whether each item of a list is one of the query's test items */
 };
 
 struct recall {
@@ -62,14 +62,14 @@ struct recall {
     struct scorer *scorer;
     struct new_items_search *new_items; /* or NULL */
     struct scored_item *best; /* [n_queries, longest] the best items so far, if the catalogue comes in several slices */
-    uint32_t *n_best;         /* [n_queries] */
+    uint32_t *n_best;         /* [n_queries] how many entries of `best` each query has */
     _Atomic uint32_t
         *best_ranks; /* [N_RANKERS, n_items] for coverage: an item's best rank in any list, from 0; or UINT32_MAX */
     const struct row_choice *rows; /* or NULL */
-    bool *is_known;                /* [n_queries] */
+    bool *is_known;                /* [n_queries] whether the model knows the query's user */
     uint32_t *orders[N_RANKERS];   /* [n_items] each baseline's order of the catalogue's items; the model has none */
-    uint32_t *n_seen_targets;      /* [n_queries] */
-    struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] */
+    uint32_t *n_seen_targets;      /* [n_queries] test items that the user has seen already */
+    struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] of the model and each baseline */
     struct recall_thread *threads;
     size_t n_threads;
     atomic_size_t next; /* the next query to rank */
@@ -322,7 +322,8 @@ static void note_query(struct recall *r, struct recall_thread *t, size_t query, 
     for (size_t i = 0; i < n_seen; i++) t->is_seen[t->seen[i] / 64] = 0;
 }
 
-/* Sets up `query` as the n-th of those that this thread searches at once. */
+/* Prepares the search for one query's best items in the current slice of the catalogue. It becomes number n in this
+ * thread's batch of queries. */
 static void begin_query(const struct recall *r, struct recall_thread *t, size_t query, size_t n)
 {
     const size_t width = r->slice.width, n_seen = queries_seen(&r->queries, query, t->seen);
@@ -387,7 +388,7 @@ static enum status make_lists(struct recall *r, struct error *err)
     const struct new_items_queries asked = {r->spec, &r->queries, &r->slice, r->users, r->is_known};
     TRY(make_slice(r, err));
     TRY(make_threads(r, err));
-    if (!r->n_items) { /* all lists are empty, but their targets count */
+    if (!r->n_items) { /* an empty catalogue: every test item counts as a miss */
         rank_queries(r, 0);
         return ST_OK;
     }
@@ -401,7 +402,7 @@ static enum status make_lists(struct recall *r, struct error *err)
 
 /* Sums over the queries of one user. */
 struct user_sums {
-    struct list_hits *hits;      /* [N_RANKERS, top_k.n] */
+    struct list_hits *hits;      /* [N_RANKERS, top_k.n] of the model and each baseline */
     struct list_hits when_known; /* the model's hits at the first K, on the queries for which it knows the user */
     double targets[N_TARGET_KINDS];
 };

@@ -56,7 +56,8 @@ static struct list_cfg own_files(const struct held_files *h, const struct held_f
 
 /* ---- the servers' rows ---- */
 
-/* The model's number of table t of the schema, or SIZE_MAX if this join does not fill it. */
+/* Returns the model's index of the schema's embedding table t, or SIZE_MAX if this join's side table does not supply
+ * its vectors. */
 static size_t filled_table(const struct vector_fill *fill, size_t t)
 {
     const struct session *s = fill->session;
@@ -130,9 +131,9 @@ static enum status change_files(const struct vector_fill *whole, const struct he
     return vectors_put(whole, &counts, err);
 }
 
-/* Puts the vectors of join j's side table on the servers. Vectors from a new encoder are no error here, because the
- * files have been validated and the journal has them, so a restart would only meet them again. They can get this far
- * only through a hot start or many small changes. */
+/* Puts the vectors of join j's side table on the servers. Vectors that seem to come from another encoder model are
+ * no error here: the journal has their files already, so a restart would only fail on them again. They pass the
+ * earlier validation only after a hot start, or as many small changes. */
 static enum status set_join(struct follow_run *f, const struct data_cfg *tables, size_t j, bool learns,
                             struct error *err)
 {
@@ -145,8 +146,8 @@ static enum status set_join(struct follow_run *f, const struct data_cfg *tables,
                                      .is_whole = true,
                                      .new_encoder = &new_encoder};
     bool may_change = true;
-    /* Nothing is loaded for a version if the job's copies of the side table are lost. The paths then name the
-     * original files, which have not been validated. */
+    /* When publishing, load nothing if the job's copies of the side table are lost. The paths then name the original
+     * files, which have not been validated. */
     if (!fill.files->source.as_listed && !learns) return ST_OK;
     enum status st = learns ? ST_OK : has_all_means(&fill, &next.arena, &may_change, err);
     if (st == ST_OK && may_change) st = note_files(&fill.files->source.files, &next, err);

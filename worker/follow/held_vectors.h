@@ -11,14 +11,15 @@
 
 #include "worker/follow/follow_run.h"
 
-/* Sets up f->vectors, which tracks the servers' tables of vectors. The leader calls it before the first pass of a
- * stage. */
+/* Sets up f->vectors, which tracks what the servers' tables of vectors hold. The leader calls it before the first
+ * pass of each stage, that is, whenever the job begins with a configuration. */
 enum status held_vectors_open(struct follow_run *f, struct error *err) MUST_USE;
 /* Collective. Gives the servers' tables of vectors the side tables of the pass that is about to be learnt. */
 enum status held_vectors_learn(struct follow_run *f, struct error *err) MUST_USE;
 /* At the leader. Puts the vectors of a version's side tables on the servers, until held_vectors_take_back(). */
 enum status held_vectors_borrow(struct follow_run *f, const struct data_cfg *tables, struct error *err) MUST_USE;
-/* Collective. Gives the servers the vectors of the newest learnt pass again, after held_vectors_borrow(). */
+/* Collective. Restores the vectors of the newest learnt pass on the servers, after held_vectors_borrow() has
+ * replaced them for publishing. */
 enum status held_vectors_take_back(struct follow_run *f, struct error *err) MUST_USE;
 void held_vectors_close(struct follow_run *f);
 

@@ -191,9 +191,9 @@ enum status request_accept(const struct schema *schema, uint64_t pass, bool drop
 
 /* ---- rollback ---- */
 
-/* Completes the journal record of a rollback, and refuses one that drops no learnt pass. If the dropped passes
- * include the first one of a configuration, that configuration is undone too, provided the model has learnt passes
- * before it and none that stay since. */
+/* Completes the journal record of a rollback, and refuses one that drops no learnt pass. A change of the
+ * configuration is undone too if its first pass is dropped, no later learnt pass remains, and the model had learnt
+ * some pass before it. */
 static enum status make_rollback(const struct history *h, struct rollback_record *r, struct error *err)
 {
     bool learnt_before = false, changed = false, learnt_since = false, forgets = false;

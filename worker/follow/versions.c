@@ -235,9 +235,9 @@ static enum status offer_version(struct follow_run *f, const struct version_reco
                                         .is_past = replayed != NULL,
                                         .is_fit = review->fit,
                                         .is_sound = review->sound,
-                                        /* A model that the guard has found unfit, and that is otherwise unchanged,
-                                         * does not also count as losing to the served version. The guard has
-                                         * reported it already. */
+                                        /* If the guard's review has found the model unfit, that is reported already.
+                                         * So it is not also reported as worse than the served version, unless the
+                                         * model has changed in another way than by learning. */
                                         .loses = contest.is_open && (review->fit || *contest.change),
                                         .serves_other_job = contest.is_other_job,
                                         .serves_dropped_passes = has_learnt_dropped_passes(f)};
@@ -328,8 +328,8 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
     f->versions.pass = p->number;
     TRY(await_version(f, err));
     TRY(offer_version(f, p->version ? &p->version->version : NULL, p->replayed ? p : NULL, err));
-    /* While rows wait, the version is written during the next pass. Otherwise the report of
-     * this pass can name it. */
+    /* If another pass is ready, the version is written in the background during that pass. Otherwise wait for it
+     * now, so that the report of this pass can name it. */
     bool has_next = p->replayed || p->backlog.files || p->record->pass.more;
     return has_next ? ST_OK : await_version(f, err);
 }

@@ -19,14 +19,14 @@ struct version_facts {
     bool is_past;         /* the model's last pass is being replayed from the journal */
     bool is_fit;          /* the guard's review finds the model as good as the job's last version */
     bool is_sound;        /* the guard's review finds the model usable at all */
-    bool loses;           /* the model has yet to prove as good as the served version (contest.h) */
+    bool loses;           /* the model has not yet been shown to be as good as the served version (contest.h) */
     bool serves_other_job;
     bool serves_dropped_passes; /* the served version has learnt passes that a rollback has undone */
 };
 
 enum version_decision {
     VERSION_NONE,     /* no version is published; the guard itself reports an unfit model */
-    VERSION_RECORDED, /* the recorded version is written, unless the folder has it */
+    VERSION_RECORDED, /* the version that the journal has is written, unless it exists */
     VERSION_NEW,
     VERSION_NEW_BUT_POOR, /* a poor model is published, because of guard.models: warn */
     VERSION_HELD
@@ -43,8 +43,8 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
 /* Once the journal has been replayed: offers the model for publishing if the folder of versions lacks it, as after a
  * rollback. */
 enum status versions_caught_up(struct follow_run *f, struct error *err) MUST_USE;
-/* Between passes: from time to time, tries again to write a version that has failed, and
- * publishes the served model with side tables that have changed (early_tables.h). */
+/* Call it between passes. From time to time it retries a version that could not be written, and republishes the
+ * served model if side tables have changed (early_tables.h). */
 enum status versions_idle(struct follow_run *f, struct error *err) MUST_USE;
 /* Waits for the last version to be written when a stage of the job ends. If the job `finishes` too, a version that
  * still cannot be written is an error, and the side tables are checked for changes once more. */

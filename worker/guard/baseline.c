@@ -19,7 +19,7 @@ struct track {
     uint64_t broken; /* bit i: the rule was broken i periods ago */
     uint64_t run;    /* how many consecutive periods have broken the rule in this direction */
     int32_t direction;
-    int32_t approved; /* the direction of a change that the user has accepted, or 0 */
+    int32_t approved; /* +1 or -1 if the user has accepted a rise or a fall of the measurement; else 0 */
     struct series usual;
     struct series changed; /* the measured values of the consecutive periods that have broken the rule */
 };
@@ -150,9 +150,9 @@ static bool is_cause_repaired(const struct repairs *repairs, enum rule rule, con
     return false;
 }
 
-/* Decides whether a streak of periods that broke a rule goes on, when the current measurement alone would keep the
- * rule. A fault that has become a little milder, or that noise hides in one pass, is not over. So the streak goes
- * on, unless a fault that caused it is repaired or the measurement is back at its usual values. */
+/* Decides whether a rule that earlier periods have broken still counts as broken, although the current measurement
+ * alone would pass. A fault may have become a little milder, or be hidden by noise in one pass. So the rule stays
+ * broken until the measurement is back at its usual values, or another fault that caused it is repaired. */
 static struct finding continue_run(const struct track *t, const struct reading *r, struct finding f,
                                    struct repairs *repairs)
 {
@@ -266,13 +266,13 @@ static void add_sound_pass(struct baseline *base, const struct readings *r, bool
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
         assert(t); /* check_reading() has made the track */
-        /* When all ids were replaced at once, the low share of known ids is added to the usual values instead of
-         * replacing them. The next such replacement then counts as ordinary. */
+        /* When all of a feature's ids were replaced at once, keep the history of its share of known ids, and add
+         * this low value to it. The next such replacement then counts as ordinary. */
         if (own->replacement == REPLACED_AT_ONCE) *t = (struct track){.usual = t->usual};
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
         else if (own->rule == RULE_KNOWN || rule_needs_model(own->rule))
-            *t = (struct track){0}; /* forgotten: known ids and model quality recover by learning */
+            *t = (struct track){0}; /* start a new history: these values recover as the model learns */
         else
             *t = (struct track){.usual = t->changed};
         has_run |= t->run > 0;

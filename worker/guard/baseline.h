@@ -24,7 +24,7 @@ struct baseline {
     struct key_set keys;
     struct track *tracks; /* [keys.n] the history of each rule's measurement, for each feature or task */
     size_t capacity;
-    uint64_t turn; /* the number of the current period */
+    uint64_t turn; /* the serial number of the current period, usually an hour's passes */
     /* The passes that were set aside since the last time when all rules held, oldest first. */
     struct aside_pass {
         uint64_t pass, turn, checksum;
@@ -74,7 +74,7 @@ void baseline_forget(struct baseline *base, enum rule rule, uint64_t subject);
 enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, struct error *err) MUST_USE;
 
 void baseline_pack(const struct baseline *base, struct buffer *out);
-/* Fills an empty baseline from the guard's state of this version. Damaged bytes set u->bad. */
+/* Fills an empty baseline from the guard's stored state, whose format has this `version`. Damaged bytes set u->bad. */
 enum status baseline_unpack(struct baseline *base, uint64_t version, struct unpacker *u, struct error *err) MUST_USE;
 /* Remembers a pass that is set aside, in place of the oldest if the list is full. */
 void baseline_add_aside(struct baseline *base, struct aside_pass pass);

@@ -7,7 +7,7 @@
 #include "data/feature/item_columns.h"
 #include "worker/guard/guard_impl.h"
 
-/* After so many missing periods, the model is out of date. */
+/* After a gap in the log of so many periods (usually hours), the model counts as out of date. */
 enum { LONG_GAP = 2 };
 /* If the raw files cannot show how a feature's ids are spelt, its unknown ids count as new users or items only if
  * its share of known ids is at least this fraction of the usual one. Ids that a fault has respelt leave less. */

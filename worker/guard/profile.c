@@ -46,7 +46,7 @@ struct task_row {
 struct task_profile {
     uint64_t subject;
     bool checked;
-    bool is_late; /* the labels come from an event log, and are rightly absent while it stalls */
+    bool is_late; /* the labels come from an event log, so their absence while it stalls is no fault */
     struct label_sums {
         struct tally labelled, positive, sizes;
         float low, high;
@@ -55,14 +55,14 @@ struct task_profile {
     /* The task's rows in the sample. */
     struct task_row *rows;
     bool is_scored;    /* a model that is known to be good has scored the task */
-    struct tally high; /* counts the high labels; unweighted, or rare positives would count for less */
+    struct tally high; /* of the positive or above-mean labels; unweighted, to favour rare positives */
     struct reading leak;
 };
 
 /* The sample's rows that have one value of a feature. */
 struct bin {
     double weight;
-    double n, sum, squares; /* the count, sum and squares of one task's labels, less their mean */
+    double n, sum, squares; /* of one task's labels, after subtracting their overall mean */
 };
 
 struct profile {

@@ -24,9 +24,9 @@ enum status profile_measure(struct profile *p, const struct dataset *pass, struc
                             struct error *err) MUST_USE;
 
 /* Gives the pass's measurements for the guard's rules, except those that guard.ignore names. They are valid until
- * the next call. `search` has the result of looking for the pass's rows among the learnt ones. The model's logits
- * [sample rows, n_tasks] and `recall` are used only for tasks that were fit before the pass, as records[n_tasks]
- * say. */
+ * the next call. `search` tells which of the pass's rows were learnt before. The model's logits [sample rows,
+ * n_tasks] and `recall` are used only for tasks on which the guard found the model good before the pass, as
+ * records[n_tasks] say. */
 enum status profile_read(struct profile *p, const struct pass_search *search, const float *logits,
                          const struct task_record *records, struct point recall, struct readings **out,
                          struct error *err) MUST_USE;
@@ -43,7 +43,7 @@ struct known_ids {
 };
 struct known_ids *profile_known_ids(struct profile *p);
 
-/* The functions below are about the pass that was read last. */
+/* The functions below describe the pass that was measured last. */
 
 /* The items of the sample's positive rows. It has none without a retrieval task. */
 const struct demand *profile_demand(const struct profile *p);

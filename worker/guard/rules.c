@@ -211,8 +211,9 @@ static struct finding check_flood(const struct reading *r, const struct series *
 static struct finding check_leak(const struct reading *r, const struct series *history)
 {
     size_t older = (history->n + 1) / 2, first_alike = 0;
-    /* Earlier passes that examined fewer features are no standard for a feature with many ids. They may have been
-     * too small to examine it, so it may always have predicted the labels this well. */
+    /* For a feature with many ids, ignore the first passes if they examined fewer features for leaks (a count kept
+     * in `variance`). They may have been too small to examine this one, which may always have predicted the labels
+     * this well. */
     while (r->has_many_ids && history->points[first_alike].variance < r->point.variance)
         if (++first_alike == history->n) return (struct finding){0};
     if (older <= first_alike) older = first_alike + 1;

@@ -11,7 +11,7 @@
 /* The rules. Causes come before their effects, because a verdict names the first broken rule. For example, ids in
  * another spelling also find nothing in a side table. */
 enum rule {
-    RULE_SEEN,     /* the share of rows that seem to repeat learnt ones, if that cannot be proven */
+    RULE_SEEN,     /* the share of rows that seem to repeat learnt ones, but not certainly */
     RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
     RULE_PAIRS,    /* the share of pairs of rows with the same id; only used to judge RULE_KNOWN */
     RULE_FILLED,   /* the share of the rows where a feature has a value */
@@ -36,7 +36,7 @@ static inline bool rule_needs_model(enum rule rule)
     return rule == RULE_SIGNAL || rule == RULE_RECALL;
 }
 
-/* What has become of a feature's usual ids, if the new ones are spelt like them. */
+/* How a feature's usual ids were replaced by unknown ids of the same format, if they were. */
 enum replacement {
     REPLACED_NOT,
     REPLACED_AT_RANDOM, /* the ids were replaced by ones that rows share far less often */
@@ -57,9 +57,9 @@ struct reading {
     const char *culprit;
     bool has_many_ids;            /* RULE_LEAK: the culprit has so many ids that a small pass would skip it */
     size_t feature;               /* RULE_KNOWN, RULE_PAIRS: the feature's index */
-    double known_rows;            /* RULE_KNOWN: the rows of the pass that have a known id */
+    double known_rows;            /* RULE_KNOWN: the number of rows with an id that earlier passes had */
     enum replacement replacement; /* RULE_KNOWN: what has become of the feature's usual ids */
-    bool has_effect;              /* RULE_KNOWN: the model's scores are worse too, so less evidence is needed */
+    bool has_effect;              /* RULE_KNOWN: the model also predicts worse, so less evidence breaks the rule */
     uint32_t gap;                 /* periods that are missing before the pass, during which any measurement may drift */
     bool is_explained;            /* an ordinary change of the log explains it, so it breaks no rule */
 };
@@ -89,7 +89,8 @@ bool rule_signal_is_lost(double value, double usual);
 /* The finding for users: "task click has 21% positive labels, but 44% is usual". */
 void rule_explain(const struct reading *r, struct finding f, char *out, size_t size);
 
-/* Whether a broken rule may be a real change, which becomes the norm once it has lasted. */
+/* Whether this violation of a rule could be a real change of the data. If so, it is accepted as normal once it has
+ * lasted. */
 bool rule_may_last(const struct reading *r);
 
 /* Returns the key under which checkpoints store a rule's past measurements of one feature or task. `subject` is the

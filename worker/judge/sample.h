@@ -28,7 +28,8 @@ struct label_census {
 void sample_count(struct label_census *c, const float *labels, size_t n_tasks);
 void sample_merge(struct label_census *to, const struct label_census *more);
 
-/* The number of rows that this one stands for, or 0 if the sample lacks it. Each row of the test has its own key. */
+/* Decides whether a test row is in the sample. Returns the number of rows that it then represents, or else 0. `key`
+ * must be different for each row. */
 uint64_t sample_draw(const struct label_census *c, uint64_t key, const float *labels, size_t n_tasks);
 
 #endif

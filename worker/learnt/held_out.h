@@ -18,8 +18,8 @@ enum status held_out_check(struct session *s, struct error *err) MUST_USE;
  * NULL. */
 enum status held_out_check_model(struct session *s, const char *path, const char *eval_name,
                                  struct error *err) MUST_USE;
-/* Counts the learnt rows of data.train for held_out_add_json(), after held_out_check_model(). They are usual, so it
- * does not warn. */
+/* Counts how many rows of data.train the model has learnt, for held_out_add_json(). Call it after
+ * held_out_check_model(). Training rows are expected to be learnt, so it does not warn. */
 enum status held_out_count_train(struct session *s, struct error *err) MUST_USE;
 /* Whether the checkpoint `hot`, which only the leader needs, has learnt some of the test rows, or of the validation
  * rows that data.valid.where selects. A hot start from it could then not be measured fairly. */
@@ -27,12 +27,12 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
 
 /* ---- at the leader ---- */
 
-/* Warns of the learnt test rows and copied files that the start of a new run has found. It is a separate call,
- * because a retraining may call off its hot start once the rows are chosen. */
+/* Logs the warnings from the start of a new run, about test rows that the model has learnt and about copied files.
+ * They are put off until this call, because a retraining may still abandon its hot start after choosing the rows. */
 void held_out_warn(const struct session *s);
 /* Returns a sentence on learnt rows that goes with the metrics on s->valid or s->eval, or NULL if none is needed. */
 const char *held_out_note(const struct session *s, const struct dataset *d);
-/* Whether the metrics on s->valid or s->eval are, or may be, about learnt rows. */
+/* Whether `d`, which is s->valid or s->eval, has or may have rows that the model has learnt. */
 bool held_out_is_spoilt(const struct session *s, const struct dataset *d);
 /* How many rows of s->valid or s->eval the model has learnt, and how many there were. Both are 0 if held_out_note()
  * gives NULL. */
@@ -45,7 +45,7 @@ void held_out_add_json(const struct session *s, json_t *result);
 /* Prints a result's notes on test rows that the model has learnt. */
 void held_out_print(const json_t *result);
 
-/* Records a pass that a followed job learns. */
+/* held_out_learn_pass() adds a followed job's pass to the record of what the model has learnt. */
 struct pass_record;
 enum status held_out_learn_pass(struct session *s, const struct pass_record *pass, struct error *err) MUST_USE;
 

@@ -46,7 +46,8 @@ static const struct task_cfg *find_task(const struct settings *now, const struct
     return NULL;
 }
 
-/* Whether the same file gives task k the labels that the old task has learnt from it. */
+/* Whether an unchanged file proves that task k has the labels that the task `old` has learnt. That needs equal label
+ * expressions that read only the file's own columns, and an old weight above 0. */
 static bool follows_from_file(const struct schema *s, size_t k, const struct task_cfg *old)
 {
     const struct raw_columns all = schema_columns(s);
@@ -96,10 +97,10 @@ static enum status forget_periods(struct session *s, struct error *err)
     return slots_set_tasks(&l->before, s->spec.settings, err);
 }
 
-/* Whether the record of learnt periods (days or files) is kept across this change of the model. Incremental training
- * keeps it through any change, because a retraining may end up with the model that it loaded. Keeping it means
- * computing the periods' checksums anew, and with data.one_pass that is done only if rows may be skipped. A run
- * without steps drops the record: it would leave that work to its resume, which does not know of the change. */
+/* Whether the checksums of the learnt days or files are kept across this change of the model. Incremental training
+ * keeps them through any change, because a retraining may end up with the model that it loaded. They must then be
+ * recomputed, which with data.one_pass is done only if rows may be skipped. A run without steps drops them: its
+ * resume would have to recompute them, but does not know of the change. */
 static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
     if (change == CHANGE_NONE) return true;
@@ -185,10 +186,10 @@ struct choice {
     uint64_t *listed;
     bool may_mask, starts_over;
     bool was_cut_short;          /* the earlier run took steps, but did not finish an epoch */
-    bool needs_old_rows;         /* an added feature must train on the learnt rows too; kept after starts_over is set */
+    bool needs_old_rows;         /* an added feature must train on the learnt rows too; stays set with starts_over */
     struct min_hashes positives; /* the checkpoint's min-hashes of its positive rows */
     struct tally tally;
-    struct learnt_verdict verdict, partial; /* which rows can be skipped: by all tasks; by the tasks last asked about */
+    struct learnt_verdict verdict, partial; /* the rows that all tasks can skip, and that a subset of tasks can */
 };
 
 static enum status share_record(struct choice *c, struct error *err)
@@ -517,9 +518,9 @@ static enum status find_repeats(struct choice *c, struct error *err)
     TRY(judge(c, ~c->plan->new_tasks, &c->partial, err));
     const bool sums_agree = c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
     c->session->repeats_rows = sums_agree && can_recognise_rows(c);
-    /* A task may have its learnt labels masked, so that it does not learn them again along with another task's new
-     * ones. That is not done if only the added tasks have anything new: the hot start's plan then decides whether
-     * the old tasks train at all. */
+    /* When rows are learnt again for one task's new labels, the other tasks may mask the labels that they have
+     * learnt already. That is not done if only added tasks have anything new, since the hot start's plan then
+     * decides whether the old tasks train at all. */
     c->may_mask = !c->session->spec.settings->data.one_pass && (!sums_agree || c->partial.has_news);
     return ST_OK;
 }
@@ -533,7 +534,8 @@ static bool has_new_rows(const struct settings *s, const struct learnt_verdict *
 }
 
 /* Decides from the comparison with the learnt rows whether the run skips rows, continues the model or has nothing to
- * learn. A new day may lie wholly among the validation rows, so whether these are learnt is decided first. */
+ * learn. It first decides whether to train on the validation rows too (is_unsplit), because all new rows may lie
+ * among them. */
 static enum status decide(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -555,8 +557,8 @@ static enum status decide(struct choice *c, struct error *err)
 
 /* Notes which tasks stay frozen for the whole run, so that the rows are not recorded as learnt by them. That is
  * known only once the rows are chosen, because a freeze may end within the first epoch. It does not change which
- * rows are skipped. A task that these rows would harm is recorded as having learnt them, so that no later run trains
- * it on them. */
+ * rows are skipped. The exception is a task that is frozen because these rows would harm it: they are recorded as
+ * learnt, so that no later run trains it on them. */
 static enum status record_frozen(struct choice *c, struct error *err)
 {
     const struct session *s = c->session;

@@ -174,7 +174,7 @@ const struct served_version *publisher_served(struct publisher *p)
 
 static void fail(struct publisher *p, uint64_t version, enum status st, const struct error *why)
 {
-    /* Each version is reported once, however often it is tried. */
+    /* The failure of each version is reported once, however often it is retried. */
     bool is_failing = notice_count(NOTICE_PUBLISH_FAILED).since > 0;
     bool is_further_version = is_failing && version != p->failed;
     (is_further_version ? notice : notice_begin)(NOTICE_PUBLISH_FAILED,

@@ -26,8 +26,9 @@ enum status publisher_open(const char *place, const char *run_dir, const char *m
 /* Waits for the version that is being written, and frees the publisher. NULL is fine. */
 void publisher_close(struct publisher *p);
 
-/* Makes every later version wait until the mirror has the journal's record of that version. It is not written if a
- * later start of the job has taken the mirror over. The mirror is borrowed, and may be NULL. */
+/* publisher_await_mirror() makes each later version wait until the journal's record of it has been uploaded to the
+ * mirror. The version is not written if a later start of the job has taken the mirror over. The mirror is borrowed,
+ * and may be NULL. */
 struct mirror;
 void publisher_await_mirror(struct publisher *p, struct mirror *mirror);
 
@@ -39,28 +40,28 @@ uint64_t publisher_next_version(const struct publisher *p);
 /* The newest complete version in the folder, as of the last one written or the last
  * publisher_tidy(); 0: none. Any thread. */
 uint64_t publisher_newest(const struct publisher *p);
-/* Waits for the version that is being written, and says what the folder serves. The result is
- * valid until the next request. */
+/* Waits for the version that is being written, and returns the one that the folder now serves. The result is valid
+ * until the next request to the publisher. */
 const struct served_version *publisher_served(struct publisher *p);
 
 /* The model to publish. Everything is borrowed only during the call. */
 struct publish_request {
     struct session *session; /* not const, because its users' histories track what has been published */
     struct client *client;
-    /* The version's number; 0: the next. One that is not above the folder's newest is skipped. */
+    /* The version's number, or 0 for the next free one. Nothing is published unless it is above the folder's newest. */
     uint64_t version;
     uint64_t step;
     const struct skew_profile *skew; /* statistics of the training rows, for detecting skew; or NULL */
     const char *run_uuid;            /* the run id that new checkpoints get, or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
     uint64_t erasure;                /* identifies the followed job's newest erasure of ids, or 0 */
-    bool is_tried_again;             /* a failure is retried, so it need not wait long for an object store */
+    bool is_tried_again;             /* the caller retries a failure, so do not wait long for an object store */
     bool is_staged;                  /* the version is written whole, but waits for publisher_commit() */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;
     /* Data settings whose joins name the files of the side tables; NULL: the session's. */
     const struct data_cfg *side_tables;
-    bool takes_uploads, has_same_model; /* a side table can gain files; the model is the last version's */
+    bool takes_uploads, has_same_model; /* a side table may gain files; the model is unchanged since the last version */
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct followed_counts *counts;
     bool has_packers; /* the call is within publisher_lead(), so other workers help to pack the counters */

@@ -23,7 +23,7 @@ struct pass_report {
     uint64_t version; /* the last version that was reported */
     bool is_news;     /* the current pass is reported for the first time, also across restarts */
     struct buffer text;
-    uint64_t n_lost; /* passes in a row in which the feed has lost to what is popular lately */
+    uint64_t n_lost; /* consecutive passes with a recall below that of the recently popular items */
 };
 
 enum status pass_report_open(struct report *report, struct prometheus *prometheus, const struct settings *s,

@@ -17,7 +17,7 @@ struct pass_summary {
     uint64_t backlog;   /* complete files that wait */
     double time, lag_s; /* when the pass ended, and how old its newest file was by then */
     bool replayed;      /* the pass is repeated from the journal, so lag_s does not apply */
-    bool accepted;      /* the pass had been set aside */
+    bool accepted;      /* the pass was first set aside, and is now learnt after all */
     struct event_tallies events;
     json_t *calibrated; /* the pass's scores before and after calibration, or NULL */
     const struct verdict *verdict;

@@ -3,8 +3,8 @@
 #include <math.h>
 #include <stdio.h>
 
-/* The standard errors of a task's metrics for one way of ranking its items: its own (""), a baseline's or a named
- * score's. */
+/* Where a task's standard errors go for one way of ranking the items. `name` is that of a baseline or a named score,
+ * or "" for the task's own score. */
 struct order {
     json_t *object;
     const char *name;

@@ -17,7 +17,7 @@ struct part {
     bool is_of_log;
     part_store *store;
     part_start *load;
-    part_start *inherit;     /* for a hot start; NULL: this part of a new run's state begins empty */
+    part_start *inherit;     /* loads it in a hot start; NULL: it begins empty */
     const char *why_restart; /* the reason that a hot start's plan gives for beginning empty, or NULL */
     part_describe *describe;
     part_erase *erase; /* removes erased ids from this part; NULL: `mtps forget` leaves it as it is */
@@ -26,7 +26,7 @@ struct part {
 /* The parts of a run's state, in the order in which they are loaded, so a part may need those above it. All workers
  * make their collective calls in this order. */
 static const struct part PARTS[] = {
-    /* The counters' part includes the erased ids, because they say which rows of the files are not counted. */
+    /* The erased ids are stored with the counters, because the counters must leave out their rows. */
     {.name = "counters",
      .arrays = STATE_OF_COUNTERS,
      .moment = STATE_BEFORE_DATA,
@@ -72,8 +72,8 @@ static const struct part PARTS[] = {
      .load = load_calibration,
      .describe = describe_calibration},
 
-    /* This part has no `describe` function, because a hot start's plan reports each statistic with its feature or
-     * task. */
+    /* The statistics of features and labels need no `describe` function: a hot start's plan reports each with its
+     * feature or task. */
     {.name = "statistics",
      .arrays = STATE_OF_STATISTICS,
      .moment = STATE_BEFORE_MODEL,
@@ -112,8 +112,8 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
-    /* This part has no `load` function. The leader reads it earlier, when it compares a resume's settings with the
-     * checkpoint's. */
+    /* The changes of learning rates need no `load` function. The leader reads them earlier, when it compares a
+     * resume's settings with the checkpoint's. */
     {.name = "changes of learning rates",
      .arrays = STATE_OF_RATE_CHANGES,
      .moment = STATE_AFTER_MODEL,
@@ -163,7 +163,8 @@ static const struct part PARTS[] = {
      .store = store_evidence,
      .load = load_evidence},
 
-    /* A run whose data has an end measures the statistics for detecting skew anew for each checkpoint. */
+    /* The statistics by which serving detects skew. Only a followed job loads them; any other run measures them anew
+     * for each checkpoint. */
     {.name = "profile of the rows",
      .arrays = STATE_OF_SKEW,
      .moment = STATE_BEFORE_PASSES,

@@ -36,7 +36,7 @@ enum state_moment {
     STATE_BEFORE_INTAKE, /* before passes are prepared; a followed job's leader, with `settings` and `log` */
     STATE_BEFORE_SHAPE,  /* before the batch size is chosen; all workers collectively, also to score, with `session` */
     STATE_BEFORE_MODEL,  /* once the batch and lanes are settled; all workers, with `session` */
-    STATE_AFTER_MODEL,   /* once the model is built; each worker, with `session` and `plan` */
+    STATE_AFTER_MODEL,   /* once the model is built; each worker, setting `session` and `plan` */
     STATE_WITH_WEIGHTS,  /* while the weights are loaded; the leader, with `progress` and `plan` */
     STATE_BEFORE_STEPS,  /* before the first step; each worker, with `session` and `dwa` */
     STATE_BEFORE_PASSES  /* before any pass; a followed job's leader, with `session`, `skew`, `verdicts`, `renewal` */
@@ -63,7 +63,7 @@ struct hot_note {
     const char *name;   /* such as "feature/price", "counter/clicks" or "catalogue" */
     const char *action; /* such as "loaded", "restarted" or "refitted" */
     const char *reason; /* why the action was taken; NULL if there is nothing to say */
-    bool warns;         /* the user may not expect this action */
+    bool warns;         /* shown as a warning, since the user may not expect the action */
 };
 
 struct state_notes {
@@ -82,7 +82,7 @@ struct state_erasing {
     struct ckpt *ckpt;
     struct settings *settings;  /* the checkpoint's settings */
     struct state_arrays arrays; /* the state without the erased ids; it borrows from the checkpoint */
-    uint64_t n_groups;          /* the states of counters that were removed */
+    uint64_t n_groups;          /* how many groups' counter states were removed */
 };
 /* Erases the ids from all of the run's state beside its weights, into e->arrays. Close those also after a failure. */
 enum status state_erase(struct state_erasing *e, struct error *err) MUST_USE;

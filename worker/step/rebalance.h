@@ -16,7 +16,7 @@
 struct rebalance_loads {
     uint64_t steps;
     size_t n_servers;
-    uint64_t dense[N_BUCKETS]; /* [n_servers] */
+    uint64_t dense[N_BUCKETS]; /* [n_servers] each server's traffic for the dense parameters */
     uint64_t buckets[N_BUCKETS];
     bool tight; /* a server is short of memory, so nothing may move */
 };
@@ -35,9 +35,10 @@ void rebalance_choose(const struct rebalance_loads *loads, struct rebalance *r);
 enum { REBALANCE_FIRST = 16 };
 bool rebalance_due(const struct client *c, uint64_t steps);
 
-/* These two decide on new boundaries between the servers' key ranges, and move the embedding rows. Both are
- * collective and need all replies to have arrived. Call the first if rebalance_due(), and the second if r->moves,
- * once no checkpoint is being written. An incremental checkpoint cannot build on one from before a move. */
+/* rebalance_plan() chooses new boundaries between the servers' key ranges; call it if rebalance_due().
+ * rebalance_move() moves the embedding rows; call it if r->moves, once no checkpoint is being written. Both are
+ * collective, and no reply from a server may be outstanding. An incremental checkpoint cannot build on one from
+ * before a move. */
 enum status rebalance_plan(struct client *c, const struct crew *crew, uint64_t steps, struct rebalance *r,
                            struct error *err) MUST_USE;
 enum status rebalance_move(struct client *c, const struct crew *crew, const struct rebalance *r,

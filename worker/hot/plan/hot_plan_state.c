@@ -13,7 +13,7 @@
 
 enum {
     NOTABLE = 2, /* the smallest change of the gradients' size for which the optimiser's state is rescaled */
-    VAGUE = 10   /* the change of the gradients' size counts as unknown if its bounds differ by this factor */
+    VAGUE = 10   /* a change of the gradients' size is unknown if its upper bound is so many times its lower */
 };
 
 static const char *table_of(const char *name)
@@ -50,7 +50,8 @@ static void reset(struct planning *pl, struct hot_target *t, const char *reason)
 
 /* ---- the size of gradients ---- */
 
-/* The name under which hot_gradients.h knows a table or tensor. */
+/* Returns the name by which hot_gradients.h estimates the gradients of a table or tensor: "table/NAME", its block's
+ * name, "task/NAME", or "". */
 static const char *part_of(struct planning *pl, const struct hot_side *side, const char *name)
 {
     const size_t at = hot_side_find(side, name);
@@ -63,8 +64,8 @@ static const char *part_of(struct planning *pl, const struct hot_side *side, con
     return task == SIZE_MAX ? "" : hot_text(pl, "task/%s", side->settings->tasks[task].name);
 }
 
-/* Adjusts the factor on a table's gradients for changed list features. A list that is summed or weighted gives its
- * table larger gradients than a mean does. */
+/* Adjusts `f`, the bounds on how much the size of a table's gradients changes, for list features that have changed.
+ * A list that was summed or weighted gave its table larger gradients than a mean does. */
 static struct hot_factor with_lists(struct planning *pl, const struct hot_target *t, struct hot_factor f)
 {
     const struct schema *then = pl->changes->then;
@@ -80,8 +81,8 @@ static struct hot_factor with_lists(struct planning *pl, const struct hot_target
     return f;
 }
 
-/* Adjusts the factor on a tensor's gradients for train.clip_norm. A clipped gradient has the size of the limit,
- * whatever else has changed. */
+/* Adjusts `f`, the bounds on how much the size of a tensor's gradients changes, for train.clip_norm. A clipped
+ * gradient has the size of the limit, so the bounds must include the ratio of the new limit to the old. */
 static struct hot_factor with_clipping(const struct planning *pl, struct hot_factor f)
 {
     const double now = pl->now.settings->train.clip_norm;
@@ -203,16 +204,18 @@ static bool counts_dense_updates(const struct hot_target *t)
     return !t->is_table && optimizer_entry(&t->optimizer)->counts_updates;
 }
 
-/* Whether a fresh optimiser's state must be derived from the loaded weights. FTRL computes weights from its state,
- * and a fresh state leaves them where they are only without l1 and l2. */
+/* Whether the optimiser's state must be derived from the loaded weights, because FTRL recomputes its weights from
+ * that state. A converted state always needs this. A fresh one needs it only with l1 or l2, which would otherwise
+ * change the weights. */
 static bool needs_anchor(const struct hot_target *t)
 {
     if (t->action != HOT_LOADED || !optimizer_entry(&t->optimizer)->anchor) return false;
     return t->keep_state ? t->converts_state : t->optimizer.l1 + t->optimizer.l2 > 0;
 }
 
-/* Gives padded weights a second moment of the usual size. Adam corrects moments of 0 only in its first updates, and
- * its count of updates goes on. So their first steps would otherwise be several times the learning rate. */
+/* When a loaded tensor is enlarged, gives the added weights the tensor's mean second moment instead of 0. Adam's
+ * bias correction makes up for a moment of 0 only in its first updates, and its count of updates goes on. So their
+ * first steps would otherwise be several times the learning rate. */
 static void pad_squares(struct planning *pl, struct hot_target *t)
 {
     if (!t->resized || !t->keep_state || !counts_dense_updates(t) || hot_resize_of(pl) != HOT_RESIZE_PAD) return;
@@ -227,7 +230,8 @@ enum status hot_fit_states(struct planning *pl)
     const char **converted = (const char **)arena_take(pl->p->arena, n + 1, sizeof *converted);
     if (!converted) return hot_no_memory(pl);
     TRY(train_state_read(pl->ckpt, &old, pl->err));
-    /* All tensors share Adam's count of updates, and fresh moments need a fresh count. */
+    /* All tensors share Adam's count of updates, and reset moments need that count to restart. So if one tensor's
+     * Adam state cannot be kept, that of all tensors is reset. */
     const char *why_adam_restarts = NULL;
     for (size_t i = 0; i < n; i++) {
         struct hot_target *t = &pl->p->targets[i];
