@@ -15,7 +15,7 @@ struct diff {
     struct ckpt *a, *b;
     const char *second; /* the path of checkpoint b, as the user typed it */
     bool json;
-    struct ckpt_changes *changes; /* [tables of a] */
+    struct ckpt_changes *changes; /* the changed embedding rows, for each table of checkpoint a */
     json_t *tables, *tensors;     /* the results as JSON; NULL for text output */
     size_t n_changed;             /* tables and tensors that differ */
 };

@@ -64,7 +64,7 @@ struct model_copy {
     char *from, *to; /* the old and the new checkpoint; only the leader gets `to` */
     const char *run_dir;
     unsigned uses;
-    const struct model_copy *stands_for; /* for a first training: the run's final model; else NULL */
+    const struct model_copy *stands_for; /* the run's final model, if this one left out data.holdout; else NULL */
 };
 
 static void model_copy_close(struct model_copy *m)
@@ -296,8 +296,9 @@ static enum status calibrate_counterpart(struct args *a, struct job *j, const ch
     return calibrate(a, j, m, err);
 }
 
-/* Also calibrates the model of the run's first training, the only one that has not learnt the rows of data.holdout.
- * The final model is complete by now, so a failure is only a warning. */
+/* A run with data.holdout trains twice: first without those rows, then with all. This also calibrates the first
+ * model, since only that can be tested on the held-out rows. The final model is calibrated by now, so a failure is
+ * only a warning. */
 static enum status add_first_training(struct args *a, struct job *j, struct model_copy *m, struct error *err)
 {
     const struct model_copy *own = m->stands_for;

@@ -13,7 +13,7 @@
  * data. */
 struct planner {
     struct compare *c;
-    struct vary *vary;       /* [c->n_keys] */
+    struct vary *vary;       /* [c->n_keys] each varied key, with the values to compare */
     struct key_changes sets; /* the assignments that every cell gets */
     struct compare_start *starts;
     size_t n_starts;
@@ -31,8 +31,9 @@ struct planner {
 struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
-    size_t params, n_loaded; /* dense parameters; loaded tables and tensors. Set by planner_decide_start(). */
-    double learnt_share;     /* share of training rows that the old model has learnt; set with `params` */
+    size_t params,
+        n_loaded;        /* dense parameters; tables and tensors that the hot start loads (planner_decide_start()) */
+    double learnt_share; /* share of training rows that the old model has learnt; set with `params` */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;

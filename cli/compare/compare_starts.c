@@ -65,7 +65,8 @@ static enum status plain_cell(struct planner *p, const struct compare_start *sta
     return derive(p, start, tells, out);
 }
 
-/* Loads the settings of the first start as a whole run, with data.holdout not yet split off. */
+/* Loads the settings of the first of the compared ways to start from the old model. They are those of the whole run,
+ * so the rows of data.holdout still count as training rows. */
 static enum status load_first(struct planner *p, struct settings **out)
 {
     const struct compare_start first = first_start(p);
@@ -99,8 +100,8 @@ static bool keeps_test_files(struct planner *p, const struct settings *s)
     return false;
 }
 
-/* Adds data.holdout to all cells if they have no other test rows. A part of the training rows that data.valid splits
- * off would not do: it changes with the seed and with the rows. */
+/* Adds data.holdout to all cells if they have no other test rows. A random validation split of the training rows
+ * cannot serve as their test set, because it changes with each cell's seed and rows. */
 static void choose_test_rows(struct planner *p, const struct settings *s)
 {
     const struct compare_args *args = p->c->args;
@@ -112,8 +113,8 @@ static void choose_test_rows(struct planner *p, const struct settings *s)
     p->adds_holdout = true;
 }
 
-/* Checks the data.holdout that the comparison has added. The data are opened first, so that a fault of the rows gets
- * its own message. */
+/* Fails if too few training rows are new to the old model for the data.holdout that the comparison has added. It
+ * opens the data first, so that unreadable data is reported as such. */
 static enum status check_holdout(struct planner *p)
 {
     const struct compare_start first = first_start(p);
@@ -189,8 +190,8 @@ static enum status list_usual(struct planner *p)
 
 /* ---- the old and the new rows together ---- */
 
-/* The settings for a start that trains on the old and the new rows together. Its test rows stay those of the starts
- * on the new rows alone. */
+/* The settings for the cells that train on the old run's rows and the new rows together. They are tested on the same
+ * rows as the cells that train only on the new ones. */
 struct both_rows {
     struct old_rows old;
     struct key_changes keys;
@@ -244,8 +245,8 @@ static enum status keep_holdout(struct planner *p, const struct settings *first,
     return st;
 }
 
-/* Finds the old run's training rows, and fills `b` with the configuration keys for training on them and the new rows
- * together. The planner must have the data of the first compared way to start (`first`) open. */
+/* Finds the old run's training rows, and fills `b` with the settings for training on them and the new rows together.
+ * `first` is the first of the compared ways to start from the old model, and its data must be open in the planner. */
 static enum status find_both_rows(struct planner *p, const struct trial *first, struct both_rows *b)
 {
     const struct settings *open = p->owner;

@@ -9,7 +9,7 @@
 struct compare_start {
     const char *label;
     struct next_run next;
-    struct key_changes keys; /* the settings that only this start changes */
+    struct key_changes keys; /* the settings that only this way to start from the old model changes */
 };
 
 /* Prepares `mtps compare --from`, which compares ways to start from an old model. It chooses the test rows that all

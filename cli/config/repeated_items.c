@@ -7,7 +7,8 @@
 #include "common/base/mem.h"
 #include "data/raw/row_sample.h"
 
-/* The size of the sample. A repeat shows only if both of its rows are read, so the sample is long and unbroken. */
+/* The most rows that are read to measure how often users repeat an item. A repeat shows only if both of its rows are
+ * read, so many consecutive rows are needed. */
 enum { MOST_ROWS = 500000 };
 enum { USER, ITEM, TIME, N_COLUMNS };
 

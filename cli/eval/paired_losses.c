@@ -9,7 +9,7 @@ struct visiting {
     const struct paired_task *task;
     const struct test_slices *slices;
     struct judging *judging;
-    struct judge_tally *of_slice; /* [slices->n] */
+    struct judge_tally *of_slice; /* [slices->n] both models' summed losses, for each slice of the test rows */
 };
 
 static enum status visit_slice(void *visiting, UNUSED size_t thread, size_t i, UNUSED struct error *err)

@@ -69,7 +69,7 @@ const char *guess_copy(struct guess *g, const char *text)
 
 const char *guess_keep(struct guess *g, struct text t)
 {
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* copies of a guess share its arena */
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the arena, which copies of `g` share */
     pthread_mutex_lock(&lock);
     const char *copy = arena_strndup(g->arena, t.s, t.n);
     pthread_mutex_unlock(&lock);

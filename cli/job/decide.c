@@ -44,7 +44,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     const char *resume = start->resume;
     enum status st = ST_OK;
     if (!resume && s->hot_start.from) st = vector_start_find(s, start->checks_hashes, &start->hot, err);
-    if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without the hot start */
+    if (st != ST_OK) hot_start_close(&start->hot); /* a command that only plans may go on without it */
     TRY(st);
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     if (!resume && !start->run && !start->is_pretraining) TRY(from_rows_settle_streams(s, true, err));
@@ -178,15 +178,16 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
     ckpt_close(of_first);
-    /* Opens all files that the configuration lists if the run has not begun. It also does so if only data.holdout's
-     * first training has a checkpoint, and the files do not match that. That training then reports the mismatch
-     * itself, since its settings may be the cause. */
+    /* A new run opens all files that the configuration lists. So does a run whose only checkpoint is from its first
+     * training (data.holdout), if the files do not match that checkpoint. The mismatch is left for that training to
+     * report, since its settings may be the cause. */
     const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
     return opens_all ? open_listed(j, start, err) : st;
 }
 
-/* For a first training (data.holdout) whose hot start's checkpoint has learnt the test rows: gives every rank the
- * path of another checkpoint to start from (mem_free). It is NULL if none is needed, or there is none. */
+/* The first training of data.holdout must not hot-start from a checkpoint that has learnt the held-out rows. If
+ * `hot` has, this gives every rank the path (mem_free) of the old run's own first training, to start from instead.
+ * It is NULL if none is needed, or there is none. */
 static enum status choose_counterpart(struct job *j, const struct hot_start *hot, char **path, struct error *err)
 {
     bool is_known = false;
@@ -226,7 +227,7 @@ static enum status avoid_learnt_holdout(struct job *j, struct run_start *start, 
     return open_data(j, start, err);
 }
 
-/* Gives every worker the checkpoint of a hot start, and a session that knows of it. */
+/* Opens the leader's hot-start checkpoint at every other worker too, and attaches it to their sessions. */
 static enum status share_hot(struct job *j, struct hot_start *hot, struct error *err)
 {
     char *path = j->leader ? hot->path : NULL;
@@ -252,8 +253,9 @@ static enum status shape_resumed_run(struct job *j, const struct run_start *star
     if (start->asks_for_auto)
         TRY(start->run ? shape_set(s, shape_of(start->run), err) : job_shape_choose_again(j, err));
     if (start->then.is_finished && !shape_equal(shape_of(s), start->then.shape)) {
-        /* A finished run cannot change its batch settings. A finished pretraining or first training just keeps its
-         * old ones, since the main training may still have steps to take. */
+        /* A finished run refuses new batch settings. But if only its pretraining, or its first training of
+         * data.holdout, has finished, that one silently keeps its old settings, since the new ones may be meant for
+         * the main training. */
         if (!s->split_by && !s->made_of) return refuse_finished(s, start->then.shape, err);
         TRY(shape_set(s, start->then.shape, err));
     }
@@ -331,9 +333,9 @@ static const char *rescaled_task(const struct session *session)
     return NULL;
 }
 
-/* Refuses a hot start in which one task's labels have changed their scale, and it relearns old rows that another
- * task skips as learnt. That would shift the shared layers under the other task. Letting all tasks learn those rows
- * would help, but the rows were selected before the labels' scale was known. */
+/* Refuses a hot start in which a task, whose labels have changed their scale, trains on old rows that another task
+ * skips as already learnt. The first task would move the shared layers, and the other could not adapt. It is too
+ * late to let all tasks learn those rows, because the rows are selected before the labels' scale is known. */
 static enum status check_masked_tasks(const struct session *session, struct error *err)
 {
     static const char MASKED[] = "rows.masked.";

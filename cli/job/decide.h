@@ -20,20 +20,21 @@
 struct run_start {
     /* The caller sets the members from here to the next empty line. */
     char *resume;               /* the checkpoint to go on from (mem_free), on all ranks after decide_origin() */
-    const struct settings *run; /* in a first training of data.holdout: the whole run's decided settings */
+    const struct settings *run; /* the whole run's settings, if this is its first training, without data.holdout */
     bool run_resumes;
     bool in_place;         /* the caller has locked the run directory, so data.holdout's checkpoint in it may be used */
     bool needs_all_files;  /* refuses a resume if new data files have arrived, instead of skipping them */
     bool checks_hashes;    /* verify the hot start's checkpoint in advance */
-    bool skips_test_files; /* does not open test files, which decide nothing, and may not exist yet for a preview */
+    bool skips_test_files; /* leaves test files unopened: no decision needs them, and they may not exist yet */
     /* At the leader: a run whose erased ids a new run inherits, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
     const char *published_in; /* a folder of versions whose erased ids the run inherits too; NULL: follow.publish */
     bool awaits_old_rows;     /* later runs may still meet rows of erased ids that predate the erasure */
-    bool is_pretraining;      /* a pretraining; it inherits no list of the erased ids' old rows */
-    /* For `mtps retrain`: whether to record which files the counters have read (worker/counters/counted_files.h),
-     * and whether the user's settings are those of the hot start's run. `keeps_settings` is set at the leader. */
+    bool is_pretraining;      /* this is a pretraining, which drops the inherited list of erased ids' rows */
+    /* Two flags for `mtps retrain`. `lists_counted_files` asks to record which files the counters have read
+     * (worker/counters/counted_files.h). `keeps_settings`, set at the leader, says that the user's settings are
+     * unchanged since the run that is hot-started from. */
     bool lists_counted_files, keeps_settings;
     struct stale_check stale; /* the check for changed inputs, if the run has finished */
 

@@ -136,8 +136,8 @@ enum status job_shape_choose_again(struct job *j, struct error *err)
     struct run_shape shape;
     TRY(shape_reopen(s, err));
     TRY(session_shape(j->session, s, kept.lanes, &shape, err));
-    /* `auto` never lowers a batch that it has raised itself. It may lower one that the user has raised, but not
-     * below the base batch. */
+    /* On a resume, `batch_size: auto` never lowers a batch size that it has raised itself. It may lower one that the
+     * user has raised, but not below the base batch. */
     const size_t least = shape_may_be_automatic(kept) && kept.batch > kept.base ? kept.batch : kept.base;
     const bool changes = shape.batch != kept.batch && shape.batch >= least && shape.batch % shape.lanes == 0;
     if (!changes) log_line(LOG_INFO, "train", "train.batch_size: auto keeps the run's %zu rows", kept.batch);
@@ -151,9 +151,9 @@ void job_shape_warn(const struct job *j)
     const struct run_shape shape = shape_of(j->settings);
     const struct step_shapes shapes = shape_history(j->session);
     const uint64_t rows = step_shapes_rows(&shapes, 0, session_total_steps(j->session));
-    /* The warning depends on the run's length, since a larger batch leaves fewer steps. That does not apply to a
-     * followed log, which has no end, or with train.max_steps, which fixes the steps. Their length counts as
-     * infinite. */
+    /* A large batch costs quality if it leaves the run too few steps, so the warning depends on the number of rows.
+     * That number counts as infinite for a followed log, which has no end, and with train.max_steps, which fixes the
+     * steps. */
     const bool is_whole = !j->settings->follow.enabled && !j->settings->train.has_max_steps;
     const char *cost = shape_quality_cost(shape, is_whole ? (double)rows : HUGE_VAL);
     if (cost) log_line(LOG_WARN, "train", "%s", cost);

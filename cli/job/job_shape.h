@@ -10,9 +10,9 @@
  * resumes. */
 enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *asks_for_auto,
                              struct error *err) MUST_USE;
-/* At the leader: takes the batch settings that `s` leaves open from `config`, the newest configuration in a followed
- * job's journal. `is_own` is false if that is another job, which this one replays. Unset lanes stay unset, since the
- * job chooses them whenever it rebuilds its model (worker/follow/stage.h). */
+/* At the leader: fills in the batch settings that `s` does not give from `config`, the newest configuration in a
+ * followed job's journal. `is_own` is false if the journal is that of another job, which this one replays. Unset
+ * lanes stay unset, since the job chooses them whenever it rebuilds its model (worker/follow/stage.h). */
 enum status job_shape_follow(struct settings *s, const char *config, bool is_own, struct error *err) MUST_USE;
 /* Gives all ranks the leader's batch settings. Collective. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;

@@ -8,7 +8,8 @@
 #include "common/store/ckpt/ckpt_peek.h"
 #include "worker/hot/plan/hot_source.h"
 
-/* Limits the wait for a store that the run no longer needs, so that its result is not held back for long. */
+/* The seconds to wait for an object store when checking a finished run's inputs. The check gives only a warning, so
+ * it must not hold the run's result back for long. */
 enum { STORE_PATIENCE_S = 3 };
 
 #define OUT_OF_DATE "so the result in %s is out of date; %s"
@@ -45,8 +46,8 @@ static bool warn_of_pretraining(const struct settings *s, const char *advice)
     return has_changed;
 }
 
-/* Warns if the checkpoint that the run was hot-started from has changed. One at another path has its own warning
- * (worker/resume.h). */
+/* Warns if the checkpoint that the run was hot-started from has changed since. If the user now names another path,
+ * worker/resume.h warns of that instead. */
 static bool warn_of_source(const struct run_files *run, struct stale_check check)
 {
     const char *from = run->then->hot_start.from, *run_dir = run->now->run_dir;
@@ -61,8 +62,9 @@ bool stale_inputs_warn(const struct run_files *run, struct stale_check check)
 {
     const struct settings *s = run->now;
     if (!check.advice) return false;
-    /* Only data.one_pass needs its training files compared here, since the digest covers them otherwise. If they
-     * have moved, their samples were already compared when the move was accepted. */
+    /* Training files are compared here only with data.one_pass. Otherwise the caller has checked them against the
+     * checkpoint's digest of the data. Files that have moved are skipped too, since they were compared when their
+     * new paths were accepted. */
     bool is_stale = s->data.one_pass && !run->former.moved.n && warn_of_files(run, s->run_dir, check.advice);
     const struct remote_patience usual = remote_set_patience((struct remote_patience){.seconds = STORE_PATIENCE_S});
     is_stale |= warn_of_pretraining(s, check.advice);

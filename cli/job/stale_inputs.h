@@ -25,7 +25,8 @@ struct stale_check {
 bool stale_inputs_warn(const struct run_files *run, struct stale_check check);
 
 struct settings;
-/* Like stale_inputs_warn(), for the run in s->run_dir, whose digest the caller has compared in its own way. */
+/* Warns of each input of the finished run in s->run_dir that has changed since its training, and returns whether one
+ * has. The caller has already compared the digest of the training data. */
 bool stale_inputs_warn_of_run(const struct settings *s, struct stale_check check);
 
 #endif

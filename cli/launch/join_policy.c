@@ -1,4 +1,4 @@
-/* When further hosts join a job (join_policy.h). */
+/* Decides when a running job is restarted to use further hosts (join_policy.h). */
 #include "cli/launch/join_policy.h"
 
 #include <assert.h>
@@ -38,7 +38,7 @@ void join_note_probe(struct host_record *h, bool answers, double now)
     h->probed_at = now;
 }
 
-/* A probe is a login, so probes become rarer while their result stays the same. */
+/* Each probe costs a login to the host, so the pause between probes grows while their result stays the same. */
 bool join_probe_is_due(const struct host_record *h, double now)
 {
     double pause_s = h->answers ? (h->probed_at - h->since) / 4 : (double)h->silences * FIRST_PROBE_S / 2;

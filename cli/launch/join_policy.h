@@ -23,7 +23,8 @@ void join_note_unfit(struct host_record *h, double now);
 void join_note_probe(struct host_record *h, bool answers, double now);
 
 bool join_probe_is_due(const struct host_record *h, double now);
-/* Whether the host has left the job so often that no restart takes it in before join_is_steady() holds. */
+/* Whether the host has dropped out of the job so often that it may rejoin only after answering probes for a long
+ * time (join_is_steady()). */
 bool join_is_suspect(const struct host_record *h);
 /* Whether the host has answered probes for long enough to join the job. Two probes suffice, unless it has dropped
  * out of the job twice. It must then have answered for ten times restart_s, and at least a minute. That time doubles

@@ -122,7 +122,8 @@ static void provide_home(void)
 enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct error *err)
 {
     const char *named = getenv("MTPS_MPIRUN");
-    /* Debian installs several MPIs side by side, and `mpirun` is any of them. */
+    /* Debian can have several MPIs installed, and plain `mpirun` may belong to any of them. These names are
+     * unambiguous. */
     const char *debian = kind == LAUNCHER_HYDRA ? "mpirun.mpich" : "mpirun.openmpi";
     *out = (struct mpirun){.kind = kind};
     provide_home();
@@ -221,7 +222,7 @@ void mpirun_describe_login(const struct mpirun *m, struct mpirun_login *out)
     if (m->kind == LAUNCHER_HYDRA) return;
     bool is_5 = m->kind == LAUNCHER_OPEN_MPI_5;
     tool_path(m, is_5 ? open_mpi_5.daemon : open_mpi_4.daemon, out->daemon);
-    if (*out->daemon != '/') *out->daemon = '\0'; /* a wrapper may set another PATH */
+    if (*out->daemon != '/') *out->daemon = '\0'; /* not found, but a wrapper's own PATH may have it */
     if (remote_shell_is_srun()) return;
     const char *options = getenv(is_5 ? "PRTE_MCA_plm_ssh_args" : "OMPI_MCA_plm_rsh_args");
     if (options)
@@ -257,7 +258,8 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
     ADD(line, names->option, names->shell, line->shell);
 }
 
-/* Makes Open MPI 4 log in to the hosts as launch's probes have: from this host, and by the names as given. */
+/* Makes Open MPI 4 log in to all hosts directly from this one, as `mtps launch` did when it probed them. By default,
+ * some hosts would start others. */
 static void match_probed_logins(const char *n_ranks)
 {
     /* Raises Open MPI's fan-out (radix), since hosts beyond it are started by other hosts. With no_tree_spawn alone,
@@ -266,8 +268,8 @@ static void match_probed_logins(const char *n_ranks)
     setenv("OMPI_MCA_plm_rsh_num_concurrent", n_ranks, 0);
 }
 
-/* Restricts the ranks of one host to shared memory, since with TCP each listens on all addresses. TCP stays as the
- * fallback where shared memory is short, as in a container. */
+/* Makes the ranks of a job on one host communicate only through shared memory, because with TCP each would open a
+ * port on all network addresses. TCP stays allowed if /dev/shm is too small, as in a container. */
 static void close_ports_of_ranks(size_t n_ranks)
 {
     enum { BYTES_PER_RANK = 16 << 20 }; /* the shared memory of a rank in Open MPI 5; version 4 takes less */
@@ -277,7 +279,8 @@ static void close_ports_of_ranks(size_t n_ranks)
         setenv("OMPI_MCA_btl", "self,vader", 0);
 }
 
-/* Returns the hosts with REMOTE_SHELL_AT in place of each @, or NULL if the arena has failed. */
+/* Returns the list of hosts with the @ of each user@host replaced by REMOTE_SHELL_AT, since Open MPI 4 takes an @
+ * for the end of the list. NULL if memory is short. */
 static const char *hide_users(const char *hosts, struct arena *arena)
 {
     char *hidden;
@@ -293,8 +296,8 @@ static const char *hide_users(const char *hosts, struct arena *arena)
     return hidden;
 }
 
-/* Overrides a site's default mapping, which may allow one rank on a host, or reserve several cores for each. Open
- * MPI 5 crashes on an empty value of its own parameters, if it starts other hosts. */
+/* Overrides a site's default placement of ranks, which may allow only one on a host, or reserve several cores for
+ * each. The parameters get explicit values, because Open MPI 5 crashes on empty ones when it starts other hosts. */
 static void ignore_default_mapping(void)
 {
     static const char *const values[][2] = {{"OMPI_MCA_rmaps", "round_robin"},
@@ -323,7 +326,7 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
         ADD(line, "--host", m->kind == LAUNCHER_OPEN_MPI_4 ? hide_users(job->hosts, &line->arena) : job->hosts);
     if (job->remote) {
         if (m->kind == LAUNCHER_OPEN_MPI_4 && !remote_shell_is_srun()) match_probed_logins(line->ranks);
-        /* By default, a name is cut at its first dot. */
+        /* Keeps full host names, which Open MPI would otherwise cut at the first dot. */
         if (job->hosts && strchr(job->hosts, '.') && !remote_shell_is_srun()) setenv(names->whole_names, "1", 0);
         open_mpi_remote(m, names, line);
         return;
@@ -349,7 +352,8 @@ static void hydra_options(const struct mpirun *m, const struct mpirun_job *job, 
     setenv("HYDRA_LAUNCHER_AUTOFORK", "0", 1);
 }
 
-/* Whether mpirun starts all ranks itself. In an allocation, it may have the scheduler start daemons that connect to it. */
+/* Whether mpirun starts all ranks as its own children, without helper daemons. Inside a scheduler's allocation, it
+ * may have the scheduler start daemons even for a job on one host. */
 static bool starts_no_daemon(const struct mpirun *m, const struct mpirun_job *job)
 {
     const char *launcher = getenv("OMPI_MCA_plm");
@@ -375,12 +379,13 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
     (m->kind == LAUNCHER_HYDRA ? hydra_options : open_mpi_options)(m, job, &line);
     ADD(&line, "-n", line.ranks);
     memcpy(line.argv + line.n, job->command, (words + 1) * sizeof *line.argv);
-    /* On SIGTERM, Open MPI kills its ranks within a second. Hydra only passes it on. */
+    /* Blocks SIGTERM in Open MPI's mpirun, which would otherwise kill its ranks within a second. MPICH's Hydra only
+     * passes the signal on, so it may receive it. */
     sigset_t blocked;
     sigemptyset(&blocked);
     if (mpirun_stop_signal(m) != SIGTERM) sigaddset(&blocked, SIGTERM);
-    /* SIGUSR1 and SIGUSR2 would kill mpirun before it has installed its handlers, and after
-     * it has removed them. */
+    /* mpirun starts with SIGUSR1 and SIGUSR2 ignored. Otherwise they would kill it before it has installed its
+     * handlers, or after it has removed them. */
     struct child_spec spec = {.argv = line.argv,
                               .program = m->path,
                               .in = {.path = "/dev/null"},

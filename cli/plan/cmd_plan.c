@@ -65,19 +65,19 @@ static const char AUTO_SERVERS[] = "cluster.servers=auto";
 /* What `train.batch_size: auto` would make of a configuration that has another batch. */
 struct auto_batch {
     struct run_shape shape; /* the automatic batch settings; shape.batch is 0 if there are none */
-    char with[2][48];       /* assignments KEY=VALUE that must go with the automatic batch */
+    char with[2][48];       /* further KEY=VALUE settings that `batch_size: auto` needs */
     size_t n_with;
 };
 
 struct planner {
     const struct args *args;
-    struct settings *settings; /* with the batch settings for args->hosts */
+    struct settings *settings; /* the run's settings, with the batch and lanes chosen for args->hosts */
     struct session *session;
     bool batch_is_auto, lanes_are_auto; /* the configuration file says auto */
     bool lanes_follow_hosts;
     struct auto_batch auto_batch;
     double byte_s;
-    struct step_setup setup; /* the step model's setup for the job as configured */
+    struct step_setup setup; /* the configured job, as input for estimating the time of a step */
     struct ckpt *resumed;    /* the checkpoint that training would resume, or NULL */
     struct estimate estimate;
     struct peak_memory peak; /* the peak memory of the job as configured */
@@ -228,8 +228,8 @@ static enum status find_scoring_speed(struct planner *p, size_t threads, struct 
 
 /* ---- memory ---- */
 
-/* Opens the checkpoint that training would resume, without changing the run directory. One of other data
- * belongs to an earlier run, whose rows the job will not load. */
+/* Opens the checkpoint that training would resume, without changing the run directory. A checkpoint of other data is
+ * ignored: it belongs to an earlier run, so the job will not load its embedding rows. */
 static void open_resumed(struct planner *p)
 {
     struct error ignored;
@@ -240,8 +240,8 @@ static void open_resumed(struct planner *p)
     p->resumed = NULL;
 }
 
-/* Returns the layout of the leader's host. That is the fullest one, since it is taken to have as many servers as
- * any. */
+/* Returns the ranks and threads on the leader's host, for estimating memory. That host needs the most, since it has
+ * the leader and is assumed to have as many servers as any other. */
 static struct memory_layout first_host(const struct planner *p, size_t hosts, size_t servers, size_t server_hosts)
 {
     const size_t threads = at_most(p->args->cores, p->settings->cluster.threads);
@@ -296,7 +296,8 @@ static enum status find_memory(struct planner *p, const struct hot_plan *hot, st
     return peak_memory(&p->estimate, &layout, &p->peak, err);
 }
 
-/* Whether the command that is advised for so many hosts includes this change for speed. */
+/* Whether the command that the plan recommends for so many hosts includes `change`, a setting that speeds training
+ * up. */
 static bool advises(const struct planner *p, size_t hosts, enum step_change change)
 {
     size_t option = 0;
@@ -389,8 +390,8 @@ static void advise_lanes(const struct planner *p, size_t advised_hosts)
     size_t more = settings_lanes_for(p->settings, a->hosts);
     if (used >= cores) return;
     printf("advice            only %zu of %zu cores would be used", used, cores);
-    /* Advises more lanes only if they limit the hosts. If there are already enough for twice the advised hosts, it
-     * was not the lanes that made more hosts useless. */
+    /* More lanes are advised only if there are fewer than the available hosts, and fewer than twice the advised
+     * hosts. Otherwise something other than the lanes keeps more hosts from helping. */
     const bool lacks_lanes = lanes < smaller(a->hosts, 2 * advised_hosts);
     if (lacks_lanes && more > lanes && !changes_batch && shape.base % more == 0)
         printf(": plan again with --set train.lanes=%zu", more);
@@ -449,8 +450,8 @@ static enum status advise_limit(const struct planner *p, size_t hosts, struct er
     return ST_OK;
 }
 
-/* Chooses the number of hosts to advise. The faster settings are given up if only the job as configured fits on
- * them. */
+/* Chooses the number of hosts to advise. If the job does not fit into the available hosts' memory with the settings
+ * that speed it up, it tries again without them. */
 static enum status choose_hosts(struct planner *p, struct host_advice *out, struct error *err)
 {
     const struct args *a = p->args;
@@ -503,8 +504,8 @@ static json_t *speed_json(const struct planner *p)
     return doc;
 }
 
-/* Prints the memory limits under `mtps launch` and plain mpirun. The plan itself is for one process, or for a worker
- * and a server on each of several hosts. */
+/* Prints the memory to request if `mtps launch` or plain mpirun starts more ranks than the plan assumes. The plan
+ * assumes a single process on one host, or a worker and a server on each of several. */
 static void print_launcher_limits(const struct planner *p)
 {
     if (p->args->hosts == 1)
@@ -532,8 +533,8 @@ static void print_plan(const struct planner *p)
     whole_job_print(&p->whole);
 }
 
-/* Prepares and measures the data. Each thread that computes counters holds the states of its own groups, so counters
- * get all the threads that a host will have, even if this machine has fewer cores. */
+/* Prepares and measures the data. The memory for computing counters depends on the number of threads, so this uses
+ * as many as a planned host will have, even if this machine has fewer cores. */
 static enum status prepare(struct planner *p, struct run_start *start, struct error *err)
 {
     struct settings *s = p->settings;

@@ -12,8 +12,8 @@ struct output_options {
 
 #define OUTPUT_FORMATS_HELP "in the format of its name: .csv, .tsv, .jsonl, each also as .gz or .zst, or .parquet"
 
-/* Entries for a command's table of options (cli/options.h), which fill the struct output_options that is `member` of
- * its `struct args`. */
+/* These macros define the output options in a command's option table (cli/options.h). `member` names the struct
+ * output_options in the command's `struct args`, which receives their values. */
 #define NO_ESCAPE_FORMULAS_OPTION(member)                                                                              \
     {                                                                                                                  \
         "no-escape-formulas", AS_FLAG(member.escapes_none),                                                            \

@@ -16,12 +16,12 @@ struct score_lines {
 struct score_file {
     const struct score_file_spec *spec;
     const struct team *team;
-    size_t n_fields, field_width; /* a field is a score, or a task's vector */
+    size_t n_fields, field_width; /* a row's scores or vectors, and the floats in each */
     size_t first_task;            /* the task of the first vector */
     struct row_column *columns;   /* the kept input columns, then those of the scores or vectors */
     struct row_table table;
     float *no_values;          /* [width] a row of NaN */
-    struct score_lines *lines; /* [n_threads] */
+    struct score_lines *lines; /* [n_threads] each thread's rows that are not written yet */
     size_t n_threads;
     struct arena arena;
     struct row_file *output; /* only the leader has one */

@@ -49,8 +49,8 @@ size_t score_file_width(const struct score_file *f);
 /* The lines that one thread has given since the last write. */
 struct score_lines;
 struct score_lines *score_file_lines(struct score_file *f, size_t thread);
-/* Append a row: the text of each column of --keep in turn, then its values[width]. A row that cannot be scored has
- * NULL for them. */
+/* To append a row, call score_lines_put_kept() with the text of each column of --keep, and then
+ * score_lines_put_values() with its values[width]. `values` is NULL for a row that cannot be scored. */
 void score_lines_put_kept(struct score_lines *l, struct text text);
 void score_lines_put_values(struct score_lines *l, const float *values);
 /* Ends a block of rows, which is compressed by itself. A source ends its blocks at rows that do not depend on the

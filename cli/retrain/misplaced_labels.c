@@ -14,7 +14,8 @@ bool misplaced_labels_show(struct label_signal tonight, double usual)
     return is_upside_down || tonight.candidate < CERTAIN_FOR_PROOF * tonight.standard_error;
 }
 
-/* A small test may have been lucky, so only a lower bound of how well its labels were ordered is kept. */
+/* Records a lower confidence bound of each task's ranking quality (2 AUC - 1), and not the estimate itself, which a
+ * small test may overstate by luck. */
 json_t *misplaced_labels_describe(const struct settings *s, const struct label_signal *signals)
 {
     json_t *bounds = json_object();

@@ -13,8 +13,8 @@
 
 #define MISPLACED_LABELS_KEY "signal" /* key in a test's description (survey.h): how well its labels were ordered */
 
-/* Whether the labels of the current test seem to be on the wrong rows, by how well the models order them
- * (`tonight`). `usual` is the least such figure of the recent tests. */
+/* Whether the labels of the current test seem to be on the wrong rows. `tonight` is how well the new and the served
+ * model rank them, as 2 AUC - 1. `usual` is the lowest such value of the recent tests. */
 bool misplaced_labels_show(struct label_signal tonight, double usual);
 
 /* Returns the JSON that records how well the new model orders each task's labels, from signals[FACTS_TASKS], or NULL

@@ -44,7 +44,8 @@ static bool is_hidden(const struct table_work *t, uint64_t key)
     return has_key(t->unfiltered, key) && !has_key(t->listed, key);
 }
 
-/* Counts the served keys that only `where` drops. If it hides most, its column is probably broken. */
+/* Counts the served keys that today's side table still has, but that its filter `where` drops. If those are over
+ * half of all, the filter's column is probably broken, and none is counted. */
 static void find_hidden(struct table_work *t)
 {
     const struct lookup_keys *keys = &t->served->keys;

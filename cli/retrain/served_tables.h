@@ -14,8 +14,8 @@
 struct served_tables {
     struct export_table *v; /* [data.n_joins]; they borrow from the served model */
     size_t n_removed;       /* the removed keys of all tables */
-    /* ST_OK, or the error that explains why items that their side table no longer lists were kept, such as a table
-     * that looks cut off. The tables are usable in either case. */
+    /* Not ST_OK if today's side table looks broken, such as cut off, so that the items missing from it were kept
+     * instead of removed. `why` then has the message. The tables are usable in either case. */
     enum status doubt;
     struct error why;
     struct arena arena;

@@ -83,7 +83,8 @@ static bool opens_first_choice(const char *run)
     return does;
 }
 
-/* Checks the checkpoints and the record of the best one. Other files in their folder hold no erasures. */
+/* Checks that the run's checkpoints and best.json can be read. Other files in their folder are ignored, since they
+ * cannot hold the erased ids that a later run must inherit. */
 static enum status check_checkpoints(const char *run, struct error *err)
 {
     char folder[PATH_MAX], path[PATH_MAX];

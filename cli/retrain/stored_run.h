@@ -15,8 +15,8 @@ bool stored_run_is_whole(const char *run);
  * (reissue.h), even by a retraining that has never loaded it. */
 bool stored_run_leaves_only_rows_to_verify(const char *run);
 bool stored_run_has_erased_ids(const char *run);
-/* Gives ST_NOINPUT if the run's model may exist but cannot be read. A damaged model passes, and so does an intact
- * one beside other checkpoints that cannot be read. */
+/* Gives ST_NOINPUT if the run's model may exist but cannot be read. It gives ST_OK for a model that is readable but
+ * damaged, and for an intact one even if the run's other checkpoints cannot be read. */
 enum status stored_run_check_readable(const char *run, struct error *err) MUST_USE;
 
 #endif

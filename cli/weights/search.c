@@ -11,9 +11,9 @@
 
 enum {
     ROUNDS = 10,                 /* rounds of trials spread over all ranges; as many more search near the best */
-    LEAST_GROUPS = GROUPS_FOLDS, /* groups that the goal and each constraint need */
+    LEAST_GROUPS = GROUPS_FOLDS, /* the fewest groups of rows, such as requests, for the goal and each constraint */
     ALL_FOLDS = GROUPS_FOLDS,
-    DIGITS = 3 /* significant digits in which the tried values of a range differ */
+    DIGITS = 3 /* tried weights are rounded to so many significant digits, or more in a narrow range */
 };
 /* The second half of the search tries points near the best trial so far. Its first round reaches FIRST_REACH of each
  * parameter's range from that trial, and each later round multiplies the distance by REACH_DECAY. */

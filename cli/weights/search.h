@@ -23,8 +23,8 @@ struct outcome {
 struct search {
     const struct goal *goal; /* borrowed */
     size_t n_trials;
-    double *params;         /* [n_trials, n_params] */
-    struct fold_sums *sums; /* [n_trials, goal->n_tried] */
+    double *params;         /* [n_trials, n_params] the weights that each trial has tried */
+    struct fold_sums *sums; /* [n_trials, goal->n_tried] each metric's changes, summed by cross-validation fold */
     double *bounds;         /* [goal->n_tried] each constraint's bound, with relative ones made absolute */
     /* The chosen trial. If none meets the constraints, this is the one that comes closest. */
     size_t chosen;

@@ -25,7 +25,8 @@
 #include <sanitizer/asan_interface.h>
 #endif
 
-/* A red zone is one cache line, so that the pieces around it keep their alignment. */
+/* The size of a red zone, a gap between arrays that AddressSanitizer watches. It is one cache line, so that the
+ * arrays keep their alignment. */
 enum { RED_ZONE = HAS_RED_ZONES ? 64 : 0, RED_ZONE_FLOATS = RED_ZONE / sizeof(float) };
 
 /* Forbids the use of these bytes. They must end at a multiple of 8. */

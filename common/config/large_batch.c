@@ -15,7 +15,8 @@ static struct buffer *next_cause(struct large_batch *b)
     return &b->causes;
 }
 
-/* Whether a table sets the key itself. Otherwise it inherits the value from the first table. */
+/* Whether an embedding table's setting `key` has to be changed in that table itself. That holds for the first table,
+ * and for any that gives the key explicitly. The others inherit the first one's value. */
 static bool writes_key(const struct settings *s, size_t table, const char *key)
 {
     char path[512];
@@ -59,8 +60,8 @@ static void check_optimizers(const struct settings *s, struct large_batch *b)
                     shape_has_sgd(s) ? "sgd cannot be rescaled safely" : "an optimiser is untested with large batches");
 }
 
-/* Adds weight decay to the causes that prevent a large batch, if it is too strong for a run of so many rows. It
- * suggests a third of the strongest decay that is allowed, as `mtps init` would write. */
+/* Reports weight decay as an obstacle to a large batch, if it is too strong for a run of so many rows. It suggests a
+ * third of the strongest allowed decay, which is the value that `mtps init` would write. */
 static void check_decay(const struct settings *s, double rows, struct large_batch *b)
 {
     const struct optimizer_cfg *o = &s->train.optimizer;

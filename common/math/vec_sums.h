@@ -1,6 +1,5 @@
-/* vec_dot() and vec_sum() as bodies, for loops over short rows in which a call would cost more than
- * the sum. There are sixteen running sums, which are then added in pairs, so the sequence depends on
- * n alone. */
+/* Inline versions of vec_dot() and vec_sum(), for loops over short rows in which a call would cost more than the
+ * sum. There are sixteen running sums, which are then added in pairs, so the order of additions depends on n alone. */
 #ifndef MTPS_MATH_VEC_SUMS_H
 #define MTPS_MATH_VEC_SUMS_H
 

@@ -120,7 +120,7 @@ static enum status open_library(enum launcher_kind *kind, struct error *err)
     if (missing)
         return error_set(err, ST_USAGE, "%s on %s is not " OPEN_MPI_RELEASES ": it has no %s", loaded.path, host,
                          missing);
-    Dl_info found; /* the system's loader may have chosen the folder */
+    Dl_info found; /* gives the library's full path, which the system's loader may have chosen */
     if (dladdr(MPI_COMM_WORLD, &found)) snprintf(loaded.path, sizeof loaded.path, "%s", found.dli_fname);
     return check_release(kind, err);
 }
@@ -140,7 +140,7 @@ static bool speaks_pmi2(void)
  * them meanwhile, and it is printed only once. */
 static enum status refuse_on_each_host(void)
 {
-    enum { TURN_S = 4 }; /* the seconds to wait; mpirun takes up to two to end a job */
+    enum { TURN_S = 4 }; /* how long other ranks wait for rank 0's error to end the job, which takes up to 2 s */
     const char *in_step = launcher_kind() == LAUNCHER_SRUN ? getenv("SLURM_LOCALID") : NULL;
     const bool is_first = (in_step ? strtol(in_step, NULL, 10) : launcher_host().rank) == 0;
     if (launcher_rank() != 0) sleep(is_first ? TURN_S : 2 * TURN_S);

@@ -50,7 +50,7 @@ enum place_state { PLACE_FREE, PLACE_HEAD, PLACE_BODY, PLACE_READY, PLACE_TAKEN 
 /* Where one message is received. */
 struct mpi_inbox {
     enum place_state state;
-    unsigned char *head; /* [head_capacity()] */
+    unsigned char *head; /* [head_capacity()] receives the first part of a message */
     unsigned char *body;
     size_t capacity;
     const unsigned char *data; /* the message: in head or in body */
@@ -64,7 +64,7 @@ struct mpi_inbox {
 /* The state of sending to and receiving from one peer on one channel. */
 struct mpi_lane {
     struct mpi_inbox in[2];
-    unsigned filling, taking; /* indices in `in`: where the next message arrives, and which is read next */
+    unsigned filling, taking; /* which of in[2] receives the next message, and which is read next */
     unsigned char *out_head, *packed;
     size_t packed_capacity;
     MPI_Request *out;
@@ -84,7 +84,7 @@ struct mpi_transport {
     MPI_Request *tested;    /* the requests that a poll passes to MPI; as long as `done` */
     int *polled;            /* the indices of `lanes` in use, so that sleeping ranks do not slow a poll down */
     int n_polled;
-    int *bodies; /* the indices of `lanes` whose messages' bodies are coming in */
+    int *bodies; /* the indices in `lanes` where the rest of a large message is still arriving */
     int n_bodies;
     long *pids;            /* [size] each rank's process id; 0 = on another host */
     unsigned char *shares; /* [size] whether each rank can read this one's shared memory */
@@ -152,7 +152,7 @@ static inline bool all_complete(struct mpi_transport *m, const MPI_Request *v, s
     return true;
 }
 
-/* Receiving, in transport_mpi_receive.c. */
+/* The functions for receiving messages, which transport_mpi_receive.c defines. */
 void transport_mpi_post_head(struct mpi_transport *m, int lane);
 void transport_mpi_poll(struct transport *t);
 bool transport_mpi_ready(const struct transport *t, int peer, int ch);

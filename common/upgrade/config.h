@@ -21,7 +21,7 @@ enum status upgrade_stored(struct arena *a, struct node *root, struct error *err
 enum status upgrade_keep(struct arena *a, struct node *root, const struct node *stored, bool is_same_run,
                          struct error *err) MUST_USE;
 
-/* The default of a key in a file of this `version`, or NULL. */
+/* Returns the default of a key in a configuration file with this `version`, or NULL if it has none. */
 const char *upgrade_default_of(const struct option *o, size_t version);
 
 /* ---- the *cell rule*: keep_missing_items ----
@@ -35,8 +35,9 @@ enum status upgrade_set_cell_rule(struct settings *s, size_t entry, bool keeps_i
 /* Sets each feature's `keep_missing_items` for settings that were parsed from an earlier release's stored YAML
  * `text`. It is true, except for the features that a comment at the end of that text lists (release 0.14.0). */
 enum status upgrade_read_cell_rules(struct settings *s, const char *text, struct error *err) MUST_USE;
-/* Sets each `keep_missing_items` as in the earlier run `then`, which may be NULL. A feature that is new, or has
- * another `missing`, skips the missing elements of its lists. */
+/* Copies each feature's `keep_missing_items`, which says whether its lists keep their missing elements, from the
+ * earlier run `then`, which may be NULL. It becomes false for a feature that is new, or whose `missing` markers have
+ * changed. */
 enum status upgrade_keep_cell_rules(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* ---- what depends on the build that has trained a model. The build may be NULL. ---- */
@@ -54,8 +55,8 @@ bool upgrade_lacks_auto_weight(const char *build);
  * add a counter for them, with this `last` as its length. */
 enum { UPGRADE_SEEN_ITEMS_LAST = 1000 };
 
-/* Whether a feature reads the counter of the seen items. That counter includes held-out rows, which a feature must
- * not see, so the feature needs a list counter of its own. */
+/* Whether a feature reads the counter that lists each user's seen items. That list includes held-out rows, which
+ * would leak into the feature, so the feature needs a separate list counter. */
 bool upgrade_reads_seen_items(const struct settings *s);
 
 #endif

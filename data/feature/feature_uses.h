@@ -1,5 +1,5 @@
-/* Finds out what the features and tasks do with each column. Its values can stay typed (field.h) if nothing but the
- * functions of feature.h looks at them. */
+/* Finds out how the features and tasks use each column, such as for numbers or ids. A reader can then deliver its
+ * values in that form instead of as text (field.h), provided that only the functions of feature.h read them. */
 #ifndef MTPS_DATA_FEATURE_FEATURE_USES_H
 #define MTPS_DATA_FEATURE_FEATURE_USES_H
 

@@ -13,7 +13,7 @@
 
 #include "data/feature/schema.h"
 
-/* Whether a feature tells one user from another, which the hour or the country does not. */
+/* Whether a feature is specific to a user, and not shared by many as the hour or the country is. */
 bool list_is_personal(const struct schema *s, size_t feature);
 
 /* Whether an embedding row has been trained, that is, differs from its initial values. Its existence does not show

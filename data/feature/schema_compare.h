@@ -25,7 +25,8 @@ bool schema_same_missing(const struct feature_cfg *a, const struct feature_cfg *
 
 /* Whether two expressions have the same text. Spaces count only between quotes. Either text may be NULL. */
 bool schema_same_expression(const char *a, const char *b);
-/* Whether two `items` settings of a side table both compute this statistic of a list, but from different lists. */
+/* Whether the `items` settings a and b of a side table both define `column`, but compute it from different list
+ * columns. */
 bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b, const char *column);
 
 #endif

@@ -10,10 +10,11 @@
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema.h"
 
-/* A column as raw_open() delivers it. With `missing` NULL the source's list applies. */
+/* A raw column that the schema reads through raw_open(). `missing` lists the texts that mean a missing value. If it
+ * is NULL, those of the data source apply. */
 struct schema_column {
     const char *name;
-    size_t next; /* the next column of this name, with another `missing`; or SIZE_MAX */
+    size_t next; /* the next entry for the same column, with other missing-value markers; or SIZE_MAX */
     const struct list_cfg *missing;
     int owner;         /* the join that provides it, or -1 for the main rows */
     bool for_training; /* only training needs the column, so files of other rows may lack it */
@@ -21,7 +22,7 @@ struct schema_column {
 
 /* A parsed expression, and the indices of its inputs among the schema's columns. */
 struct schema_expr {
-    struct expr *expr; /* NULL if the expression is not given */
+    struct expr *expr; /* the parsed expression; NULL if the configuration has none */
     const size_t *inputs;
     size_t n;
 };
@@ -63,7 +64,7 @@ struct schema_plan {
     size_t *multi;            /* [M] indices of the multi-valued ones */
     size_t *one_hot;          /* [O] indices of the one_hot features */
     size_t *ids;              /* [n_ids] the indices of all id features, in the configuration's order */
-    struct schema_expr group; /* data.group, if the rows have its columns */
+    struct schema_expr group; /* the expression data.group, if the rows have the columns that it reads */
     bool row_weights;         /* some task has row_weight */
     bool durations;           /* some task has duration */
     bool labels_optional;
@@ -95,7 +96,7 @@ bool schema_computes(const struct schema *s, const char *counter);
 const struct counter_cfg *schema_untimed_list(const struct schema *s, size_t feature);
 /* Whether a counter that the schema computes may read the event log data.joins[join]. */
 bool schema_counts_events(const struct schema *s, size_t join);
-/* Refuses a list where a number is needed, and a counter that would leak an outcome. */
+/* Fails if a list counter is read where a number is needed, or if a counter's value would leak its row's own label. */
 enum status schema_check_counters(const struct schema *s, struct error *err) MUST_USE;
 /* Sets for_training of the columns that only row weights and features for training read. */
 void schema_mark_training_columns(struct schema *s);

@@ -25,8 +25,8 @@ struct raw_kind_spec {
     /* Whether the reader is given ranges of files. If not, it takes the whole files in their order, and finish() is
      * never called. */
     bool by_range;
-    /* If the new reader takes file ranges (by_range): the existing reader of the same format that it is cloned from,
-     * for another thread. */
+    /* The reader of which the new one is a clone, for another thread. It is set only if the new reader takes file
+     * ranges (by_range). */
     void *origin;
 };
 
@@ -34,7 +34,7 @@ struct raw_kind {
     /* Appends at least one range for a file. `whole` describes the file as one range. */
     enum status (*split)(const struct raw_form *form, const char *path, const struct raw_range *whole,
                          uint64_t range_bytes, struct raw_range_list *out, struct error *err);
-    /* Implements raw_range_expect(). */
+    /* Prefetches the start of a file range that will be read soon, for raw_range_expect(). */
     void (*expect)(const char *path, const struct raw_range *range, uint64_t bytes);
     enum status (*hash)(const struct raw_form *form, const char *path, const struct raw_range *range,
                         struct source_hash *out, struct error *err);

@@ -18,8 +18,8 @@
 struct shape_field {
     const char *name;
     size_t width;
-    size_t feature; /* in graph.features, if the columns stand for a feature; or BLOCK_NONE */
-    bool is_open;   /* the width is only a lower bound, as in struct shape */
+    size_t feature; /* the index in graph.features of the feature in these columns, or BLOCK_NONE */
+    bool is_open;   /* `width` is only a lower bound, until the one-hot levels are known */
 };
 
 /* A vector of `width` floats, which its fields cover in order. A sequence is up to max_len such
@@ -72,7 +72,7 @@ struct block {
     struct block_list reads; /* all inputs: those in `of`, then those in the block's options */
     struct shape in;         /* if the kind has BLOCK_JOINS: the shape of the inputs in `of`, side by side */
     struct shape shape;      /* the shape of the block's output */
-    /* The task at whose base rate the block's last bias starts, or BLOCK_NONE. */
+    /* The task whose base rate initialises the block's last bias, or BLOCK_NONE. */
     size_t base_task;
     size_t n_readers; /* the blocks and task outputs that read this block */
     /* [n_tasks] The blocks that the same entry of model.blocks gives each task, if the kind has BLOCK_ALL_TASKS. */
@@ -85,7 +85,7 @@ struct block {
 enum block_flags {
     BLOCK_JOINS = 1,     /* the block concatenates its inputs; block.in is the resulting shape */
     BLOCK_SEQUENCES = 2, /* the kind's inputs may be sequences */
-    /* The kind needs `for: tasks`, and one node computes the blocks of all tasks. */
+    /* The kind must be configured with `for: tasks`, and the blocks of all tasks are computed together. */
     BLOCK_ALL_TASKS = 4,
     BLOCK_OUTPUT_ONLY = 8, /* only a task's output can read the block */
     /* The block has no bias of its own. So if it gives a task's logit, the bias that is initialised to the task's
@@ -95,7 +95,7 @@ enum block_flags {
      * task instead of an embedding. WIDE reads those from the table wide/NAME, and OWN from the feature's own table. */
     BLOCK_WIDE_WEIGHTS = 32,
     BLOCK_OWN_WEIGHTS = 64,
-    BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through such a block */
+    BLOCK_COUPLES_TASKS = 128, /* one task's loss sends gradients to other tasks' blocks through it */
 };
 
 /* The arguments of a block kind's shape(), which checks a block and sets the shape of its output. */

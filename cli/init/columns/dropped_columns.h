@@ -13,7 +13,7 @@ struct raw_columns;
 enum status dropped_columns_take(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 /* Gives ST_USAGE unless all dropped columns are among the known ones. */
 enum status dropped_columns_check(const struct guess *g, const struct raw_columns *known, struct error *err) MUST_USE;
-/* Removes g->hidden from the known columns. */
+/* Removes the columns of --drop that are listed in g->hidden from `known`, so that later stages do not see them. */
 void dropped_columns_hide(const struct guess *g, struct raw_columns *known);
 /* Keeps the dropped columns that a label reads from becoming features. Call it after guess_tasks(). */
 void dropped_columns_leave_out(struct guess *g);

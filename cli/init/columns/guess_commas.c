@@ -43,8 +43,9 @@ void commas_add(struct comma_profile *p, struct text cell, bool may_be_number)
     p->tails |= bit_of(comma + 1);
 }
 
-/* Whether cells such as 101,205,330 are lists of ids. Numbers of several magnitudes also begin with one or two
- * digits, as in 1,205,330. Among many numbers of one magnitude, a tenth of the last parts begin with 0. */
+/* Whether cells such as 101,205,330 are lists of ids, and not numbers with separators of thousands. Numbers would
+ * usually include some whose first part is shorter, as in 1,205,330. Failing that, about a tenth of them would have
+ * a last part that begins with 0, which ids do not. */
 static bool has_ids_of_three_digits(const struct guess_column *c, unsigned hints)
 {
     enum { MANY = 100 };
@@ -65,17 +66,18 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     if (!p->cells || 2 * (p->cells + all->numbers) < all->tally.n) return COMMAS_NONE;
     if (has_ids_of_three_digits(c, hints)) return COMMAS_LIST;
     const bool has_zero_led = !guess_few(p->zero_led, p->cells);
-    /* India separates thousands as in 1,23,045. */
+    /* Last parts of three digits, some with a leading 0, mean separators of thousands. The other parts may be
+     * shorter, as in India's 1,23,045. */
     if (has_zero_led && p->widths[2] == p->cells) return COMMAS_NUMBER;
     if (guess_few(all->lists[LIST_COMMA].rows, all->present)) return COMMAS_NONE;
     if (!guess_few(p->no_numbers, p->cells) && (!has_zero_led || 20 * p->no_numbers > p->cells)) return COMMAS_LIST;
     if (has_zero_led || all->usual_low < 0) return COMMAS_NUMBER;
-    /* Varied digits around the commas, and never a leading 0, mean a list: a tenth of decimal fractions would begin
-     * with 0. */
+    /* If the digits around the commas vary widely, but no 0 ever follows a comma, the cells are lists. Of decimal
+     * numbers, a tenth would be like 12,05. */
     if (count_bits(p->tails) >= 50 && count_bits(p->heads) >= 30) return COMMAS_LIST;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM)) return COMMAS_NUMBER;
-    /* Cells such as 12,60 beside cells such as 12,6 mean a list: a program that writes decimals either keeps
-     * trailing zeros or drops them. */
+    /* A mix of cells such as 12,60 and 12,6 means lists. A program that writes decimals would keep the trailing zero
+     * in all of them, or in none. */
     if (!guess_few(p->zero_ended, p->cells) && !guess_few(p->widths[0], p->cells)) return COMMAS_LIST;
     /* A column that is named like an id holds lists, unless all its cells are such as 7,0, as a data frame writes
      * the id 7, or all end in three digits, as with a separator of thousands. */

@@ -55,7 +55,8 @@ static bool has_raw_form(const struct easyrec_feature *f)
     return easyrec_type_has(f, "id") || easyrec_type_has(f, "raw") || easyrec_type_has(f, "combo");
 }
 
-/* Chooses the column that the feature reads. f->column comes in as the raw column. */
+/* Chooses whether the feature reads its raw column, which f->column names on entry, or the preprocessed column that
+ * has the feature's own name. */
 static void choose_column(struct easyrec *e, const struct raw_columns *header, struct easyrec_feature *f)
 {
     if (f->stage == INPUT_RAW) {
@@ -87,7 +88,7 @@ struct encoded_column {
     size_t n_boundaries;
     const char *raw_separator; /* a separator that only raw data have; NULL if none is written */
     bool has_raw_separator;
-    /* The count of all numbers in the column, and of those that are no valid bucket index. */
+    /* How many numbers the column has, and how many of them cannot be the index of one of the feature's buckets. */
     uint64_t n_numbers, n_foreign;
 };
 
@@ -118,7 +119,7 @@ static enum status count_row(void *arg, const struct raw_row *row, struct error 
         const struct text cell = raw_field_first(&row->fields[i]);
         if (!cell.n) continue;
         if (c->n_boundaries) count_number(c, cell);
-        if (c->raw_separator && *cell.s != '[') /* An array has commas of its own. */
+        if (c->raw_separator && *cell.s != '[') /* skips arrays, whose commas are no sign of raw data */
             c->has_raw_separator |= memchr(cell.s, *c->raw_separator, cell.n) != NULL;
     }
     return ST_OK;
@@ -150,7 +151,7 @@ static enum status check_encoded(struct easyrec *e, struct error *err)
                                 .arg = &all,
                                 .takes_first_rows = true,
                                 .skips_bad_files = true};
-    struct error unheeded; /* Training reports damaged data. */
+    struct error unheeded; /* ignored, since training will report damaged data */
     if (!all.n || row_sample_read(&e->g->data, &sample, &unheeded) != ST_OK) return ST_OK;
     for (const struct encoded_column *c = all.v; c < all.v + all.n; c++) {
         if (!c->has_raw_separator && 10 * c->n_foreign <= c->n_numbers) continue;

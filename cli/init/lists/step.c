@@ -27,7 +27,8 @@ enum status step_refuse_bare_lists(const struct guess *g, const struct guess_req
     if (!q->may_retrieve || q->labels.n || q->user || q->item || !are_lists(g->names, g->n_columns)) return ST_OK;
     for (size_t i = 0; i < g->n_columns; i++) {
         const bool is_score = !strncmp(g->names[i], "score_", strlen("score_"));
-        if (!is_score && guess_hints(g->names[i]) & HINT_OUTCOME) return ST_OK; /* The user has added a label column. */
+        if (!is_score && guess_hints(g->names[i]) & HINT_OUTCOME)
+            return ST_OK; /* the user has added a label, so the log can be learnt */
     }
     error_set(err, ST_USAGE, "%s: this is a server's log of lists, which does not say what users chose", q->files.v[0]);
     return error_hint(err, ST_USAGE,
@@ -106,7 +107,7 @@ static enum status write_draft(struct step *s, struct buffer *b, struct error *e
                  "Drafted by mtps init: the feed of %s learns from the lists that it has shown "
                  "(docs/serve/impressions.md). Review it. Then stop the feed's job, and start it again with this file.",
                  s->q->feed);
-    if (s->feed->version == 1) buffer_puts(b, "version: 1\n"); /* the version of an included file does not count */
+    if (s->feed->version == 1) buffer_puts(b, "version: 1\n"); /* repeated, since `include` does not pass it on */
     text_entry(b, "include: ", include, "\n");
     step_write_body(s, b);
     return b->failed ? guess_no_memory(err) : guess_status(s->g, ST_OK, err);

@@ -32,8 +32,8 @@ struct step {
     size_t n_joins;
     const char *displayed;                 /* the flag of displayed items; NULL: all recommended items count as shown */
     const char *row_filter, *event_filter; /* data.train.where, for recommended items or for events; or NULL */
-    const char **labels;                   /* [feed->n_tasks] */
-    const char **counted; /* [feed->data.n_counters] each old counter's `where`, rewritten for the new rows */
+    const char **labels;  /* [feed->n_tasks] each task's label, rewritten for rows of recommended items */
+    const char **counted; /* [feed->data.n_counters] each counter's `where`, rewritten for rows of recommended items */
 };
 
 /* ---- step_actions.c ---- */

@@ -183,7 +183,8 @@ static bool add_keys(struct key_set *set, const uint64_t *keys, size_t n)
     return true;
 }
 
-/* Finds the busiest users outside the sample, by a majority vote in each hash slot. False when memory is short. */
+/* Finds the users with the most rows among those that are not sampled. Users are hashed into slots, and each slot
+ * keeps its most frequent one by the Boyer-Moore majority vote. False when memory is short. */
 static bool count_unsampled(struct event_table *t, const struct buffer *users)
 {
     if (!t->unsampled) t->unsampled = mem_zeroed(UNSAMPLED_USERS, sizeof *t->unsampled);
@@ -310,8 +311,9 @@ static void mark_rows(struct event_table *t, const struct event_column *c, const
         if (c->codes[row] != NO_VALUE) t->marks[row] |= is_among[c->codes[row]];
 }
 
-/* Whether the rows in t->marks can be removed from the column without reading the files again. Other values then
- * become the column's first ones, whose texts must be kept, so these texts must already be in c->first_texts. */
+/* Whether the rows in t->marks can be removed from the column without reading the files again. A column must have
+ * the texts of its first EVENT_TEXTS distinct values. After the removal, other values may be the first, so their
+ * texts must already be in c->first_texts. */
 static bool knows_texts(const struct event_table *t, const struct event_column *c)
 {
     bool is_met[FIRST_TEXTS] = {false};

@@ -38,7 +38,7 @@ static bool tells_goal(struct log_reading *l, const struct guess_retrieval *r, c
 {
     if (!r->goal || c->keys.n != 2) return false;
     const struct event_groups *visits = event_table_group(&l->table, visit_of(l));
-    size_t n[2][2] = {{0}}; /* [flag][has the goal] */
+    size_t n[2][2] = {{0}}; /* counts by the column's value, and by whether the visit has a goal event */
     for (size_t k = 0; k < visits->n; k++) {
         uint32_t flag = c->codes[visits->rows[visits->start[k]]];
         bool has_goal = false;
@@ -73,7 +73,8 @@ static const char *add_to(struct guess_columns *list, struct guess_column *c, co
     return why;
 }
 
-/* Adds the column to r's columns of context or of the item, if it is one of those. Returns why it is no feature. */
+/* Adds the column to r's columns that describe the item, the user or the event, if it does. Returns the reason why
+ * the column is not an ordinary feature. */
 static const char *sort_column(struct log_reading *l, struct guess_retrieval *r, struct guess_column *column)
 {
     const struct event_column *c = event_table_find(&l->table, column);

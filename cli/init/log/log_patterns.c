@@ -34,7 +34,7 @@ static double chance_to_differ(const struct event_column *c)
 
 double pattern_dependence(struct event_table *t, const struct event_column *owner, const struct event_column *c)
 {
-    enum { LEAST_EXPECTED = 7 }; /* if chance predicts so many unequal pairs, it gives none once in 1,000 times */
+    enum { LEAST_EXPECTED = 7 }; /* if 7 unequal pairs are expected, chance gives none only once in 1,000 times */
     if (!owner) return 0;
     const struct event_groups *groups = event_table_group(t, owner);
     double compared = 0, differing = 0;
@@ -144,7 +144,8 @@ struct numbering pattern_numbering(struct event_table *t, const struct event_col
         all.rises += run.rises;
         all.falls += run.falls;
     }
-    /* Ignores the result if it rests on few rows: a few groups of two rows may have neighbouring numbers by chance. */
+    /* Consecutive numbers count only if the groups that were examined have at least a quarter of the rows. A few
+     * groups of two rows may have neighbouring numbers by chance. */
     if (4 * rows < owner->present) consecutive = 0;
     return (struct numbering){fmin(1, share_of(all.numbers, all.steps)), share_of(consecutive, rows),
                               share_of(all.rises, all.rises + all.falls)};

@@ -15,19 +15,19 @@ bool pattern_is_amount(const struct event_column *c);
  * c, and about 0 if they agree as often as any two rows. All pairs of such rows count, so their order does not
  * matter. It is 0 if `owner` is NULL, and if chance could explain a full agreement. */
 double pattern_dependence(struct event_table *t, const struct event_column *owner, const struct event_column *c);
-/* Whether the empty cells of `c`, which pattern_dependence() ignores, are few, or are determined by the column
- * `owner` too. */
+/* Whether `c` has few empty cells, or the value of `owner`, such as the item, decides whether its cell is empty. It
+ * complements pattern_dependence(), which ignores empty cells. */
 bool pattern_decides_gaps(struct event_table *t, const struct event_column *owner, const struct event_column *c);
 
-/* How a column of numbers runs within groups of rows, such as those of each user. A step is a row or a session of a
- * group. All members are shares from 0 to 1. */
+/* How closely a column resembles a running number within groups of rows, such as 1, 2, 3 for each user's rows or
+ * sessions. All members are shares from 0 to 1. */
 struct numbering {
-    double distinct;    /* the share of a group's rows or sessions with a number of their own */
+    double distinct;    /* distinct numbers in a group, relative to its rows or sessions */
     double consecutive; /* the share of the rows in groups whose numbers have no gaps, as in 1, 2, 3 */
     double rising;      /* the share of the changes, in the table's order, that go up */
 };
-/* Measures how `c` numbers the steps within each value of the column `owner`, such as a user. A step is a value of
- * `session`, or a row if that is NULL. */
+/* Measures how closely `c` resembles a running number among the rows with one value of the column `owner`, such as a
+ * user. If the column `session` is given, it is sessions that `c` should number, and not rows. */
 struct numbering pattern_numbering(struct event_table *t, const struct event_column *owner,
                                    const struct event_column *session, const struct event_column *c);
 

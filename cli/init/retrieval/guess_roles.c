@@ -17,8 +17,8 @@ bool guess_asks_for_retrieval(const struct guess_request *q)
     return q->user || q->item || q->session || q->time || q->event || q->goal;
 }
 
-/* Whether the column has a range of whole numbers, as a position or a basket's number does. That tells the two
- * meanings of a name such as `order` apart: one that is mostly 0 or 1 is the label of a purchase. */
+/* Whether the column has many different whole numbers, as a position does. This settles an ambiguous name: a column
+ * `order` with many numbers is a position, but one that is mostly 0 or 1 is the label of a purchase. */
 static bool has_many_numbers(const struct guess_column *c)
 {
     enum { FEWEST_POSITIONS = 5 };
@@ -26,7 +26,7 @@ static bool has_many_numbers(const struct guess_column *c)
     return p->whole == p->rows && p->low >= 0 && p->tally.n >= FEWEST_POSITIONS && p->usual_mean > 2;
 }
 
-/* Whether a column is a label, whatever the others turn out to be. */
+/* Whether the data certainly has a label column, judging mainly by the columns' names. */
 static bool has_sure_label(const struct guess *g)
 {
     bool is_named_log =
@@ -35,8 +35,9 @@ static bool has_sure_label(const struct guess *g)
         const struct guess_column *c = &g->columns[i];
         unsigned hints = guess_hints(c->name);
         if (!guess_may_be_label(c) || (is_named_log && hints & HINT_POSITION && has_many_numbers(c))) continue;
-        /* If the log has columns named like a user and an item, a side table's column probably describes those, and
-         * is a label only if it is named like an outcome. In other data, any candidate in a side table counts. */
+        /* A column of the main files is a label if it is named like an outcome or a quantity. Any suitable column of
+         * a side table is one too, unless the log has columns named like a user and an item. The table then probably
+         * describes those, so its column must be named like an outcome. */
         if (i >= g->n_own ? !is_named_log || hints & HINT_OUTCOME : hints & (HINT_OUTCOME | HINT_AMOUNT)) return true;
     }
     return false;
@@ -78,7 +79,8 @@ static bool is_explained(struct log_reading *l, struct guess_column *column)
     return log_is_attribute(l, c);
 }
 
-/* Sets whether a column with two values is the label. ST_USAGE if it may be one, or not. */
+/* Sets *found to whether some column with two values is a label. ST_USAGE if it is unclear whether such a column
+ * holds labels or kinds of events. */
 static enum status find_label(struct log_reading *l, bool *found, struct error *err)
 {
     const struct guess_column *unclear = NULL;

@@ -86,8 +86,8 @@ static enum status parse_join(struct guess *g, const char *text, struct side_tab
     return guess_copy_list(g, &file, 1, &side->files, err);
 }
 
-/* Returns the join key of side table n, spelt with the capitals of the log's column, to which the reader matches the
- * side table's own spelling. A key that is a column of an earlier side table is returned unchanged. */
+/* Returns the name of side table n's join key, in the upper and lower case that the log's column has. The reader
+ * accepts another case in the side table. A key that is a column of an earlier side table is returned unchanged. */
 static const char *key_in_log(const struct guess *g, const struct side_table *sides, size_t n)
 {
     const struct settings *draft = source_draft(&g->data.train);

@@ -16,8 +16,8 @@ struct first_lines {
     size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
     size_t skipped; /* the number of the last dropped comment above the lines, or 0 */
-    /* The lines that contain \", from `v` and some later lines of the file, each followed by a newline. The caller
-     * closes it. */
+    /* Lines that contain \", for testing whether a backslash escapes quotes. They come from `v` and from later in
+     * the file, and each ends with a newline. The caller closes the buffer. */
     struct buffer escaped;
 };
 

@@ -23,8 +23,8 @@ struct span {
 
 struct time_census {
     struct guess_column *c;
-    /* Counts of the column's values by class. `unlikely` counts implausible times that are none of the usual
-     * placeholders, such as those of 1975. */
+    /* Counts of the column's values: valid times, dates in which day and month could be swapped, placeholders such
+     * as 9999-12-31, other implausible times such as those of 1975, and texts that are no time. */
     uint64_t real, ambiguous, placeholders, unlikely, unreadable;
     uint64_t day_first, month_first; /* dates that prove the day, or the month, to come first */
     struct span by_day, by_month;    /* the span of the ambiguous dates, read day first and month first */
@@ -45,7 +45,8 @@ struct time_scan {
 
 static bool is_placeholder(double seconds)
 {
-    /* As a Unix time, 9999-12-31 is so large that it is read in the next smaller unit. */
+    /* Recognises 9999-12-31 given in Unix seconds. That number is so large that it was read as milliseconds, so
+     * `seconds` is 1,000 times too small. */
     const double end_of_9999 = 253402300800.0;
     if (fabs(1000 * seconds - end_of_9999) <= 366.0 * CALENDAR_DAY_S) return true;
     return seconds < YEAR_1902 || seconds >= YEAR_2099 || (seconds >= -CALENDAR_DAY_S && seconds < YEAR_1971) ||

@@ -129,8 +129,8 @@ static bool only_shortens(const struct node *model)
     return n && except && n == except->n && n + 1 == blocks->n && child(input, "concat") && lists(of, "*");
 }
 
-/* Removes model.bottom.of if a later file or --set adds cross layers. With `of`, the network would read its inputs
- * directly, and bypass the cross layers. */
+/* Removes model.bottom.of, the explicit list of the network's inputs, if a later file or --set adds cross layers.
+ * With that list, the network would bypass the cross layers. */
 static void give_way_to_cross(const struct node *model, const char *feature)
 {
     struct node *bottom = child(model, "bottom");
@@ -254,8 +254,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
         return copy_preparation(s->arena, then, feature, err);
     }
     if (!found) return ST_OK;
-    /* The checkpoint looks the vectors up by id, and only the test files have them as a column. Then the feature
-     * stays a lookup, since a dense one would lose its trained weights. */
+    /* If the checkpoint looks the vectors up by id, and only the test files have them as a column, the feature stays
+     * a lookup. As a dense feature it would lose its trained weights. */
     if (then && !is_in_log) {
         kind.text = "id";
         decisions_put(s, kind, "the checkpoint looks the vectors up by id");
@@ -265,8 +265,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
     return make_dense(s, root, t, !is_in_log, err);
 }
 
-/* Removes the blocks that shorten dense vector features, if the checkpoint's network has read those features
- * directly. With such a block in between, the network's loaded weights for these inputs would no longer fit. */
+/* Removes the blocks that project dense vector features to fewer dimensions, if the checkpoint's network has read
+ * those features directly. With such a block in between, the loaded weights for these inputs would no longer fit. */
 static void keep_direct_inputs(const struct settings *s, struct node *root, const struct node *earlier)
 {
     struct node *model = child(root, "model");

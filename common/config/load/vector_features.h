@@ -12,8 +12,9 @@
  * nothing else. The YAML tree `root` is not checked yet; its errors are reported later. */
 enum status vector_features_adapt(struct settings *s, struct node *root, struct error *err) MUST_USE;
 
-/* The first function tells whether any feature that looks up a side table's vectors has no written `kind`, and the
- * second whether the named one has none. The data or a checkpoint may still make such a feature dense (open_keys.h). */
+/* Whether the user has left out `kind` for a feature that looks up a side table's vectors. The first function asks
+ * about any such feature, and the second about the named one. The data or a checkpoint may still make it a dense
+ * feature (open_keys.h). */
 bool vector_features_are_open(const struct settings *s);
 bool vector_feature_is_open(const struct settings *s, const char *name);
 /* Records that the data files of `source`, which is "train", "valid" or "eval", have the feature's vectors in a

@@ -31,7 +31,7 @@ struct key {
     const struct node *map, *value;
     const char *section; /* the path of the mapping around the key, as in struct need_site */
     struct place place;
-    enum need shared_need; /* for a key that several mappings share: a need that it has only in this one */
+    enum need shared_need; /* a condition for having an effect that the key has only in this section */
 };
 
 static const char *joined(const struct search *x, const char *outer, const char *inner)
@@ -43,8 +43,9 @@ static const char *joined(const struct search *x, const char *outer, const char 
 
 /* ---- messages ---- */
 
-/* Returns the most specific key to name in a warning about a mapping. While just one key inside it was set at least
- * as deliberately as `least` says, such as on the command line, it descends into that key. */
+/* Returns the most specific key to name in a warning about a mapping. If the user has set just one key inside it, it
+ * descends into that key, and so on. A key counts as set if its source (enum writer), such as the command line,
+ * ranks at least `least`. */
 static struct key narrowed(const struct search *x, struct key k, enum writer least)
 {
     if (k.value->kind != NODE_MAP || !k.o->group) return k;
@@ -106,8 +107,8 @@ static bool lacks(struct search *x, const struct key *k, enum need need)
     return true;
 }
 
-/* Returns the option table's row for the alternative that a key chooses, such as `adam`, or NULL. That row's
- * conditions for having an effect apply to the whole key. */
+/* For a key that chooses an alternative, such as an optimiser, returns the option table's row for the chosen one,
+ * such as `adam`; else NULL. If that alternative has no effect, the whole key has none. */
 static const struct option *chosen_row(const struct key *k)
 {
     if (k->o->type != OPTION_CHOICE) return NULL;

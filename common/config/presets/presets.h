@@ -22,7 +22,7 @@ struct definition {
     size_t n_blocks, capacity;
     size_t n_needed;          /* it is an error if one of the first n_needed blocks leads to no output */
     struct range retrieval;   /* the indices of the blocks that were generated for retrieval */
-    struct list_cfg *outputs; /* [n_tasks] */
+    struct list_cfg *outputs; /* [n_tasks] the names of the blocks whose sum is each task's logit */
 };
 
 /* The blocks and outputs that a model's keys stand for. The result is in the arena, and borrows

@@ -54,7 +54,7 @@ struct items_cfg {
     struct pairs_cfg in;    /* {NEW: LIST}: adds a column NEW, which is 1 if the column LIST has the item too */
     const char *count;      /* side tables: the name of a new column that counts each item's rows; or NULL */
     double smooth;          /* side tables: each item's `in` rates get so many pseudo-rows with the overall rate */
-    const struct source_cfg *rows; /* the underlying source with the lists, while its items are read as rows */
+    const struct source_cfg *rows; /* the original source, before its lists are exploded into rows */
 };
 
 /* How to read the files that a command line gives to a trained model. They may be spelt differently from the
@@ -90,9 +90,10 @@ struct source_cfg {
     struct list_cfg missing;  /* texts that mean missing; default [""] */
     struct items_cfg items;
     struct named_files named;
-    const struct values_cfg *values;    /* how cells are read as values; filled in */
-    const char *cache;                  /* filled in: data.cache; NULL = none */
-    const struct feature_cfg *features; /* [n_features] all features, whose `split` tells how list columns are cut */
+    const struct values_cfg *values; /* how cells are read as values; filled in */
+    const char *cache;               /* filled in: data.cache; NULL = none */
+    const struct feature_cfg
+        *features; /* [n_features] the model's features, whose `split` gives a list column's separator */
     size_t n_features;
     const struct settings *settings; /* filled in: the settings whose tasks read the rows; NULL in a side table */
     struct origin at;
@@ -120,13 +121,14 @@ enum { JOIN_MAX_KEYS = 8 };
 
 struct join_cfg {
     struct source_cfg source;
-    struct list_cfg keys;           /* columns present in the main rows and in the side table */
-    struct text_cfg key;            /* filled in: the names of the key columns, with ", " between them */
-    struct text_cfg as_of;          /* gives the time from which a row of the side table is valid */
-    bool replaces;                  /* if several files have the same key, the row of the last file wins */
-    bool never_hides, always_hides; /* older models: whether a row that fails `where` hides its key's earlier rows */
+    struct list_cfg keys;  /* columns present in the main rows and in the side table */
+    struct text_cfg key;   /* filled in: the names of the key columns, with ", " between them */
+    struct text_cfg as_of; /* gives the time from which a row of the side table is valid */
+    bool replaces;         /* if several files have the same key, the row of the last file wins */
+    bool never_hides,
+        always_hides; /* as in older releases: a row that fails `where` never, or always, hides its key's earlier rows */
     struct events_cfg events;
-    const char *kept; /* [n_kept] the `items` statistics stored with a model, used instead of files; or NULL */
+    const char *kept; /* [n_kept] stored statistics of each item, which replace reading the files; or NULL */
     size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */
 };
 
@@ -149,7 +151,7 @@ struct counter_cfg {
     struct text_cfg where, sum, mean, value;
     struct text_cfg once_per; /* repeats of this value count once */
     size_t last;              /* a list counter keeps so many of the latest values */
-    size_t others;            /* list without times: a training row gets so many of its group's values at random */
+    size_t others;            /* in a log without times: the length of a training row's random history */
     double smooth, prior;     /* the smoothing and the prior of a mean */
     bool prior_from_log;
     double window, half_life, delay;

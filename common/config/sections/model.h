@@ -81,7 +81,7 @@ struct task_cfg {
     struct mlp_cfg tower;   /* filled in: the task's own tower, or the model's */
     struct mlp_cfg gate;
     size_t own;           /* filled in: the task's own experts (cgc, ple) */
-    bool has_own;         /* `own` is given, even if it is 0 */
+    bool has_own;         /* the configuration gives the number of own experts, even if it is 0 */
     size_t own_dim;       /* the width of the task's own embeddings; 0: it has none */
     bool own_dim_is_auto; /* `own_dim: auto`: the width depends on the checkpoint (load/own_dim.h) */
     struct retrieve_cfg retrieve;

@@ -50,7 +50,8 @@ struct publish_cfg {
     size_t keep; /* the number of versions to keep */
     enum publish_rows rows;
     bool with_joins, with_counters;
-    bool recounts;          /* `with_counters: always`: `predict` and `eval` recount rows that the states cover */
+    bool
+        recounts; /* `predict` and `eval` compute counters from the files for rows that the bundle has already counted */
     struct list_cfg shared; /* names and patterns of the features that all rows of a request share */
     size_t min_count;
     size_t max_age; /* the greatest age of a published row, in steps; 0: any age */

@@ -1,5 +1,6 @@
-/* With evict.each_epoch, an embedding table starts anew in every epoch. After a hot start it restarts from the
- * loaded rows, so checkpoints keep a copy of those in a second table, which is no part of the model. */
+/* Names the extra tables that a checkpoint has with evict.each_epoch. That setting resets an embedding table in
+ * every epoch. After a hot start the table is reset to the loaded rows, so checkpoints keep a copy of those in a
+ * second table, which is no part of the model. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_COPIES_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_COPIES_H
 

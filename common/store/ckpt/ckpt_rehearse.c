@@ -44,7 +44,7 @@ static bool clear(const struct rehearsal *r)
 enum status ckpt_rehearse(const char *run_dir, struct error *err)
 {
     struct rehearsal r;
-    char place[PATH_MAX]; /* `checkpoints` may be a link to another file system */
+    char place[PATH_MAX]; /* the folder to test: `checkpoints` if it exists, since it may link to another file system */
     run_dir_path(place, run_dir, RUN_CHECKPOINTS);
     if (!file_is_dir(place)) snprintf(place, sizeof place, "%s", run_dir);
     snprintf(r.folder, sizeof r.folder, "%s/.rehearsal", place);

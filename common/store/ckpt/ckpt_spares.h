@@ -13,7 +13,7 @@
 
 struct ckpt_spares {
     const char *dir;     /* the folder of the run's checkpoints */
-    const char *folder;  /* the folder of the spare copies, in `dir` */
+    const char *folder;  /* the folder in `dir` where counter files are copied ahead of a checkpoint */
     uint64_t unfinished; /* the step of a checkpoint that may still be being saved, or CKPT_NO_STEP */
 };
 

@@ -26,7 +26,7 @@ static const struct checkpoint_name UNNAMED = {"single"};
 struct fetch {
     const char *folder;
     char root[PATH_MAX];          /* the address without /checkpoints and a checkpoint's name */
-    bool is_inner;                /* the address went on with /checkpoints */
+    bool is_inner;                /* the given address has /checkpoints after the run's folder */
     struct checkpoint_name named; /* the checkpoint that the address names, if any */
     struct index_name index;      /* the mirror's index; "" if the address is no mirror, but a plain copy of a run */
     bool is_unfinished;           /* the mirror's index says that the run is unfinished */
@@ -252,8 +252,8 @@ static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope, s
     return fetch_status(f, err);
 }
 
-/* May have to try again, since a running job may delete the objects of the mirror's index once it has written the
- * next. */
+/* Retries if a file has vanished during the fetch. A running job may delete the files that one index of the mirror
+ * lists as soon as it has written the next index. */
 enum status fetch_checkpoints(const char *address, const char *folder, enum fetch_scope scope, char out[PATH_MAX],
                               struct error *err)
 {

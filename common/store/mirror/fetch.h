@@ -15,7 +15,7 @@ enum fetch_scope {
     FETCH_CHOSEN, /* the checkpoint that ckpt_resolve() would choose, with those that it builds on */
     FETCH_ALL,
     FETCH_MANIFEST, /* only the manifest of the best checkpoint, or else of the newest */
-    FETCH_STATE     /* the same manifest as FETCH_MANIFEST, and that checkpoint's train_state.h5 */
+    FETCH_STATE     /* the manifest and train_state.h5 of the best checkpoint, or else of the newest */
 };
 
 /* Fetches the checkpoints of `scope` and the journal from an address, and makes `folder` a run directory with them.

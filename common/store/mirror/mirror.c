@@ -36,7 +36,8 @@ struct mirror {
     pthread_cond_t changed;
     uint64_t drawn;  /* the number of the newest request for an update; 0 until the job has something to copy */
     uint64_t urgent; /* the number of the newest request by mirror_secure_all() */
-    uint64_t tried, has_journal, has_all; /* the newest request that was tried, got the journal up, got everything up */
+    uint64_t tried, has_journal,
+        has_all; /* the newest update request that was attempted; that uploaded the journal; all files */
     bool haul_is_over;
     struct outcome journal, all; /* whether the last update has mirrored the journal, and all files */
     struct mirror_pins pins;
@@ -96,9 +97,8 @@ static void run_round(struct mirror *m, struct round *r)
                           : generation_check(m->tenure.address, m->tenure.generation, &o->err);
 }
 
-/* Tells the waiting threads the outcome of an update of the mirror. If the upload of a checkpoint has failed,
- * threads that wait only for the journal are told so only if the mirror's index cannot be written without that
- * checkpoint. */
+/* Tells the waiting threads the outcome of an update of the mirror. A failed upload of a checkpoint normally does
+ * not fail the threads that wait only for the journal. It does if the mirror's index needs that checkpoint. */
 static void publish_round(struct mirror *m, const struct round *r)
 {
     const struct copier *c = &m->copier;
@@ -114,8 +114,8 @@ static void publish_round(struct mirror *m, const struct round *r)
     pthread_mutex_unlock(&m->mutex);
 }
 
-/* Begins or ends the notice that the mirror is behind. Only this thread writes m->all, so it may read that without
- * the mutex. */
+/* Warns while updates of the mirror fail, and ends that notice once one succeeds. It reads m->all without the mutex,
+ * since no other thread writes it. */
 static void report(const struct mirror *m, bool was_failing)
 {
     if (m->all.status != ST_OK) {

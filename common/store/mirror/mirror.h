@@ -27,7 +27,7 @@ struct mirror_spec {
     /* Set if the job was restarted automatically. It then fails instead of taking the mirror over, if the run has
      * meanwhile been started elsewhere. */
     bool yields;
-    struct mirror_pulse pulse; /* a progress callback for the waits of fetching files and of mirror_secure_all() */
+    struct mirror_pulse pulse; /* called during long waits for the object store; its error ends the wait */
 };
 
 /* Takes the mirror over from any earlier job, and restores the run directory from it if that is empty or older.

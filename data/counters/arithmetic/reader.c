@@ -32,7 +32,8 @@ struct read_counter {
     const struct counter_cfg *cfg;
     uint64_t seed;
     size_t time, *of, where, value;
-    size_t *beside;    /* [cfg->beside.n] the `value` of each aligned list; NO_TERM if a column is absent */
+    size_t
+        *beside; /* [cfg->beside.n] the `value` expression of each list aligned with this one; NO_TERM if unreadable */
     size_t first_part; /* the index of the counter's first `of` value in the array of all counters' values */
     bool lacks_events;
     size_t *logs, n_logs; /* the indices in data->joins of the event logs that the counter reads */
@@ -48,7 +49,7 @@ struct counter_reader {
     const char **columns;
     size_t n_columns, max_columns;
     size_t *fingerprinted, n_fingerprinted; /* the indices of the columns that a fingerprint covers */
-    bool *is_outcome;                       /* [n_fingerprinted] */
+    bool *is_outcome; /* [n_fingerprinted] the column is a label or the like, which may be filled in later */
 };
 
 void counter_reader_destroy(struct counter_reader *r)
@@ -338,8 +339,8 @@ struct counter_reading {
     struct arena arena;
     struct expr_scratch *scratch;
     struct text *inputs;         /* the input texts of one expression */
-    struct term_result *results; /* [n_terms] */
-    uint64_t *parts;             /* [n_parts] */
+    struct term_result *results; /* [n_terms] each expression's latest result */
+    uint64_t *parts;             /* [n_parts] the hashes of the row's `of` values, for all counters */
     uint64_t row;                /* the current row's number, from 1 */
     const struct raw_field *fields;
     const double *happened;
@@ -565,8 +566,8 @@ enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id
 }
 
 /* Returns the time from which other rows may count a row's outcome, including the counter's `delay`. An outcome from
- * an event log, such as a purchase, is known when it happens. That it did not happen is known when the log's `wait`
- * has passed. NaN if an event log does not cover the row's time. */
+ * an event log, such as a purchase, is known when it happens. The absence of a purchase is known only once the log's
+ * `wait` has passed. NaN if an event log does not cover the row's time. */
 static double known_at(const struct counter_reading *x, const struct read_counter *c, double time)
 {
     double known = time;

@@ -15,8 +15,8 @@ struct counter_reader_spec {
     const struct data_cfg *data;
     const size_t *which; /* [n] indices into data->counters; NULL: the first n */
     size_t n;
-    /* The columns that the rows have. known->owner tells which come from a joined event log; if it is NULL, none
-     * does. */
+    /* The columns that the rows have. known->owner gives each one's join, which shows the columns of event logs. If
+     * it is NULL, there are none of those. */
     const struct raw_columns *known;
     /* Whether rows may lack the columns that only a counter's events read, such as labels. A counter that lacks one
      * then gets no events. */
@@ -61,8 +61,9 @@ struct expr_scratch *counter_reading_scratch(struct counter_reading *x);
  * `happened` is NULL, all outcomes count as known at the row's own time. Both arrays are borrowed. */
 void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields, const double *happened);
 
-/* A row's fingerprint has two halves. The *identity* hashes its columns without the labels, so it stays when these
- * are filled in. The *version* hashes all columns. A stored fingerprint may have a version but no identity. */
+/* A row's fingerprint, the hash by which a later run recognises it, has two halves. The *identity* hashes its
+ * columns without the labels, so it stays the same when late labels arrive. The *version* hashes all columns. A
+ * stored fingerprint may lack the identity. */
 static inline uint64_t fingerprint_identity(uint64_t fingerprint)
 {
     return fingerprint >> 32;

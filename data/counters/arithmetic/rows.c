@@ -1,7 +1,7 @@
-/* Sorts a set of rows by group and time, and walks through each group.
+/* Computes counters by sorting a set of rows by group and time, and walking through each group.
  *
- * After its head, a record has the parts of its key, a struct stored_event for each counter, the
- * ids of its lists end to end, and zeros up to a multiple of 8 bytes. */
+ * Each row is stored as a record: a struct counter_record, the hashes of its `of` values, a struct stored_event for
+ * each counter, the ids that it adds to list counters, and zeros up to a multiple of 8 bytes. */
 #include "data/counters/arithmetic/rows.h"
 
 #include <assert.h>
@@ -26,11 +26,12 @@ enum {
 };
 
 struct stored_event {
-    double known; /* when the event became known; NaN: none, and `number` or `rank` holds lacks_outcome */
+    double known; /* when the event became known; NaN if there is none, and the union holds the flag lacks_outcome */
     union {
         double number;
         struct {
-            uint32_t id_length, rank; /* for a list: the bytes of the id, and its order among events of one time */
+            uint32_t id_length,
+                rank; /* for a list counter: the added id's length, and its order among simultaneous events */
         };
     };
 };
@@ -207,7 +208,7 @@ struct rows_run {
     struct timed_row *spare; /* scratch for sorting one group's rows by time */
     size_t max_spare;
     struct counter_lane *lanes;   /* [family.n] */
-    struct counter_value *values; /* [family.n] */
+    struct counter_value *values; /* [family.n] each counter's value for the current row */
     struct buffer state;
 };
 

@@ -74,8 +74,8 @@ struct counter_rows_spec {
     enum status (*take_values)(void *arg, const struct counter_record *row, const struct counter_value *values,
                                struct error *err);
     /* A callback that receives a group's new counter state, if the rows add events to it. The state is valid during
-     * the call. It is called after the group's values are given, and after another call of find_state(). NULL: no
-     * states are computed. */
+     * the call. Before each call, the group's row values have been delivered, and find_state() has been called for
+     * it once more. NULL: no states are computed. */
     enum status (*take_state)(void *arg, const struct counter_group *group, struct text state, struct error *err);
     double horizon; /* events known after this time stay pending, and are not folded into the totals */
     void *arg;
@@ -86,8 +86,8 @@ struct counter_rows_spec {
 enum { COUNTER_ROW_BYTES = 80, COUNTER_EVENT_BYTES = sizeof(struct counter_event) };
 enum status counter_rows_run(const struct counter_rows_spec *spec, struct text set, struct error *err) MUST_USE;
 
-/* counter_rows_first_events() adds one counter's events in a set of rows to `first`, which collects the log's first
- * events for `prior: auto`. */
+/* counter_rows_first_events() adds one counter's events in a set of rows to `first`. That collects the log's
+ * earliest events, from which `prior: auto` estimates the overall mean. */
 struct counter_first_events;
 void counter_rows_first_events(struct counter_family family, size_t counter, struct text set,
                                struct counter_first_events *first);

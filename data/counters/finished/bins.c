@@ -15,7 +15,7 @@ enum {
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
 };
-enum { LATER_GROUPS, OLD_GROUPS }; /* groups whose rows all follow the stored states, and groups with older rows */
+enum { LATER_GROUPS, OLD_GROUPS }; /* groups with only rows later than their stored states; all other groups */
 
 struct record_range {
     struct spool *spool;
@@ -281,8 +281,8 @@ static enum status settle(struct bin_worker *w, size_t counter, struct marked_st
     TRY(counter_state_cut(&w->walk, cfg, s->state, w->job->cut, room, err));
     s->state = (struct text){room->text, room->n};
     if (!s->n_marks) return ST_OK;
-    /* Drops the row fingerprints of the events that have just been folded into the totals. Those were the first of
-     * the pending events. */
+    /* A state lists its latest events one by one (pending), each with its row's fingerprint. The oldest of them have
+     * just been added into the state's totals, so their fingerprints are dropped. */
     const size_t n_left = counter_layout_of(cfg, s->state).head->n_pending;
     s->marks += s->n_marks - n_left;
     s->n_marks = n_left;
@@ -297,7 +297,9 @@ static bool has_expired(const struct bin_worker *w, const struct counter_cfg *cf
     return state.n && isfinite(horizon) && counter_state_expiry(cfg, state) < horizon;
 }
 
-/* Gives the new state of a group to which no row has added an event. It is the stored state, cut as job->cut says. */
+/* Gives the new counter state of a group to which no row has added an event. It is the stored state, or an older one
+ * if that one's totals reach beyond job->cut.before. An expired state becomes empty, and job->cut decides which
+ * listed events are added into the totals. */
 static enum status carry_over(struct bin_worker *w, size_t group, size_t counter, struct marked_state *out,
                               struct error *err)
 {

@@ -21,7 +21,7 @@ struct bins_job {
     struct counter_records *records;
     const struct team *team;
     uint64_t memory;     /* the bytes that each thread may take */
-    struct text *priors; /* [plan->n] */
+    struct text *priors; /* [plan->n] the state of each counter's prior, towards which its mean is smoothed */
     bool *are_new;       /* [plan->n] rows older than the stored states are late arrivals, not repeats */
     struct redelivery again;
     bool *is_surveyed; /* [plan->n] whether to check the counter's rows for repeats, by bin_survey() */
@@ -40,17 +40,18 @@ struct bins_job {
 /* One thread's working memory for one counter. */
 struct bin_counter {
     uint64_t seed;
-    struct overlap_evidence evidence;   /* bin_survey()'s counts of rows that an earlier run may have counted */
-    struct counter_first_events unseen; /* with `prior: auto`: the events that the stored prior lacks */
-    uint64_t n_repeated;                /* how many of the newest stored pending events the rows have repeated */
-    bool keeps_marks;                   /* the newest stored states' row fingerprints carry over to the new states */
+    struct overlap_evidence evidence; /* bin_survey()'s counts of rows that an earlier run may have counted */
+    struct counter_first_events
+        unseen;          /* with `prior: auto`: events that the stored overall mean does not include yet */
+    uint64_t n_repeated; /* the rows' events that the newest stored states already list */
+    bool keeps_marks;    /* the newest stored states' row fingerprints carry over to the new states */
     struct buffer marks, replaced_marks, found_marks, state;
 };
 
 struct bin_worker {
     struct bins_job *job;
     struct arena arena;
-    struct bin_counter *counters;  /* [plan->n] */
+    struct bin_counter *counters;  /* [plan->n] the working memory for each counter */
     struct snapshot_draft *drafts; /* [plan->n_families] writers of new states; the caller opens them if job->writer */
     struct counter_outbox outbox;
 
@@ -60,7 +61,7 @@ struct bin_worker {
     struct group_table stored[COUNTER_MOST_SNAPSHOTS]; /* the groups stored by earlier runs, newest first */
     struct group_table made; /* the new states of the groups that have rows, which also come first in stored[0] */
     struct key_set old_groups;
-    struct buffer idle; /* stored groups that get no new rows, kept encoded instead of in `stored` */
+    struct buffer idle; /* the encoded stored states of groups that get no new rows */
     struct group_decoder decoder;
     uint64_t *words; /* scratch for decoding the states of a stored group that gets no new rows */
     size_t max_words;
@@ -74,9 +75,9 @@ struct bin_worker {
 enum status bin_worker_open(struct bins_job *job, size_t thread, struct bin_worker *out, struct error *err) MUST_USE;
 void bin_worker_close(struct bin_worker *w);
 
-/* Looks in a bin for rows that earlier runs have counted already, by comparing them with the stored states. It
- * counts nothing yet, and covers only the counters in job->is_surveyed. Its findings are added to `evidence` and
- * `unseen` in w->counters. */
+/* Looks in a bin (the rows of one range of group hashes) for rows that earlier runs have counted already, by
+ * comparing them with the stored states. It covers only the counters in job->is_surveyed, and changes no state. Its
+ * findings are added to `evidence` and `unseen` in w->counters. */
 enum status bin_survey(struct bin_worker *w, size_t bin, struct error *err) MUST_USE;
 /* Computes the counter values of a bin's rows and the new states of its groups, and then frees the bin. */
 enum status bin_count(struct bin_worker *w, size_t bin, struct error *err) MUST_USE;

@@ -11,8 +11,8 @@
 #include "common/base/read_warnings.h"
 #include "common/base/smaller.h"
 
-/* The bytes of rows that each thread should count before the threads pause to send values. They count at least one
- * bin each between two pauses. */
+/* The bytes of rows that each thread counts before all pause, so that the computed counter values can be sent to the
+ * other processes. A thread always finishes at least one bin of rows. */
 enum { WAVE_BYTES = 4 << 20 };
 
 void counter_keeper_clear(struct counter_keeper *k)
@@ -150,7 +150,8 @@ static enum status find_verdicts(struct file_counting *g, struct error *err)
         if (!g->job.is_surveyed[i]) continue;
         for (size_t t = 0; t < g->n_workers; t++) {
             overlap_evidence_add(&own, &g->workers[t].counters[i].evidence);
-            counter_first_events_close(&g->workers[t].counters[i].unseen); /* stale once `are_new` is decided */
+            counter_first_events_close(
+                &g->workers[t].counters[i].unseen); /* these depend on `are_new`, which is about to be decided */
         }
         TRY(team_fold(g->job.team, &all, sizeof all, add_evidence, &own, err));
         g->job.are_new[i] = overlap_are_new(&o, &all, g->records.spans[family_of(plan, i)].first);
@@ -273,8 +274,8 @@ static enum status open_drafts(struct file_counting *g, struct error *err)
     return ST_OK;
 }
 
-/* Merges the descriptions of stored states (data/counters/snapshots.h) in `parts`, each of which covers only some of
- * the groups, into one for each counter. */
+/* Merges the descriptions of stored counter states (data/counters/snapshots.h) in `parts` into one for each counter.
+ * Before that, each covers only some of the counter's groups. */
 static enum status unite_parts(const struct file_counting *g, struct buffer *parts, struct error *err)
 {
     const struct counter_plan *plan = g->job.plan;

@@ -10,7 +10,7 @@ struct counter_keeper {
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
     struct text columns;   /* the columns that are hashed into the stored row fingerprints */
-    uint64_t most_pending; /* about so many latest events stay unfolded, to detect repeats; 0: as few as possible */
+    uint64_t most_pending; /* about so many latest events are stored singly, to detect repeats; 0: as few as possible */
     const char *folder;    /* a folder for the state files, which all processes share */
     bool is_named;         /* the state files get names in `folder`; only a single process may leave them unnamed */
     bool is_for_bundle;    /* the states are for a bundle: they get no row fingerprints, and `columns` is unused */
@@ -36,7 +36,7 @@ struct file_counting {
     struct arena arena;
     struct counter_records records;
     struct counter_timeline timeline;
-    struct buffer *prior_bytes; /* [plan->n] */
+    struct buffer *prior_bytes; /* [plan->n] the memory behind job.priors */
     struct bin_worker *workers;
     size_t n_workers;
     struct record_exchange exchange;
@@ -48,8 +48,9 @@ void file_counting_close(struct file_counting *g);
 /* Whether some rows are no later than those in the stored states of earlier runs. Call this and the functions below
  * after counter_records_finish(). */
 bool file_counting_has_old_rows(const struct file_counting *g);
-/* Returns the times, such as those of the first and the latest row, to store with the new states of the plan's
- * counter i. The member `folded` is not set. `family` is the index of that counter's family in the plan. */
+/* Returns the times to store with the new states of the plan's counter i, such as those of its first and latest row.
+ * The result's `folded` is not set. `family` is the index in the plan of the counters that share its `of` and
+ * `time`. */
 struct snapshot_times file_counting_times(const struct file_counting *g, size_t family, size_t i);
 /* Computes the rows' counter values and the groups' new states, as far as g->job asks for them. Collective. */
 enum status file_counting_run(struct file_counting *g, struct error *err) MUST_USE;

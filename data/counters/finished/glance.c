@@ -17,12 +17,12 @@ struct glancing {
     struct data_cfg data; /* the data settings without counters, so that the raw reader computes none */
     struct source_cfg source;
     struct raw_columns columns;
-    uint64_t own_columns; /* hash_columns() of the open file */
+    uint64_t own_columns; /* a hash of the open file's column names */
     bool finds_outcomes;
     struct glance_spec spec;
     char path[2 * PATH_MAX]; /* a copy of spec.path, which the open reader needs for longer */
     size_t *which, n;        /* the indices of the counters to read: one for each distinct `of` and `time` */
-    size_t n_all;            /* the length of `which`: n, plus the counters that glance_rows.outcomes is about */
+    size_t n_all;            /* the length of `which`: n, plus the counters that are checked for missing labels */
     struct counter_reader *reader;
     struct counter_reading *reading;
     struct bad_rows ignored;

@@ -13,7 +13,7 @@ struct glance_rows {
     double first, last;
     uint64_t n, n_earlier, n_later; /* row counts: all, before glance_spec.from, and from glance_spec.until on */
     uint64_t n_opening;             /* the number of rows whose time is at most glance_spec.opening */
-    uint32_t outcomes;              /* glance_bit() of each counter for which some row has its `where` and value */
+    uint32_t outcomes; /* a glance_bit() for each counter whose `where` and value are present in some row */
 };
 
 static inline uint32_t glance_bit(size_t counter)

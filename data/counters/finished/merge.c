@@ -10,7 +10,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/finished/pieces.h"
 
-/* A group that has rows in the bin. */
+/* What is known of one group, such as a user, among the rows that are being counted. */
 struct merged_group {
     double withheld; /* the time of the group's earliest row that `where` keeps from counting */
     bool has_events; /* some row of the group adds an event to the counter */
@@ -24,9 +24,9 @@ struct counter_merge {
     const struct planned_family *family;
 
     struct overlap overlap;
-    struct merged_group *groups; /* [overlap.keys.n] */
+    struct merged_group *groups; /* [overlap.keys.n] an entry for each group that has rows */
     size_t max_groups;
-    struct buffer parts;                 /* [overlap.keys.n][of.n] */
+    struct buffer parts;                 /* [overlap.keys.n][of.n] the hashes of each group's `of` values */
     struct counter_first_events *unseen; /* gets the events that the newest stored states lack; or NULL */
     struct spool eras; /* the rows, with a bin for each period between two stored states (overlap.h) */
     size_t era;        /* the period between two stored states (overlap.h) that is being counted */
@@ -76,8 +76,8 @@ static void close_merge(struct counter_merge *m)
     buffer_close(&m->state);
 }
 
-/* Returns which era, or period between two stored states (overlap.h), gives group i its new state. It is the one in
- * which the group's counting ends: at its first row that `where` leaves out, or at spec->before. */
+/* Returns the era (a period between two stored states, overlap.h) whose result is group i's new state. That is the
+ * era in which counting stops: at the group's first row that `where` excludes, or at spec->before. */
 static size_t final_era(const struct counter_merge *m, size_t i)
 {
     double end = fmin(m->groups[i].withheld, m->spec->before);
@@ -89,8 +89,8 @@ static size_t final_era(const struct counter_merge *m, size_t i)
 typedef enum status record_visitor(struct counter_merge *m, const struct counter_row *row, uint64_t tag,
                                    struct error *err);
 
-/* Whether a row is ignored altogether: `where` leaves it out, and it is older than all selected rows. This run does
- * not count it, but if an earlier run has, that count is not taken back. */
+/* Whether a row is ignored altogether, because `where` excludes it and it is older than all selected rows. If an
+ * earlier run has counted it, it stays in the stored counts. */
 static bool is_ignored(const struct counter_merge *m, const struct counter_record *r)
 {
     return r->tag == COUNTER_WITHHELD && r->time < m->spec->records->spans[m->spec->family].first;

@@ -1,7 +1,7 @@
-/* Counts, for one counter, the groups whose rows overlap in time with what earlier runs have counted, so that no row
- * counts twice and none sees later events. The stored states of those runs divide time into *eras*, each from one
- * stored state to the next (data/counters/overlap.h). The eras are counted in turn. An era's events are those of its
- * rows, plus the stored pending events that no row repeats. */
+/* Computes one counter for the groups whose rows overlap in time with what earlier runs have counted, so that no row
+ * counts twice and none sees later events. The states that those runs have stored divide time into *eras*, each from
+ * one state to the next (data/counters/overlap.h), which are counted in turn. An era's events are those of its rows,
+ * plus those that a stored state lists singly and no row repeats. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 #define MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 
@@ -11,7 +11,7 @@
 struct counter_merge_spec {
     const struct counter_records *records;
     size_t family, counter;           /* the index in plan->families, and the counter's index in that family */
-    const struct group_table *tables; /* the groups that each earlier run has stored, the newest run first */
+    const struct group_table *tables; /* the counter states that each earlier run has stored, the newest run first */
     const struct spool *spool;        /* holds the records of the rows, in its bin `bin` */
     size_t bin;
     bool are_new; /* rows older than the stored states are late arrivals, not repeats of counted rows */

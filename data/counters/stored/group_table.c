@@ -86,7 +86,7 @@ enum status group_table_sort(struct group_table *t, struct error *err)
 struct loader {
     struct group_table *table;
     const struct group_loading *from;
-    size_t *counters, n_counters; /* the counters whose states lie in the current blocks, in their stored order */
+    size_t *counters, n_counters; /* the counters whose states are in the file blocks being read, in stored order */
     uint64_t *name;
     const struct snapshot_block *block;
     struct buffer bytes;

@@ -1,8 +1,8 @@
-/* Some groups of a family of counters in memory, each with a state for every counter.
+/* A table in memory of groups, such as users, with a state for each of the counters that share these groups.
  *
- * A group's *name* is the parts of its key, and its *hash* follows from the name alone. So all counters with
- * the same `of` agree on it, in any run. The upper half of the hash is the group's *position*. Blocks,
- * workers and threads each have a range of positions. */
+ * A group's *name* is the hashes of its `of` values, and its *hash* follows from the name alone. So it is the same
+ * for all counters with that `of`, in any run. The upper half of the hash is the group's *position*. Groups are
+ * divided among file blocks, workers and threads by ranges of positions. */
 #ifndef MTPS_DATA_COUNTERS_STORED_GROUP_TABLE_H
 #define MTPS_DATA_COUNTERS_STORED_GROUP_TABLE_H
 

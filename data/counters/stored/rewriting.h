@@ -16,8 +16,8 @@ struct rewriting {
  * is copied from `like`. */
 enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
                            struct error *err) MUST_USE;
-/* Whether the hashes of `of` values in a group's state fail to give the group's key. Such a group can be stored only
- * under its key. */
+/* Whether a group's key cannot be recomputed from the hashes of the `of` values that its state holds. Such a group
+ * must be stored under its key, and not under those hashes. */
 bool rewriting_lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state);
 /* Adds a group by its key, with its state. The row fingerprints of its pending events are looked up in the sorted
  * `marks`. */
@@ -25,7 +25,8 @@ enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, 
                           struct error *err) MUST_USE;
 /* Writes the added groups. */
 enum status rewriting_write(struct rewriting *g, struct error *err) MUST_USE;
-/* Appends the snapshot to `past` if `st` is ST_OK, and returns `st`. */
+/* Ends the writing and returns `st`. If that is ST_OK, it appends the description of the written counter states (a
+ * snapshot) to `past`. */
 enum status rewriting_close(struct rewriting *g, enum status st, struct buffer *past) MUST_USE;
 
 #endif

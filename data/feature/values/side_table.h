@@ -39,7 +39,7 @@ struct side_table {
     const struct side_table *newer; /* a table of newer rows, which replace this one's rows of the same key; or NULL */
 };
 
-/* What `keys` holds for a result of side_key(). */
+/* Hashes a key's text, as side_key() gives it, into the value that the table's `keys` hold. */
 static inline uint64_t side_table_hash(struct text key)
 {
     return hash_id(key.s, key.n);

@@ -25,7 +25,8 @@ enum status segment_writer_open(const char *folder, struct segment_writer *out, 
     char path[PATH_MAX];
     *out = (struct segment_writer){0};
     if (!folder) return ST_OK;
-    /* The segment's name is known only when the range has been read, so the file begins under another. */
+    /* The file begins under a temporary name, because its final one depends on the raw bytes, which are not read
+     * yet. */
     snprintf(path, sizeof path, "%s/new" SEGMENT_SUFFIX, folder);
     TRY(atomic_file_open(path, 0666, &out->file, err));
     out->has_file = true;

@@ -9,10 +9,11 @@
 #include "data/prepared/rows/page.h"
 
 #define SEGMENT_SUFFIX ".segment"
-/* Raise this when the same input gives other bytes. It is part of every segment's name. */
+/* The version of the format of segments, the cache files of parsed rows. Raise it when the same input gives other
+ * bytes. It is part of every segment's name. */
 enum { SEGMENT_VERSION = 1 };
-/* Raise this when the same raw rows give other values or warnings. Only the names of cached segments include it, so
- * the passes that a followed job has stored stay valid. */
+/* The version of the rules for parsing rows. Raise it when the same raw rows give other values or warnings. It
+ * invalidates only the cache, and not the passes that a followed job has stored. */
 enum { SEGMENT_EXPRESSIONS = 2 };
 
 /* ---- writing ---- */
@@ -32,7 +33,7 @@ enum status segment_writer_add(struct segment_writer *w, const struct page *p, s
 /* Ends the segment with the report from parsing its rows. A segment in a file is then renamed to `path`. */
 enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report, const char *path,
                                   struct error *err) MUST_USE;
-/* Count and give the pages of an unfinished segment in memory. */
+/* For an unfinished segment in memory, these return the number of its pages of rows, and page i. */
 size_t segment_writer_n_pages(const struct segment_writer *w);
 struct text segment_writer_page(const struct segment_writer *w, size_t i);
 /* Drops all that was written after the first n pages of a segment in memory. */

@@ -10,8 +10,8 @@
 enum {
     LEAST_EVIDENCE = 50, /* a column is judged only if it differs in at least so many pairs of rows */
     MOST_STEPS = 64,     /* the most rows that are tried when looking for one to pair a row with */
-    /* A column depends on the item if a row's value is nearer to that of a row of the same item than to that of
-     * another item so many times as often as the reverse. */
+    /* Each row's number is compared with that of a row of the same item, and of another item. The column depends on
+     * the item if the same item's is the nearer one so many times as often as the other's. */
     TELLING_RATIO = 3
 };
 static const double USER_SHARE = 0.1;
@@ -26,7 +26,7 @@ struct row_pair {
 struct pairing {
     const uint64_t *ids, *others;
     uint32_t *run_begin; /* [n] where the consecutive rows with each row's id begin */
-    uint32_t *earlier;   /* [n] the last row with the same id before run_begin[row], or SET_NONE */
+    uint32_t *earlier;   /* [n] for each row: the last row of the previous run of its id, or SET_NONE */
 };
 
 static bool is_same(const uint64_t *ids, size_t a, size_t b)
@@ -35,9 +35,9 @@ static bool is_same(const uint64_t *ids, size_t a, size_t b)
 }
 
 /* Finds a row's partner: an earlier row with the same id in p->ids and another one in p->others, such as the same
- * item and another user. It is SET_NONE if there is none. In a log that is sorted by the id, neighbouring rows are
- * also near in time, which would look like an effect of the id. So the partner comes from an earlier stretch of rows
- * with this id, or else is the first row of the row's own stretch. */
+ * item and another user. SET_NONE if there is none. Adjacent rows are avoided, since they are also close in time,
+ * and could agree for that reason. So the partner comes from an earlier run of consecutive rows with this id, or
+ * else is the first row of the row's own run. */
 static uint32_t find_partner(const struct pairing *p, uint32_t row)
 {
     uint32_t partner = p->earlier[row];

@@ -30,8 +30,9 @@ struct sampled_value {
     float number; /* NaN unless the value is a quantity, so that distances have a meaning */
 };
 
-/* Counts how often a row's value in a column differs from, or is nearer to, that of its partner (a row with the same
- * item or user) and its control (a row with another). */
+/* Counts that show whether a column depends on an id, such as the item. Each row's value is compared with that of a
+ * row with the same id (its partner), and of a row with another id (its control): how often it differs from each,
+ * and to which it is nearer. */
 struct dependence {
     size_t n;
     size_t partner_differs, control_differs;

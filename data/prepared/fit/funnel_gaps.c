@@ -1,8 +1,8 @@
 #include "data/prepared/fit/funnel_gaps.h"
 
 enum {
-    /* The share of empty labels, or of present ones, is compared between rows with and without the funnel's earlier
-     * step. A difference by this factor is meaningful. */
+    /* Empty labels count as related to the funnel's earlier step, such as a click, if their share differs by this
+     * factor between the rows with and without that step. The share of present labels is tested likewise. */
     FAR_APART = 3,
     LEAST_ROWS = 20 /* mixed meanings of empty labels are an error only given so many labelled rows */
 };
@@ -13,9 +13,8 @@ static double empty_share(struct funnel_cells c)
     return (double)c.empty / (double)c.n;
 }
 
-/* Whether a task has a row_weight that differs from that of the funnel's previous step. Its empty labels then cannot
- * be filled with 0: a row without a label has no weight for this task, and only the previous step's would be at
- * hand. */
+/* Whether a task's row_weight differs from that of the funnel's previous step. Its empty labels then cannot be
+ * filled with 0, because this task's weight is unknown for a row without a label. */
 static bool has_own_weights(const struct task_cfg *t, const struct task_cfg *before)
 {
     return t->row_weight.text && !(before->row_weight.text && !strcmp(t->row_weight.text, before->row_weight.text));

@@ -54,8 +54,8 @@ static enum status list_ranges(struct file_rows *r, struct error *err)
     for (size_t i = 0; i < all->n; i++) size += all->v[i].bytes;
     r->end = UINT64_MAX;
     if (size <= r->spec.bytes) return ST_OK;
-    /* The file must be read only up to spec.bytes, which needs a format that can be divided at any byte. A small
-     * file is one range in any format, so it is listed again with smaller ranges to find that out. */
+    /* Reading can stop at spec.bytes only if the file's format can be split into byte ranges. A single range may
+     * just mean that the file is small, so it is split again with a smaller range size to find out. */
     if (all->n == 1) {
         raw_ranges_close(all);
         TRY(raw_ranges_list(r->spec.source, size / 2, all, err));
@@ -210,9 +210,9 @@ static enum status end_range(struct file_rows *r, struct slot *s, struct error *
 
 /* ---- giving rows ---- */
 
-/* Makes the next parsed page in the buffer `s` the current one, and adds its parse counts to `report`. A range's
- * last entry has counts but no page. Rows before r->skip_to are dropped, since the caller has got them already. A
- * page that begins with such rows has been counted before, and is not counted again. */
+/* Makes the next parsed page in the buffer `s` the current one, and adds its parsing statistics to `report`. The
+ * last entry of a file range has only statistics. Rows before r->skip_to are dropped, since the caller has got them
+ * already. The statistics of a page with such rows were added then, and are not added again. */
 static enum status begin_page(struct file_rows *r, struct slot *s, struct parse_report *report, struct error *err)
 {
     struct text bytes = unpack_text(&s->unread), counts = unpack_text(&s->unread);

@@ -39,10 +39,10 @@ struct intake {
     bool continues;        /* the delivery has more rows */
     bool is_old;           /* the delivery may be a backfill of old rows */
     uint64_t next_pass, part;
-    /* If the last pass ended inside a delivery, the rest of that delivery is the *tail*. */
+    /* The next two members track a delivery that is split between the previous pass and the current one. */
     uint64_t tail_rows;              /* the current pass's rows from a delivery that began in the previous pass */
     bool is_in_tail;                 /* the next rows are of a delivery that began in the previous pass */
-    uint64_t unselected_pass;        /* the last pass that was warned that `where` selects nothing */
+    uint64_t unselected_pass;        /* the last pass with a warning that `where` selects no rows */
     struct journal_record **renames; /* journal records of renamed files, held until the current pass ends */
     size_t n_renames, max_renames;
     /* The numbers of files that did not fit the configuration, counted until one fits. A foreign file has no
@@ -192,9 +192,9 @@ static bool postpones_change(struct intake *in, struct text path)
     return true;
 }
 
-/* Whether a postponed new configuration can take effect with this file. The file must have the new columns, and no
- * pass may be half made. Files that were queued before the one that last postponed the change are still for the old
- * configuration. So the job must also have reached that file, or have been idle since. */
+/* Whether a postponed new configuration can take effect with this file. The file must have the new columns, and the
+ * pass being made must be empty. The job must also have reached the last file that lacked these columns, or have
+ * been idle since, because the files queued before that one are for the old configuration. */
 static bool resumes_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
@@ -231,8 +231,8 @@ static bool ends_job(const struct intake *in, enum status st)
     return st == ST_STOPPED || st == ST_NOMEM || st == ST_INTERNAL;
 }
 
-/* Counts a file that does not fit the configuration. A *foreign* one has no feature's column at
- * all, so its error is reported only if there is no better one. */
+/* Counts a file that does not fit the configuration, and keeps its error. A file without any feature's column
+ * (*foreign*) is probably no log at all, so its error does not replace that of another unfit file. */
 static void note_unfit_file(struct intake *in, const struct error *why)
 {
     bool foreign = pass_maker_met_foreign_file(in->maker);
@@ -243,8 +243,9 @@ static void note_unfit_file(struct intake *in, const struct error *why)
         in->n_unfit++;
 }
 
-/* Returns ST_USAGE if enough files were tried and none fits the configuration, which is then probably wrong, unless
- * the files are no logs at all. A job that is about to end must not look like a success either way. */
+/* Returns ST_USAGE if enough files were tried and none fits the configuration, which is then probably wrong. Files
+ * without any feature's column normally do not count, since they may be no logs at all. They do count if the job
+ * stops when idle, because it would otherwise end as a success without having trained. */
 static enum status check_unfit_files(const struct intake *in, bool idle, struct error *err)
 {
     size_t n = in->n_unfit + (in->spec.settings->follow.stops_when_idle ? in->n_foreign : 0);
@@ -351,9 +352,9 @@ static enum status write_pass(struct intake *in, struct intake_item *item, struc
 static enum status finish_pass(struct intake *in, struct error *err)
 {
     struct intake_item item = {.kind = INTAKE_PASS};
-    /* A pass counts as a further part of the previous delivery only if at least half of its rows come from that. The
-     * guard judges the parts of a delivery together. If a single row were enough, passes that always end inside a
-     * file would all be parts of one endless delivery. */
+    /* A pass is numbered as a further part of the previous pass's delivery only if at least half of its rows come
+     * from that delivery. The guard judges such parts together. If one row were enough, passes that always end
+     * inside a file would form one endless delivery. */
     if (2 * in->tail_rows < pass_maker_open_pass(in->maker).accepted) in->part = 0;
     TRY(write_pass(in, &item, err));
     if (in->spec.new_tasks) notice_end(NOTICE_CONFIG_POSTPONED);
@@ -367,8 +368,8 @@ static enum status finish_pass(struct intake *in, struct error *err)
     return hand_over_renames(in, err);
 }
 
-/* Ends the pass being made where a possible backfill of old rows begins or ends, even if that leaves it short of
- * follow.min_rows. The guard judges whole passes, so a backfill shares no pass with other deliveries. */
+/* Ends the pass being made, even short of follow.min_rows, where the deliveries change from current rows to what may
+ * be a backfill of old ones, or back. The guard can only set whole passes aside, so the two must not share a pass. */
 static enum status keep_backfills_apart(struct intake *in, struct error *err)
 {
     bool was_old = in->is_old;
@@ -398,8 +399,8 @@ static enum status await_file(struct intake *in, struct error *err)
     if (a.is_renamed) return skip_renamed(in, &a, err);
     if (a.status != ST_OK) return skip_file(in, a.file.path, a.status, &a.why, err);
     in->file = in->grown = a.file;
-    /* An earlier process may have begun to wait for the events of this delivery. If its last file has grown since,
-     * only the part that existed then is read now. in->grown keeps the whole file for later. */
+    /* Before a restart, the job may have begun to wait for this delivery's late labels. If its last file has grown
+     * since, only the part that existed then is read now. in->grown keeps the whole file for later. */
     bool ends_delivery = a.file.path && !watch_delivery_continues(in->watch);
     bool is_shortened = ends_delivery && joiner_shorten(in->joiner, &in->file);
     if (!is_shortened) in->grown.path = NULL;
@@ -435,8 +436,8 @@ static enum status follow_folder(struct intake *in, struct error *err)
     return ST_OK;
 }
 
-/* Restores the passes that the journal records, and then follows the folder. A recorded pass whose rows are lost
- * ends the job, unless the guard set it aside and no model is built from it. */
+/* Restores the passes that the journal records, and then follows the folder. If a recorded pass's rows are lost, the
+ * job fails. The exception is a pass that the guard has set aside, and whose statistics no model was built from. */
 static enum status restore_and_follow(struct intake *in, struct error *err)
 {
     for (size_t i = 0; i < in->spec.n_recorded; i++) {

@@ -49,7 +49,7 @@ struct intake_spec {
     size_t n_later;
     const struct journal_record *last_wait; /* the journal's newest record of a wait for an event log, or NULL */
     /* The members from here on are for new passes. */
-    bool has_readers; /* other workers read the files of the passes */
+    bool has_readers; /* the passes' files must be readable by other workers */
     /* The files that were read before, which only intake_open() looks at; NULL: no new passes are wanted. */
     const struct file_entries *files;
     uint64_t next_pass, next_part;   /* the next pass's number, and its index in its delivery */

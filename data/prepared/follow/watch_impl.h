@@ -21,14 +21,14 @@ struct entry {
     bool is_ranked;        /* the sort keys below are up to date with the file's contents */
     bool continues;        /* the file's first rows have been read before */
     double time;           /* of the file's first rows; NaN: unknown */
-    struct time_span bulk; /* the time span of the file's rows without late ones; NaN until bulk_of() has read them */
+    struct time_span bulk; /* the time span of the rows, without late stragglers; NaN until bulk_of() has run */
 };
 
 struct queued {
     struct entry *e;
     size_t place;    /* the file's rank by name, where numbers count by their value */
     size_t delivery; /* the queue position of the first file of this file's delivery */
-    double at;       /* when the file will be complete; then reused to sort by its delivery's row times */
+    double at;       /* a sort key: first when the file will be complete, later its delivery's time */
 };
 
 struct log_watch {

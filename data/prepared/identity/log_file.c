@@ -245,8 +245,8 @@ static uint64_t count_repeated_lines(const struct log_file *f, struct text earli
     return is_same ? count_lines(at, end) : 0;
 }
 
-/* Repeats are found as lines, but the result counts rows, and bad lines give no row. All bad lines of `known` may be
- * among the repeats, so their number is subtracted. Otherwise new rows could be skipped. */
+/* Counts the lines of `f` that repeat those of `known`, and converts that to rows. A bad line gives no row, and any
+ * of those in `known` may be among the repeats. So their number is subtracted, or the caller could skip new rows. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header)
 {
     const uint64_t n = log_file_text_bytes(known);

@@ -26,7 +26,7 @@ struct log_file {
     /* A hash of the stored bytes: all of them up to 256 KiB, otherwise 16 evenly spaced samples that include both
      * ends. */
     uint64_t hash;
-    uint64_t id;   /* stays when the file grows, or is renamed, copied or compressed */
+    uint64_t id;   /* identifies the file, even after it grows, or is renamed, copied or compressed */
     uint64_t head; /* a hash of the text's beginning, the last of log_file_heads(); 0 in older journals */
     uint64_t text_bytes, text_hash; /* of the decompressed text; 0 unless the file is compressed */
     uint64_t lines;                 /* a hash of the lines in any order (log_file_hash_lines()), or 0 */
@@ -65,7 +65,8 @@ enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], siz
  * if either file cannot be read, or above 64 MiB of known text. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header);
 
-/* Convert a file to the journal's entry for its rows from first_row up to f->next, and back. The path is borrowed. */
+/* These convert between a file and its entry in the journal, which covers its rows from first_row up to f->next. The
+ * path is borrowed. */
 struct file_entry log_file_entry(const struct log_file *f, uint64_t first_row);
 struct log_file log_file_of_entry(const struct file_entry *e);
 

@@ -14,8 +14,8 @@ struct collection {
     uint64_t step;                /* the training step that the catalogue stores as these items' last occurrence */
     bool times_by_step;           /* use `step` as the items' time, because the followed log has no times */
     bool takes_all;               /* the rows that training leaves out go into the catalogue too */
-    bool skips_learnt;            /* the rows that a hot start skips are left out */
-    struct earlier_rows *earlier; /* counts the positive rows that an earlier run had too; or NULL */
+    bool skips_learnt;            /* leaves out the rows that a hot start skips as already learnt */
+    struct earlier_rows *earlier; /* counts the positive rows that an earlier run has collected too; or NULL */
 };
 
 /* collect_log(), collect_test() and collect_pass() are collective. Each worker reads a part of the rows, and all get

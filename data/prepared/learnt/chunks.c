@@ -1,5 +1,6 @@
-/* Files without times are cut into chunks where the hash of the last rows says so (slots.h). This finds today's
- * chunks among those that earlier runs have learnt, by those hashes. */
+/* Recognises the rows that earlier runs have learnt, in files without times. Such files are cut into chunks of rows
+ * at boundaries that depend on the contents: on a hash of the preceding rows (slots.h). Today's chunks are matched
+ * with the learnt ones by those hashes. */
 #include "common/base/hash.h"
 #include "data/prepared/learnt/row_selection.h"
 
@@ -8,7 +9,7 @@
 struct alignment {
     const struct row_selection *judge;
     size_t n_slots;
-    struct key_set anchors; /* the hashes at which the chunks of the earlier run begin */
+    struct key_set anchors; /* the hash at the starting boundary of each learnt chunk of rows */
     bool *is_taken;         /* for each recorded chunk: one of today's has matched it, and no other may */
     size_t next;            /* the recorded chunk after the one that was matched last */
 };
@@ -39,9 +40,9 @@ static size_t find_slot(struct alignment *a, struct group *g)
     return a->n_slots;
 }
 
-/* Gives a file's chunks of rows the *period*, the unit that is learnt again as a whole, under which they were
- * learnt. That applies from the first to the last unchanged chunk. The chunks outside stay new, since an export may
- * grow at either end. */
+/* Gives each of a file's chunks of rows the period under which it was learnt. A period is the unit that a hot start
+ * learns again as a whole. Chunks before the first and after the last unchanged one count as new, since an exported
+ * log may grow at either end. */
 static void set_periods(const struct row_selection *j, struct group *first, struct group *end)
 {
     while (first < end && selection_has_other_rows(j, first)) first++;
@@ -72,8 +73,9 @@ static void align_files(struct alignment *a, bool are_known)
     }
 }
 
-/* The chunks of files that match a learnt file as a whole are matched first. So if another file has the same rows
- * while the learnt one is still there, they count as new. */
+/* Matches today's chunks of rows with the learnt ones, beginning with the files that equal a learnt file as a whole.
+ * Each learnt chunk is matched only once. So while a learnt file is still there, a copy of its rows in another file
+ * counts as new. */
 enum status selection_align_chunks(struct row_selection *j, struct error *err)
 {
     struct alignment a = {j, .n_slots = slots_count(j->record, &j->record->chunks)};

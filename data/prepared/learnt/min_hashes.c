@@ -9,8 +9,8 @@
 #include "data/prepared/learnt/sample.h"
 #include "data/prepared/read/survey.h"
 
-/* The widths of a row's hash. It has few bits, so that it proves nothing about a guessed row of an erased user. Its
- * lowest bits are those of the label, and the others those of the features. */
+/* The bits of a row's hash: the lowest LABEL_BITS come from the label, and the others from the features. The hash is
+ * short for privacy, so that a stored one cannot confirm a guess about an erased user's row. */
 enum { HASH_BITS = 40, LABEL_BITS = 4, LABEL_MASK = (1 << LABEL_BITS) - 1 };
 
 /* The index of the first hash that is not below this one. */

@@ -23,8 +23,8 @@ struct min_hashes {
 /* Collective. Gives the smallest hashes of one feature's values in the selected rows. */
 enum status min_hashes_of_feature(const struct dataset *d, size_t feature, struct min_hashes *out,
                                   struct error *err) MUST_USE;
-/* Collective. Gives the smallest hashes of the selected rows whose first label is above 0. They cover that label and
- * the log's own features. */
+/* Collective. Gives the smallest hashes of the selected rows whose first label is above 0. A row's hash is of that
+ * label, and of the features that come from the log itself. */
 enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *out, struct error *err) MUST_USE;
 
 /* Estimates the number of distinct values. */

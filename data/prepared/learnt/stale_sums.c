@@ -11,8 +11,8 @@ struct search {
     const struct learnt_slots *record;
     size_t width;
     bool replaces;
-    /* Today's checksums and counts (enum slot_list) of the time span or file that is being examined. `offered`
-     * covers the rows that pass `where`, and `listed` those that lie in learnt files. */
+    /* The checksums and counts (enum slot_list) of today's rows in the time span or file that is being examined.
+     * `offered` is for all rows that pass `where`, and `listed` for those in files that an earlier run has learnt. */
     uint64_t *offered, *listed;
     uint64_t n_listed_rows;
     /* The checksums of the files without times: those that were learnt, and today's. */
@@ -65,22 +65,22 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     if (s->listed[0] && (s->listed[0] == recorded[0] || s->listed[0] == slot->sums[0])) return;
     if (old) s->n_stale_rows += s->n_listed_rows;
     for (size_t k = 0; s->replaces && k < s->width; k++) {
-        /* The recorded sketch, which estimates how many rows differ, was made from the old features, and would show
-         * all rows as changed. So today's replaces it, and only the counts show changes. */
+        /* Replaces the recorded sketch, which estimates how many rows have changed, by today's. It was made from the
+         * old features, and would show all rows as changed. In this run, only the counts can show changes. */
         const size_t sketch = SLOT_SKETCH * s->width + k;
         recorded[sketch] = (old ? old : s->offered)[sketch];
         if (!old || !has_same_counts(s, slot, old, k)) continue;
         if (slot->sums[k] == recorded[k])
             slot->sums[k] = old[k];
-        else if (slot->sums[k] && s->listed[k]) /* only the training rows were learnt, not the validation rows */
+        else if (slot->sums[k] && s->listed[k]) /* the earlier run held some of these rows out for validation */
             slot->sums[k] = s->listed[k];
         recorded[k] = old[k];
     }
 }
 
-/* Finds the learnt file that the current one is, although their checksums differ since a feature has changed; or
- * NULL. It must have as many rows, and of those the one wins that has equal label counts for the most tasks. Files
- * mostly keep their order, so the search begins after the last result. */
+/* Finds the record of the learnt file that corresponds to the current file, or NULL. Checksums cannot tell, since a
+ * feature has changed. Among the learnt files with as many rows, it takes the one whose label counts match for the
+ * most tasks. Files mostly keep their order, so the search begins after the last result. */
 static struct learnt_slot *find_slot_of_file(struct search *s)
 {
     const size_t n = slots_count(s->record, &s->record->files), first = s->next_file;

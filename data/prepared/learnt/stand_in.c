@@ -42,10 +42,11 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     if (!c->after.snapshots.n || data->eval_counters == EVAL_COUNTERS_SEPARATE) return ST_OK;
     TRY(names_own_files(data, ckpt, &is_own, err));
     if (!is_own) return ST_OK;
-    /* Every rank gets the counters' saved states, even if it sees no need for them. Ranks may see different files,
-     * and the leader decides whether the states replace the training files. */
+    /* Every rank keeps the counters' saved states, even if it can read the training files itself. Ranks may see
+     * different files, and the leader decides for all whether to use the states or to count the files again. */
     c->past.stand_in.snapshots = c->after.snapshots;
-    /* Training rows from standard input cannot be read again, so the counters' saved states replace them. */
+    /* Training rows from standard input cannot be read and counted again, so the counters continue from their saved
+     * states. */
     if (data->train.files.n && !strcmp(data->train.files.v[0], SOURCE_STREAM))
         return carried_stand_in(c, (struct list_cfg){0}, true, err);
     /* A training file that cannot be read is no error here. It is reported when the counters read it. */

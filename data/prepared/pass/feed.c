@@ -41,7 +41,7 @@ struct step_shapes feed_shapes(const struct dataset *d, size_t batch_size, size_
     return (struct step_shapes){.now = {.batch_size = batch_size, .lanes = n_lanes, .window_rows = window}};
 }
 
-enum { LEAST_STEPS = 3 }; /* the fewest steps of a pass, if the lanes' windows have room for them */
+enum { LEAST_STEPS = 3 }; /* the fewest steps of a pass, if their rows fit into the shuffle buffers */
 
 struct in_order {
     struct feed feed;
@@ -100,7 +100,7 @@ enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct fe
     const struct step_shape *cut = &spec->shapes.now;
     uint64_t steps = window / cut->batch_size;
     /* A pass gets at least LEAST_STEPS steps if they fit into memory. The next pass is read and sent to the workers
-     * while this one is trained on, which takes some steps. */
+     * meanwhile, and with fewer steps training would have to wait for it. */
     if (steps < LEAST_STEPS && cut->lanes * cut->window_rows / cut->batch_size >= LEAST_STEPS) steps = LEAST_STEPS;
     f->pass_rows = (steps ? steps : 1) * cut->batch_size;
     f->next = (struct pass){.start.first_step = step, .parts = &f->part, .n_parts = 1};

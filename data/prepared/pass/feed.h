@@ -14,7 +14,7 @@
 struct pass_part {
     uint64_t position;     /* the position of the part's first row in the pass */
     struct buffer slices;  /* the rows, as slice_pack() appends them */
-    struct buffer records; /* with feed.store, the addresses of the transformed rows, in place of `slices` */
+    struct buffer records; /* if feed.store is set: pointers to the rows in that store; `slices` is then unused */
 };
 
 /* Appends some rows of a page to `out`, together with a copy of the whole page. If `writer` is given and the rows
@@ -41,21 +41,21 @@ struct feed {
     enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
     void (*close)(struct feed *f);
     _Atomic bool cancelled;
-    /* If this is set, the next read() of data.one_pass transforms its rows straight into this store
-     * (store_make_records()), with one_pass_threads() writers. Rows that go to no other worker need not be packed as
-     * pages. */
+    /* If this is set, the next read() of data.one_pass converts its rows for training directly into this store
+     * (store_make_records()), on one_pass_threads() threads. That saves packing them as pages, which only rows for
+     * other workers need. */
     struct store *store;
 };
 
 struct feed_spec {
     const struct dataset *d;
     uint64_t seed;
-    struct step_shapes shapes; /* a pass is planned with the batch settings of its first step */
+    struct step_shapes shapes; /* the run's batch settings by step; a pass uses those of its first step */
     bool is_quiet;             /* bad rows are not reported, since another reader of the same rows does that */
     bool has_all;              /* with data.one_pass: also give the rows that are not selected */
 };
 
-/* Returns the batch settings of a run that has only ever had this batch size and these lanes. */
+/* Returns the batch settings for all steps of a run whose batch size and lanes have never changed. */
 struct step_shapes feed_shapes(const struct dataset *d, size_t batch_size, size_t n_lanes);
 
 /* Opens a reader that gives the prepared rows in the order of the files, epoch after epoch. Each pass has
@@ -71,8 +71,8 @@ size_t one_pass_threads(const struct dataset *d);
 /* Collective. Computes the counters of all rows into d->counted, before any is parsed. Counters depend on the order
  * of time, whereas data.one_pass shuffles the ranges. */
 enum status one_pass_count(struct dataset *d, struct error *err) MUST_USE;
-/* The worker that parses a range of a file with data.one_pass: the one that has computed its counters or, without
- * counters, each worker in turn. */
+/* Returns the worker that parses a range of a file with data.one_pass. It is the worker that has computed the
+ * counters of those rows. Without counters, the workers take turns. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);
 
 /* The number that data.one_pass gives to a row of a file's range, not counting bad rows. Random choices for a row,

@@ -11,7 +11,7 @@
 struct cursor {
     const struct dataset *d;
     struct segment_reader reader;
-    size_t segment, index; /* the open segment and its loaded page; SIZE_MAX: none */
+    size_t segment, index; /* the indices of the open segment and of its loaded page of rows; SIZE_MAX: none */
     struct page page;
     uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, in the data set */
     struct filter filter;

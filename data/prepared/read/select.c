@@ -130,8 +130,8 @@ static enum status count_selected(struct dataset *d, struct buffer *message, str
     return ST_OK;
 }
 
-/* Whether the training rows may need more than one shuffle window. The window's exact size is not known yet, since
- * it is rounded to whole batches, but that at most halves it. */
+/* Whether the training rows may be too many to shuffle in one window (data.shuffle_window). It compares with half
+ * that size, because the window will be rounded down to whole batches, which at most halves it. */
 static bool may_fill_windows(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

@@ -32,7 +32,7 @@ struct catalogue {
     size_t max_items, max_times, max_cells;
     struct latest_rows latest;
     struct key_set erased;
-    struct catalogue *unlisted;       /* removed items, with ids as the only column, the oldest first; or NULL */
+    struct catalogue *unlisted;       /* the items that a side table no longer lists, the oldest first; or NULL */
     struct catalogue *rests[N_RESTS]; /* catalogues of the rows that are not trained on; both set, or both NULL */
     double eval_time;                 /* the time of data.eval's first row; INFINITY without data.eval */
 };
@@ -631,7 +631,8 @@ static enum status unpack_erased(struct unpacker *u, struct catalogue *c, struct
     return ST_OK;
 }
 
-/* Unpacks one catalogue, without its catalogues of unlearnt rows. The caller destroys *c also after a failure. */
+/* Unpacks one catalogue, and gives in *n_rests how many catalogues of its unlearnt rows follow it. The caller
+ * destroys *c also after a failure. */
 static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t *n_rests, struct error *err)
 {
     uint64_t format = unpack_u64(u);

@@ -90,8 +90,8 @@ enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place,
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n);
 /* Lowers an item's count of positive rows by n. The count must be at least n. */
 void catalogue_subtract_count(struct catalogue *c, size_t place, uint64_t n);
-/* Whether a row of this time is the item's latest, and so replaces its column values. If so, the item gets this
- * time. A row without a time has -INFINITY. */
+/* Returns whether a row with this time is the item's latest so far, and if so stores the time. The caller should
+ * then take the item's column values from that row. Pass -INFINITY for a row without a time. */
 bool catalogue_take_time(struct catalogue *c, size_t place, double time);
 /* Lowers all later times of items to this one, so that a wrong time does not keep an item's values from changing for
  * ever. With -INFINITY, the catalogue forgets all times. */
@@ -122,9 +122,10 @@ enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
 typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place);
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
 
-/* Removes some users from the catalogue's list of who had the latest positive rows, also in the catalogues of
- * unlearnt rows. That list tells which rows do not count for popularity, such as a user's repeats (latest_users.h).
- * So those rows of these users are subtracted from the items' counts for good. `user` is hash_id() of an id. */
+/* catalogue_forget_users() removes the users for whom `leaves` is true from the record of who had the latest
+ * positive rows, also in the catalogues of unlearnt rows. Popularity needs that record to discount rows such as a
+ * user's repeats (latest_users.h). Since these users' rows could no longer be discounted, they are subtracted from
+ * the items' counts now. `user` is hash_id() of an id. */
 typedef bool catalogue_user_leaves(void *arg, uint64_t user);
 enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves, void *arg,
                                    struct error *err) MUST_USE;
@@ -134,8 +135,8 @@ enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *l
  * and catalogue_remove() also removes items from it. */
 enum { CATALOGUE_UNLISTED = 1 << 18 };
 enum status catalogue_unlist(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
-/* Restores the counts and latest rows of the items that catalogue_unlist() has removed and that are back in the
- * catalogue. With `all`, it first adds the other removed items again. */
+/* Restores the remembered counts and latest rows of items that catalogue_unlist() has removed, if they are in the
+ * catalogue again. With `all`, it first puts every such item back into the catalogue. */
 enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) MUST_USE;
 
 /* ---- as bytes ---- */
@@ -143,7 +144,7 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) M
 /* Appends the catalogue's bytes. Equal catalogues give equal bytes, which have nothing of removed items or replaced
  * values. */
 void catalogue_pack(const struct catalogue *c, struct buffer *out);
-/* Whether a packed catalogue has the first format, which has no latest rows. */
+/* Whether a packed catalogue has the oldest stored format, which lacks the latest positive rows. */
 bool catalogue_is_released(struct text bytes);
 /* Makes a catalogue from packed bytes, which are aligned to 8 and are copied. ST_DATA if they are damaged. */
 enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct error *err) MUST_USE;

@@ -43,11 +43,11 @@ static const double SMOOTHINGS[] = {0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30};
 struct fading {
     const struct latest_rows *rows;
     size_t n_items;
-    double *weights; /* [n_items] */
+    double *weights; /* [n_items] the summed weights of each item's rows */
     double half_life;
     size_t n_left;        /* so many of the newest entries of `rows` have not been weighed yet */
     double n_taken;       /* the rows that have been added to the weights */
-    double unit;          /* the weight of the newest row so far; each later row gets a larger one */
+    double unit;          /* the weight of the newest row added so far; it grows, so that older rows fade */
     double sum, squares;  /* the sum of the items' weights, and of their squares */
     double growth_of_one; /* the factor by which `unit` grows for each row: 2^(1 / half_life) */
 };
@@ -55,7 +55,7 @@ struct fading {
 /* A catalogue's counts and latest positive rows, without a user's repeats of an item and without crawlers. */
 struct popularity {
     struct latest_rows latest; /* the arena owns its entries */
-    double n_rows;             /* in `latest` */
+    double n_rows;             /* the number of rows in `latest` */
     size_t n_items;
     double *counts; /* [n_items] each item's positive rows; while judging a forecast, only the older ones */
     struct fading fading;
@@ -262,9 +262,9 @@ static double ratio_of(const struct popularity *p, size_t item, double total, do
     return (p->fading.weights[item] + smoothing) / (expected + smoothing);
 }
 
-/* Returns by how much the items' trends improve the forecast of the newest rows, as mean log-likelihood, over the
- * all-time counts alone. Those rows are held out: p->fading does not include them. Rows of items that first occur
- * among them are ignored. */
+/* Returns how much better the items of the newest rows are predicted with the items' trends than with their all-time
+ * counts alone, as a gain in mean log-likelihood. Those rows are held out of p->fading. Rows of items that first
+ * occur among them are ignored. */
 static double gain_of(const struct popularity *p, double smoothing)
 {
     double total = all_rows(p), forecast = 0, sum = 0, n_rows = 0;

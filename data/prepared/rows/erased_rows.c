@@ -75,8 +75,8 @@ static void ask_of_feature(struct asking *a, size_t feature, const char *column)
     ask(a, column, column_id_hash(l->schema, feature, column_key(keys, a->row)));
 }
 
-/* Checks the row's data.user for an erased id too, since a retrieval model may know its users only by their
- * histories. */
+/* Checks whether the row's data.user is an erased id. The features alone may not show that, since a retrieval model
+ * may have no user id feature, and only histories. */
 static void ask_of_user(struct asking *a)
 {
     const struct layout *l = a->page->layout;

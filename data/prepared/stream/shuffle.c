@@ -12,8 +12,8 @@ enum { MOST_TRIES = 16 };
 struct lists {
     size_t n;
     uint32_t *starts; /* [n + 1] where each list begins among the rows */
-    uint64_t *groups; /* [n] */
-    uint32_t *order;  /* [n] */
+    uint64_t *groups; /* [n] each list's value of data.group */
+    uint32_t *order;  /* [n] the indices of the lists, in shuffled order */
 };
 
 static uint32_t index_of(const struct shuffle_rows *rows, size_t i)

@@ -1,8 +1,8 @@
-/* Shuffles the rows of a lane's window or pass.
+/* Shuffles the rows that a lane has in memory at once: those of a shuffle window or of a pass.
  *
- * A *list* is a run of neighbouring rows with one value of data.group. If a task has a loss within
- * lists, they are shuffled whole, and each keeps the order of its rows. A row without a group is a
- * list of its own. A list that crosses the end of a window, a pass or a block is cut there. */
+ * A *list* is a run of neighbouring rows with one value of data.group. If a task has a listwise loss, lists are
+ * shuffled whole, and each keeps the order of its rows. A row without a group is a list of its own. A list that
+ * crosses the end of a window, a pass or a block is cut there. */
 #ifndef MTPS_DATA_PREPARED_STREAM_SHUFFLE_H
 #define MTPS_DATA_PREPARED_STREAM_SHUFFLE_H
 

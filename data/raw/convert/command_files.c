@@ -192,7 +192,7 @@ void command_files_note(const struct source_cfg *source, struct buffer *note)
 
 /* ---- files that the command writes ---- */
 
-/* Whether the last change of the file was one like chmod, which keeps the time of the contents. */
+/* Whether the file's last change was only to its attributes, as by chmod: its ctime differs from its mtime. */
 static bool has_newer_attributes(const struct named_file *f)
 {
     struct found_file found;

@@ -22,8 +22,8 @@ void command_files_note(const struct source_cfg *source, struct buffer *note);
  * all cache entries. Call it after the command has run, with the result of command_files_note() from before. */
 void command_files_record_written(const struct source_cfg *source, const char *note);
 
-/* Adds each file whose contents have changed since command_files_note() wrote `note` to the cache key, and returns
- * whether there is one. */
+/* Finds the converter's files whose contents have changed since command_files_note() listed them in `note`. It
+ * hashes those into the cache key, and returns whether there are any. */
 bool command_files_hash_changes(const struct source_cfg *source, const char *note, struct source_hash *key);
 
 #endif

@@ -75,7 +75,7 @@ struct items_writer {
     size_t n, n_lists;
     struct raw_reader *reader;
     struct ids *in;  /* [n_lists] the ids of each list; the first is not used */
-    char *unescaped; /* the buffer of values_next() */
+    char *unescaped; /* scratch in which values_next() unescapes a list's item */
     size_t unescaped_capacity;
     struct buffer row_tail, out; /* cells repeated for each item; pending output */
     raw_sink *sink;
@@ -107,9 +107,9 @@ static bool is_replaced(const struct items_writer *w, const char *name)
     return replaced;
 }
 
-/* Whether an output column of `items.in`, which tells if the item is in another list, is left out of the output. It
- * is if it is named after that list and the file lacks the list, as rows to score do, which have no labels. A reader
- * that needs the column then reports it as missing, like any other label. */
+/* Whether the output omits a column of `items.in`, which says whether the item is in another list, such as `liked`.
+ * It does if the column has that list's name and the file lacks the list, as unlabelled rows to score do. A reader
+ * that needs the column then reports it like any other missing label. */
 static bool is_absent(const struct items_writer *w, size_t indicator)
 {
     const char *list = w->items->in.value[indicator];

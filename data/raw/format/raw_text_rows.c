@@ -22,8 +22,8 @@ enum {
     READ_AHEAD_FROM = 64 << 10 /* bytes; a smaller compressed file is not worth a thread */
 };
 
-/* What is known of the source's first row. The csv parser uses that row to learn of a column that holds numbers, so
- * readers of later file ranges must be told. */
+/* Where the source's first row is. The csv parser inspects that row to find a column that holds numbers, so the
+ * readers of later file ranges need it too. */
 struct first_row {
     bool known, exists;
     size_t file, number;
@@ -85,7 +85,8 @@ static enum status split(const struct raw_form *form, const char *path, const st
     return ST_OK;
 }
 
-/* Prefetches the header and both ends of a range, at which a reader looks before it reads the rows. */
+/* Prefetches the file's header and the bytes at both ends of a range of it, which a reader inspects before it reads
+ * the rows. */
 static void expect(const char *path, const struct raw_range *range, uint64_t bytes)
 {
     const uint64_t begin = range->begin ? range->begin - 1 : 0;

@@ -15,8 +15,8 @@ struct parquet_sparse {
 /* Makes a sparse file in memory that has a Parquet object's size and footer. The caller closes out->fd, unless that
  * is -1. */
 enum status parquet_sparse_open(struct source_input *in, struct parquet_sparse *out, struct error *err) MUST_USE;
-/* Replaces the column chunks in the sparse file by the byte ranges that the decoder has asked for with
- * MESSAGE_SPANS. */
+/* Fetches the byte ranges of the Parquet object that the decoder has asked for (`spans`, from MESSAGE_SPANS) into
+ * the local sparse file. They replace the column chunks that were fetched before. */
 enum status parquet_sparse_fill(struct source_input *in, const struct parquet_sparse *s, struct text spans,
                                 struct error *err) MUST_USE;
 /* Begins to fetch the first and the last bytes, which every reader of the object needs. */

@@ -33,7 +33,7 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op ---- */
 
-static const float EPSILON = 1e-12f; /* lengths below 1e-6 count as small */
+static const float EPSILON = 1e-12f; /* added to the squared length, to avoid dividing by 0 */
 
 /* The op's outputs: the value, and the number by which each row was multiplied. */
 enum { OUT_Y, OUT_FACTOR, N_OUT };

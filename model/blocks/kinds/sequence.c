@@ -69,7 +69,7 @@ static enum status shape(struct shaping *s)
 struct zip {
     const struct sequence *lists;
     size_t n_lists;
-    size_t appended; /* items after the lists (the target): 0 or 1 */
+    size_t appended; /* 1 if a target item is appended to the sequence, else 0 */
     struct sequence result;
 };
 

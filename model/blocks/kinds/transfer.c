@@ -67,7 +67,7 @@ static void attend_backward(size_t n, size_t dim, size_t ld, const float *u, con
         const float *g = u + 3 * ld;
         float *dg = du + 3 * ld;
         float change = vec_dot(dim, d, u) - vec_dot(dim, d, g);
-        float s = a[0] * a[1] * change / root; /* gradient of u's attention score; that of g's is -s */
+        float s = a[0] * a[1] * change / root; /* the gradient of the first attention score; the second has -s */
         for (size_t j = 0; j < ld; j++) {
             du[j] = a[0] * d[j];
             dg[j] = a[1] * d[j];
@@ -85,13 +85,14 @@ static void attend_backward(size_t n, size_t dim, size_t ld, const float *u, con
 
 struct transfer_step {
     size_t dim, ld;        /* floats of a vector, without and with padding */
-    struct op_matrix info; /* [dim, ld] */
+    struct op_matrix info; /* [dim, ld] the weights applied to the previous funnel step's output */
     struct op_matrix vqk;  /* [dim, 3 ld]: value, query and key side by side */
 };
 
 enum { IN_OWN, IN_BEFORE, N_IN };
-/* The op's outputs, in the terms of the formula at the top: the result g'; the vector u from the previous funnel
- * step, beside this step's input g; the value, query and key of u, beside those of g; and the two attention weights. */
+/* The op's outputs. With u the vector from the previous funnel step, and g this step's input: OUT_TOLD is the
+ * result, OUT_PAIR is u beside g, OUT_PARTS has the value, query and key of each, and OUT_WEIGHTS their two
+ * attention weights. */
 enum { OUT_TOLD, OUT_PAIR, OUT_PARTS, OUT_WEIGHTS, N_OUT };
 
 /* Views n rows that each hold two vectors side by side as 2 n rows of one matrix. Both vectors use the same weights,

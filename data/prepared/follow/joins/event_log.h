@@ -66,9 +66,9 @@ enum status event_log_load(struct event_log *l, const char *replayed_run, struct
 
 /* Returns the counts of events and rows, by their outcome, for the pass being made. The caller may add to them. */
 struct event_tally *event_log_tally(struct event_log *l);
-/* Ends a delivery, and returns how many events of each file were joined with its rows. It also counts the rows that
- * the event log does not cover, from their times in `rows`. The table of events cannot count those, because it also
- * sees the earlier rows of a training file that has grown. A failed allocation is noted in the arena. */
+/* Ends a delivery, and returns how many events of each file were joined with its rows. It also counts the rows whose
+ * times, given in `rows`, lie outside the event log. They are counted here and not during the join, which would
+ * count the earlier rows of a grown file again. A failed allocation is noted in the arena. */
 struct log_use event_log_take_used(struct event_log *l, struct time_list rows, struct arena *arena);
 /* Ends a pass: logs the warnings that its counts of events call for, and gives those counts for the journal. */
 struct event_tally event_log_report(struct event_log *l, uint64_t pass);

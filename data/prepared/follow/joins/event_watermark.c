@@ -19,8 +19,8 @@ enum {
 
 /* ---- sound files ---- */
 
-/* One event file has events in the time span a, and fewer in the later span b. Returns whether some file ends well
- * between the two. The log then did not pause there, so the times of b must be wrong. */
+/* Tests whether the event times in span b are wrong, where one file has events in the span a and fewer in the later
+ * span b. They are if some file ends well between the two, since the gap then was no real pause of the log. */
 static bool went_on_between(const struct event_log *l, const struct time_stretch *a, const struct time_stretch *b)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -83,7 +83,7 @@ static bool is_written_before(const struct file_entry *a, const struct file_entr
 }
 
 struct neighbours {
-    const struct event_batch *before, *after; /* NULL if there is none */
+    const struct event_batch *before, *after; /* the event files just before and after an unreadable one, or NULL */
 };
 
 static struct neighbours neighbours_of(const struct event_log *l, const struct file_entry *broken,
@@ -149,8 +149,8 @@ static double first_hole(const struct event_log *l, const struct file_entry *bro
     return INFINITY;
 }
 
-/* The period between the ends of the files that were written just before and just after the
- * broken one. */
+/* Estimates the time span of an unreadable event file: from the last event of the file written just before it to the
+ * last event of the file written just after it. */
 static struct time_span period_by_writing(const struct event_log *l, const struct file_entry *broken)
 {
     const struct neighbours n = neighbours_of(l, broken, is_written_before);
