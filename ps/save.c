@@ -50,9 +50,10 @@ struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table *tables; /* the embedding tables, then the ids awaiting admission, then the rows' loaded copies */
+    struct ckpt_table
+        *tables; /* the embedding tables, then their ids awaiting admission, then their copies for evict.each_epoch */
     size_t n_tables;
-    struct source *sources; /* [n_tables][n_shards] */
+    struct source *sources; /* [n_tables][n_shards] each shard's snapshot of each table */
     size_t n_sources;
     struct wire_save how;
     uint64_t since; /* the base step of an incremental checkpoint */
@@ -65,7 +66,7 @@ struct save {
     size_t n_writers;
     /* Threads for this save. More rows get more, up to one for each shard. */
     size_t n_threads;
-    struct ckpt_file_info *info; /* [how.files] */
+    struct ckpt_file_info *info; /* [how.files] the description of each written file */
     enum status status;          /* the first failure */
     struct error err;
 };
@@ -123,7 +124,7 @@ struct gathering {
     const struct ckpt_table *columns;
     const struct table *table; /* of the current shard */
     struct chunk *chunk;
-    bool is_given; /* a table of vectors; the step at which a row arrived is no part of the model */
+    bool is_given; /* a table of vectors, whose rows are saved with last_step 0 */
 };
 
 static void copy_floats(float *to, const float *from, size_t n)

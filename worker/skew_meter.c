@@ -24,13 +24,13 @@ enum {
     HALF_LIFE_ROWS = 4 * PASS_ROWS /* sampled rows after which earlier passes count half */
 };
 
-/* Without held-out rows, the share of unknown ids that requests will have is estimated from the learnt rows. That
- * estimate runs too high, so one above this share is dropped. */
+/* Without held-out rows, the share of unknown ids in future requests is estimated from the training rows. That
+ * estimate tends to be too high, so it is discarded if it exceeds this limit. */
 #define MOST_ESTIMATED_SHARE 0.25
 
 struct meter {
     struct scorer_spec scorer;
-    struct skew_profile profile; /* of the sample */
+    struct skew_profile profile; /* the statistics of the sampled rows */
     struct sample *sample;
     size_t n;                    /* the rows in the sample so far */
     double weights[SAMPLE_ROWS]; /* how many rows each sampled row stands for */

@@ -22,7 +22,7 @@ struct run_start {
     char *resume;               /* the checkpoint to go on from (mem_free), on all ranks after decide_origin() */
     const struct settings *run; /* the whole run's settings, if this is its first training, without data.holdout */
     bool run_resumes;
-    bool in_place;         /* the caller has locked the run directory, so data.holdout's checkpoint in it may be used */
+    bool in_place; /* the run directory is locked, so the checkpoint of its first training (data.holdout) may be used */
     bool needs_all_files;  /* refuses a resume if new data files have arrived, instead of skipping them */
     bool checks_hashes;    /* verify the hot start's checkpoint in advance */
     bool skips_test_files; /* leaves test files unopened: no decision needs them, and they may not exist yet */

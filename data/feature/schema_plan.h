@@ -68,7 +68,7 @@ struct schema_plan {
     bool row_weights;         /* some task has row_weight */
     bool durations;           /* some task has duration */
     bool labels_optional;
-    bool has_features;  /* the schema comes from schema_build() */
+    bool has_features;  /* false if the schema has only labels, durations and the group */
     const char **known; /* all columns of the data */
     const int *known_owner;
     const char *found, *cause; /* for an error about an absent column: what the data has, and a hint */

@@ -1,4 +1,5 @@
-/* The state of an open raw, which raw.c, raw_plan.c and raw_rows.c share. */
+/* The private state of struct raw, the reader that gives a source's rows together with their joined columns and
+ * counters (raw.h). raw.c, raw_plan.c and raw_rows.c share it. */
 #ifndef MTPS_DATA_RAW_RAW_IMPL_H
 #define MTPS_DATA_RAW_RAW_IMPL_H
 
@@ -14,37 +15,38 @@
 
 enum { OF_NOBODY = -4 };
 
-/* Where a column is: wanted column `place` of its owner. */
+/* Where a column's value comes from. `owner` says what provides it, such as a join's index, or -1 for the main
+ * files. `place` is its index among the columns that are read from there. */
 struct owned_column {
     int owner;
     size_t place;
 };
 
-/* One join of an open raw. */
+/* A reader's state for one side table or event log. */
 struct joined {
-    struct raw_join *table;                 /* NULL: nobody needs it */
-    struct events *events;                  /* in its place for an event log ... */
-    size_t way;                             /* ... with the index of the row's moment */
-    struct owned_column key[JOIN_MAX_KEYS]; /* [n_key] of the main row or of earlier joins */
+    struct raw_join *table;                 /* the side table; NULL if no column needs it */
+    struct events *events;                  /* the event log, in place of `table` */
+    size_t way;                             /* for an event log: the index in raw.now of the row's key and time */
+    struct owned_column key[JOIN_MAX_KEYS]; /* [n_key] the key's columns, from the main row or earlier joins */
     size_t n_key;
-    const char **names; /* [n] wanted of it */
+    const char **names; /* [n] the columns that are read from this join */
     const struct list_cfg **missing;
     size_t n;
-    struct text *texts; /* [n] of the current row */
+    struct text *texts; /* [n] their values for the current row */
     struct raw_field *fields;
     struct side_ahead ahead;
 };
 
-/* The counters of an open raw. */
+/* A reader's state for the counters that it adds to each row. */
 struct counted {
-    size_t *which;         /* [n] of data->counters */
-    enum column_use *uses; /* [n] */
+    size_t *which;         /* [n] their indices in data->counters */
+    enum column_use *uses; /* [n] the form in which each counter's value is wanted */
     size_t n;
-    struct finished_counts_row row; /* the current one */
-    /* A row of a finished log finds its values by its line. */
+    struct finished_counts_row row; /* the counter values of the current row */
+    /* For a fixed set of files, the counter values are precomputed. Each row finds its own here by its line number. */
     struct finished_counts *table;
     struct finished_counts_cursor place;
-    /* A row of a followed log finds them by its groups and times, which are read from these columns. */
+    /* For a followed log, a row finds its counter values by its groups and times, which are read from these columns. */
     const char *const *columns;
     size_t n_columns;
     struct counter_reader *reader;
@@ -55,32 +57,32 @@ struct raw {
     struct arena arena; /* owns the arrays */
     const struct data_cfg *data;
     struct raw_reader *main;
-    const char **names; /* [n_main] wanted of the main rows */
+    const char **names; /* [n_main] the columns that are read from the main files */
     const struct list_cfg **missing;
     size_t n_main;
-    struct joined *joins; /* [data->n_joins] */
-    struct row_time time; /* for dated side tables */
+    struct joined *joins; /* [data->n_joins] the side tables and event logs */
+    struct row_time time; /* reads the row's time, for side tables with `as_of` */
     struct counted counted;
-    struct name_index known, wanted; /* columns by name, while plan() runs */
+    struct name_index known, wanted; /* find the available and the wanted columns by name, while planning */
     struct owned_column *columns;
-    size_t n, n_asked;                   /* the columns that were asked for, then those of `moments` and `counted` */
-    bool *absent;                        /* [n_asked] of raw_open_uncounted(), while it runs; or NULL */
+    size_t n, n_asked; /* all columns; the caller's n_asked come first, then those for `moments` and `counted` */
+    bool *absent;      /* [n_asked] raw_open_uncounted() notes missing columns here; else NULL */
     const struct raw_followed *followed; /* or NULL */
-    struct moments moments;              /* of event logs; a shared reader has a view of them */
+    struct moments moments;              /* how rows give their keys and times for event logs; borrowed if `shared` */
     struct moment_scratch scratch;
-    struct moment *now; /* [moments.n] of the current row */
+    struct moment *now; /* [moments.n] the current row's keys and times */
     struct bad_rows *bad;
-    struct raw_field *fields; /* [n] */
-    uint32_t *side;           /* [n_joins] */
-    double *happened;         /* [n_joins] */
+    struct raw_field *fields; /* [n] the current row's value in each column */
+    uint32_t *side;           /* [n_joins] the matching row of each side table, or RAW_NO_MATCH */
+    double *happened;         /* [n_joins] when the row's event in each event log happened */
     struct raw_row row;
     uint64_t join_bytes;
-    enum column_use *uses; /* [n_main], or NULL */
-    bool plain;            /* raw_allow_plain() has taken effect */
-    bool direct;           /* the columns are those of the main rows, in their order */
-    bool rejected;         /* the last row, after the limit was last checked */
-    bool is_check;         /* of raw_check(): the joins are opened, but not read */
-    bool shared;           /* the side tables are another's */
+    enum column_use *uses; /* [n_main] the form in which each column is wanted, or NULL */
+    bool plain;            /* fields are parsed only on demand (raw_allow_plain()) */
+    bool direct;           /* the main files give all columns in order, so no field is copied */
+    bool rejected;         /* a row was rejected since the limit of bad rows was last checked */
+    bool is_check;         /* only checking (raw_check()): joins are opened, but not read */
+    bool shared;           /* the side tables and counters are borrowed from another reader */
 };
 
 static inline bool borrows_events(const struct raw *r)
@@ -93,10 +95,11 @@ static inline bool is_event_log(const struct raw *r, int owner)
     return owner >= 0 && r->data->joins[owner].events.given;
 }
 
-/* Finds the owner of each column in `names`, and all that must be read for them. Allocates the arrays of `r`. */
+/* Plans the reading of the columns in `names`: finds whether each comes from the main files, a join or a counter,
+ * and which further columns that needs. Allocates the arrays of `r`. */
 enum status raw_plan(struct raw *r, const struct raw_columns *known, bool sparse, const char *const *names,
                      const struct list_cfg *const *missing, struct error *err) MUST_USE;
-/* Gives a reader for another thread the plan of `from`, with arrays of its own. */
+/* Copies the result of raw_plan() to a reader for another thread, which gets arrays of its own. */
 enum status raw_plan_copy(struct raw *to, const struct raw *from, struct error *err) MUST_USE;
 
 #endif

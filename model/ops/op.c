@@ -53,9 +53,9 @@ void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
 
 /* ---- partial sums ---- */
 
-/* Returns the row width of a buffer in which an op keeps partial sums of these parameters' gradients, one set for
- * each NET_BLOCK examples. A set is spread over the NET_BLOCK rows of its examples. That is safe in training, where
- * an op's rows begin at a multiple of NET_BLOCK, and the buffers hold whole blocks of so many rows. */
+/* Returns the row width of a buffer for partial sums of these parameters' gradients. An op keeps one partial sum of
+ * each for every block of NET_BLOCK examples, and spreads them over that block's rows of the buffer. This works
+ * because in training, an op's rows begin at a block's start, and buffers hold whole blocks. */
 size_t op_partials_width(struct range params)
 {
     return net_round(net_blocks(params.end - params.first), NET_PAD);

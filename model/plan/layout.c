@@ -157,9 +157,9 @@ static void place_unit(struct plan *p, const struct net_block *b, const struct p
 
 /* ---- blocks ---- */
 
-/* Returns the alignment, in floats, of a stack's output columns where several stacks' first layers are fused into
- * one matrix. Gates and towers are packed without gaps. Experts and bottoms are aligned and padded, as a mixture of
- * experts needs its inputs. */
+/* Returns the alignment, in floats, of an MLP's output columns where the first layers of several MLPs are fused into
+ * one matrix. Gates and towers are packed without gaps. Experts and bottoms are padded, because a mixture of experts
+ * needs aligned inputs. */
 static size_t slot_pad(const struct net_unit *u)
 {
     return u->role == UNIT_EXPERT || u->role == UNIT_BOTTOM ? NET_PAD : 1;

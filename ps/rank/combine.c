@@ -34,7 +34,8 @@ struct staged {
 /* One thread's memory for merging the workers' messages. */
 struct combiner {
     struct join_work work;
-    struct staged *shares;  /* [n_tables, n_subtrees + 1] this thread's merged keys; the last are the pulled ones */
+    struct staged *
+        shares; /* [n_tables, n_subtrees + 1] this thread's merged keys: of each subtree's gradients, then of the pulls */
     struct range *keys;     /* [n_tables, n_workers] this thread's part of each worker's pull */
     struct key_merge merge; /* merges this thread's ranges of the workers' pulled keys */
 };
@@ -45,8 +46,8 @@ struct subtree {
     struct wire_node node;
     struct join_plan plan;
     float *dense;           /* [n_dense] */
-    struct wire_run *runs;  /* [n_tables] */
-    struct table_sum *sums; /* [n_tables] the memory behind `runs` */
+    struct wire_run *runs;  /* [n_tables] each table's keys, counts and summed gradients */
+    struct table_sum *sums; /* [n_tables] the arrays that `runs` points to */
 };
 
 enum { MAX_SUBTREES = 2 * 32 }; /* a range of lanes has at most two maximal subtrees on each level */
@@ -57,9 +58,9 @@ struct combine {
     struct subtree subtrees[MAX_SUBTREES];
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
-    struct wire_keys *keys;     /* [n_tables] */
+    struct wire_keys *keys;     /* [n_tables] the distinct keys that the workers pull */
     struct join_chain *chains;  /* [n_tables] which tables have the same keys in the lanes being summed */
-    struct combiner *combiners; /* [n_threads] */
+    struct combiner *combiners; /* [n_threads] each thread's working memory */
     size_t n_threads;
 
     /* The state of the current call. */
@@ -177,8 +178,8 @@ static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 
 static const struct range all_buckets = {0, N_BUCKETS};
 
-/* Returns the record of the keys that a thread has merged for one table. `which` selects the list: the index of a
- * subtree of lanes for the keys of its gradients, or n_subtrees for the pulled keys. */
+/* Returns one list of the keys that a thread has merged for a table. With `which` below n_subtrees, these are the
+ * keys with gradients in that subtree of lanes. With n_subtrees, they are the keys that the workers pull. */
 static struct staged *staged_by(const struct combine *c, size_t thread, size_t table, size_t which)
 {
     return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];

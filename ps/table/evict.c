@@ -32,7 +32,8 @@ static bool evicts_before(const struct row_use *a, const struct row_use *b)
  * equal. */
 static void select_first(struct row_use *v, size_t n, size_t k)
 {
-    /* Entries before `low` precede all others, and those from `high` on follow them. */
+    /* Only [low, high) still needs partitioning: the entries before it are evicted earlier, and those after it
+     * later. */
     size_t low = 0, high = n;
     while (low < k && k < high) {
         const struct row_use pivot = v[low + (high - low) / 2];

@@ -168,7 +168,8 @@ void heap_close(struct heap *h)
         }
 }
 
-/* Releases the pages, and gives up the huge pages around them too, or the kernel would fill the gaps again. */
+/* Releases the pages, and also disables huge pages for the range around them. Otherwise the kernel would merge it
+ * into huge pages again, which takes the memory back. */
 void heap_release(void *memory, size_t bytes)
 {
     const size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)memory % page;

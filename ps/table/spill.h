@@ -1,7 +1,6 @@
-/* The last steps and counts that do not fit the 32 bits of a row's header. Such a row
- * holds ROW_SPILLED and its place in this list, and keeps that place until it is removed.
- * Few rows ever need one: ids that have occurred four billion times, and rows that were
- * imported with such numbers. */
+/* An overflow list for embedding rows whose last step or occurrence count does not fit the 32 bits in their header.
+ * Such a header holds ROW_SPILLED and the row's index in this list, which stays the same until the row is removed.
+ * Few rows ever need it: ids that have occurred four billion times, and rows that were imported with such numbers. */
 #ifndef MTPS_PS_TABLE_SPILL_H
 #define MTPS_PS_TABLE_SPILL_H
 
@@ -11,7 +10,7 @@
 struct spill {
     struct row_usage *usages;
     size_t n, capacity;
-    size_t free; /* the first free index in `usages` + 1; its count links to the next in the same way */
+    size_t free; /* 1 + the index of the first free entry; each free entry's count links to the next */
 };
 
 void spill_close(struct spill *s);

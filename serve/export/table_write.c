@@ -10,7 +10,7 @@
 #include "common/base/hash.h"
 #include "serve/infer/lookup.h"
 
-/* The first parts of the names of sections. */
+/* The prefixes of the names of a bundle's sections, the arrays in its file. */
 #define TABLE "table"
 #define COUNTER "counter"
 #define FREQUENT "frequent"
@@ -83,7 +83,8 @@ static size_t index_size(unsigned bits)
     return ((size_t)1 << bits) + 1;
 }
 
-/* The sections of one table, or of its frequent rows, while they are planned. */
+/* The state of declaring the bundle's sections (arrays) for one table, or for its frequent rows, before they are
+ * written. */
 struct section_group {
     struct bundle_plan *plan;
     const char *kind, *name;

@@ -26,7 +26,7 @@ enum {
     HOUR_S = 3600,
     DAY_S = 86400,
     SLOW_HALF_LIFE_S = 6 * HOUR_S,
-    DAILY_AGE_S = 2 * DAY_S, /* the age that the bundles of a daily training may reach */
+    DAILY_AGE_S = 2 * DAY_S, /* how old counters may normally get if the model is retrained daily */
     FIRST_DATE_S = 100000000 /* smaller times count from some other origin than 1970 */
 };
 

@@ -15,8 +15,8 @@ enum { COUNTER_WARNING_SIZE = 640 };
 struct counter_ages {
     const struct mtps_model *model;
     struct age_tally *tallies; /* [history.n_counters] */
-    /* Whether the caller sends the user's latest events whenever there are any. The counters that those update then
-     * never count as stale, even for a request without events. */
+    /* Whether requests bring the user's latest events whenever there are any. Counters that such events update are
+     * then always current, and never count as stale, even in a request without events. */
     bool gets_events;
     char warning[COUNTER_WARNING_SIZE];
 };

@@ -24,8 +24,8 @@ struct deferred_counter {
 };
 
 struct noted_clock {
-    double asked[CHUNK_ROWS]; /* each row's own time, before row_history_time() settles it */
-    double times[CHUNK_ROWS]; /* the times at which the rows read counters */
+    double asked[CHUNK_ROWS]; /* each row's own time, or INFINITY if it has none */
+    double times[CHUNK_ROWS]; /* the time as of which each row's counters are computed */
 };
 
 struct deferred_counters {
@@ -34,7 +34,7 @@ struct deferred_counters {
     size_t n;
     struct noted_part *parts;
     size_t n_parts;
-    struct noted_clock *clocks; /* [n_clocks] */
+    struct noted_clock *clocks; /* [n_clocks] the rows' times, for each distinct `time` expression */
     double *row_times;          /* [n_clocks] room for the times of one row */
 };
 
@@ -185,9 +185,8 @@ struct family_rows {
     const struct group_totals *entries[CHUNK_ROWS];
 };
 
-/* Recomputes the counters of one row for which the cached totals do not give the right values. That is so if the row
- * has no group, if its time is not after the one from which the totals hold (`settled`), or if the request has
- * events for its group. */
+/* Computes one row's counters without the fast path of cached totals. That is needed if the row has no group, if its
+ * time is too early for the totals (not after `settled`), or if the request has events for its group. */
 static enum status correct_row(const struct deferred_counters *l, const struct family_rows *f, struct row_history *h,
                                size_t row, struct error *err)
 {

@@ -18,12 +18,12 @@ bool deferred_counters_suit(const struct loaded_counter *c);
 enum status deferred_counters_create(const struct mtps_model *m, const bool *columns, struct arena *arena,
                                      struct deferred_counters **out, struct error *err) MUST_USE;
 
-/* Give the number of distinct expressions in the counters' `of`, and the k-th one. Their values are the parts from
- * which a counter group's key is made. */
+/* These return the number of distinct expressions in the counters' `of`, such as user_id, and the k-th one. A row's
+ * values of these expressions make up the keys of its groups. */
 size_t deferred_counters_n_parts(const struct deferred_counters *l);
 struct counter_part_place deferred_counters_part(const struct deferred_counters *l, size_t k);
-/* Fills parts[n_parts] with the values of the counters' `of` expressions, for the row that the parser has just read
- * with their columns. */
+/* Evaluates the counters' `of` expressions, such as user_id, into parts[n_parts], for the row that the parser has
+ * just read. The parser must have read their columns. */
 enum status deferred_counters_read_parts(const struct deferred_counters *l, struct row_parser *parser, uint64_t *parts,
                                          struct error *err) MUST_USE;
 

@@ -62,8 +62,8 @@ static void request(struct embeddings *e, size_t i, size_t n, size_t table, size
     *place += n;
 }
 
-/* Returns how many of a feature's keys must be looked up. If every row of the chunk repeats the first row's keys, as
- * with a user's features among candidates, only those are. Otherwise it is all keys. */
+/* Returns how many of a feature's keys must be looked up. If all rows of the chunk have the same keys, as a user's
+ * feature has among candidates, the first row's keys suffice. Otherwise all are needed. */
 static size_t period_of(const struct chunk_ids *ids, size_t n_rows)
 {
     size_t n = n_rows > 1 && ids->n > 0 && !ids->has_sent ? ids->off[1] : 0;

@@ -11,8 +11,8 @@
 
 /* Which feature a lookup request serves, and where its rows go. */
 struct wanted_rows {
-    size_t id, table;    /* the index among the id features, and the model's table */
-    size_t slot;         /* its first index in embeddings.at[table]; SIZE_MAX if its rows are premultiplied */
+    size_t id, table; /* the index among the id features, and the model's table */
+    size_t slot; /* its first index in embeddings.at[table]; SIZE_MAX if its rows come multiplied by the first layer */
     const bool *is_sent; /* for each key: the request has sent a vector in place of its row; NULL: for none */
 };
 
@@ -22,21 +22,21 @@ struct embeddings {
     struct meter *meter;
     /* What the last look-up asked for, and what it found. */
     struct lookup_request *requests; /* [n_requests <= 2 n_ids] */
-    struct wanted_rows *wanted;      /* [n_requests] what each request is for */
+    struct wanted_rows *wanted;      /* [n_requests] the feature and table that each lookup is for */
     size_t n_requests;
     size_t *places; /* [max_places] the row number found for each key of all lookup requests */
     size_t max_places;
     /* The next members hold the plain embedding rows that were looked up, for each table. */
     float **rows;       /* [kinds->n][max_slots, dim] copies of rows that cannot be read in place */
     const float ***at;  /* [kinds->n][max_slots] a pointer to each embedding row */
-    size_t *n_slots;    /* [n_tables of the schema] keys looked up; a key has one slot in its deep and wide tables */
-    size_t *max_slots;  /* [kinds->n] */
+    size_t *n_slots;    /* [n_tables of the schema] the keys looked up, each counted once for its deep and wide table */
+    size_t *max_slots;  /* [kinds->n] the capacity of `rows` and `at` for each table */
     uint32_t *identity; /* [max_identity] 0, 1, 2 ...: a batch's map from ids to rows, which is trivial here */
     size_t max_identity;
     struct batch_id *batch_ids;
-    /* The members for projected embedding rows begin here. */
+    /* The members from here on are for projected rows: embeddings that are already multiplied by the first layer. */
     bool is_for_side;                  /* the current look-up is for a retrieval tower, which takes no projected rows */
-    struct infer_projected *projected; /* [kinds->n_inputs] */
+    struct infer_projected *projected; /* [kinds->n_inputs] each input's rows, multiplied by the first layer */
     float *initial;                    /* room for the initial row of an unknown id */
     float *born;                       /* the initial rows of unknown ids, multiplied by the first layer */
     size_t max_born;

@@ -16,9 +16,9 @@
 
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
-    size_t input;                         /* the input that fills it; SIZE_MAX if the bundle does */
-    size_t sent;                          /* the column's index in a request's row; SIZE_MAX: it is not read */
-    struct mtps_input form;               /* the form of values that the column's readers take */
+    size_t input;           /* the request's input that fills the column; SIZE_MAX if a side table or counter does */
+    size_t sent;            /* the column's index in a request's row; SIZE_MAX: it is not read */
+    struct mtps_input form; /* the type of input that a request should send for the column */
     const struct loaded_counter *counter; /* the counter that fills it, or NULL */
     struct loaded_join *join;             /* the side table that fills it, or NULL */
     const char *side;                     /* the name of the side table's column */
@@ -29,7 +29,7 @@ struct loaded_column {
      * settled their decimal sign. */
     struct column_kind doubted;
     bool trim;
-    bool trims_sent;   /* a request's text is trimmed even without `trim`, unlike a side table's cell */
+    bool trims_sent;   /* blanks are trimmed from a request's text, even if `trim` is false */
     bool list;         /* the column is from the `slot` file format, and may have any number of texts */
     bool is_counted;   /* the column is a counter, so its values are plain numbers even if they are sent */
     bool vector;       /* the column is read only as a vector of numbers */
@@ -64,8 +64,8 @@ struct loaded_inputs {
     struct loaded_join *joins; /* [data.n_joins] the side tables; NULL: requests carry their columns */
 };
 
-/* These two mark further columns of the schema in `columns`. The first adds those in the `of` of the counters that
- * are marked there. The second adds those that give a row's times. */
+/* These mark further columns of the schema in `columns`. loaded_choose_groups() adds the columns that the marked
+ * counters group by (their `of`). loaded_choose_clocks() adds the columns that give a row's times. */
 struct mtps_model;
 void loaded_choose_groups(const struct mtps_model *m, bool *columns);
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
@@ -85,8 +85,9 @@ enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *
 /* Declares that later texts come from a reader of files, so that one such as 2.375 is no longer refused as ambiguous.
  * loaded_read_files() implies it. No thread may be scoring. */
 void loaded_trust_spelling(struct mtps_model *m);
-/* Replaces the `missing` of the model's training files and side tables by those of `data`. They apply to the cells of
- * the bundle's side tables, and to the elements of lists of numbers. No thread may be scoring. */
+/* Replaces the model's missing-value markers (`missing`), for its training files and its side tables, by those in
+ * `data`. They apply to the cells of the bundle's side tables, and to the elements of lists of numbers. No thread
+ * may be scoring. */
 enum status loaded_set_missing(struct mtps_model *m, const struct data_cfg *data, struct error *err) MUST_USE;
 
 /* Whether the input with the index `place` takes a list of at most one value as that single value, such as [12.7]

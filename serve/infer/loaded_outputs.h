@@ -23,11 +23,11 @@ struct loaded_named {
     struct mtps_param *params; /* [ranking.n_params] */
     /* The following members describe the columns of a row that the named scores read. */
     size_t *columns;        /* [ranking.n_columns] the scores' columns, among the schema's */
-    bool *is_column;        /* [columns of the schema] read by scores, or a key to such a column */
+    bool *is_column;        /* [columns of the schema] a named score reads it, or needs it as a key */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
     size_t first_own_column;        /* no feature reads the schema's columns from this one on */
-    struct schema_expr *term_exprs; /* [ranking.n_terms] */
+    struct schema_expr *term_exprs; /* [ranking.n_terms] the scores' subexpressions that read only columns */
     /* A faster form of the named scores, compiled to take their columns as numbers (ranking_create_numeric()), in
      * the same order as `ranking`. It is NULL unless every such column is a numeric counter whose states the bundle
      * has. */

@@ -39,8 +39,9 @@ static enum status add_input(struct names *n, struct text_set *set, const char *
     return add(set, name, err);
 }
 
-/* Lets requests send the columns that a counter's time is read from, which are then ignored. A bundle does not say
- * whether a text such as `event-time` was a column or an expression, so the names of both readings are accepted. */
+/* Lets requests send the columns that a counter's time is read from, which are then ignored. A text such as
+ * `event-time` may be one column, or the difference of `event` and `time`. A bundle does not say which, so all these
+ * names are accepted. */
 static enum status add_times(struct names *n, const struct text_cfg *time, struct error *err)
 {
     struct expr *e;

@@ -15,9 +15,9 @@ struct names {
     const struct mtps_model *model;
     size_t n_inputs, n_tasks, n_named;
     size_t n_wide;                  /* the number of inputs, including the optional ones */
-    const struct mtps_input *forms; /* [n_wide] */
+    const struct mtps_input *forms; /* [n_wide] the description of each input */
     struct text_set inputs;         /* the inputs' names, numbered like `forms` */
-    struct text_set outer;          /* "a" and "a.b" for an input "a.b.c" */
+    struct text_set outer;          /* the names of nested objects: "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
     enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] how much each kind of request needs each input */
     /* The names of the inputs of a request's events; NULL if the model takes no events. Other columns of the log are

@@ -182,7 +182,8 @@ enum status row_values_fill(struct row_parser *s, size_t column, const struct mt
     return c->is_counted && field->n ? respell_count(s, column, &d, err) : ST_OK;
 }
 
-/* Gives the text of a side table's key. Of a column of slot data, it takes the first value that is not missing. */
+/* Converts a request's value to the text that is looked up as a side table's key. If the column may have several
+ * values in a row (the `slot` format), it takes the first that is not missing. */
 enum status row_values_key(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
                            char *digits, struct text *out, struct error *err)
 {

@@ -41,12 +41,13 @@ static inline bool version_parts_is_slice(struct range buckets)
 }
 
 struct version_parts {
-    struct shared_part *v[PARTS_MAX]; /* the parts with embedding rows, newest first; then the others, oldest first */
-    bool is_new[PARTS_MAX];           /* the part is not shared with an open model, so it is not validated yet */
+    struct shared_part
+        *v[PARTS_MAX]; /* the shared files: those with embedding rows, newest first; then the others, oldest first */
+    bool is_new[PARTS_MAX]; /* the part is not shared with an open model, so it is not validated yet */
     size_t n, n_of_rows;
 };
 
-/* The ids of the parts that a bundle's header lists, in the order of struct version_parts. */
+/* The ids of the shared files (parts) that a published version's header lists, in the order of struct version_parts. */
 struct part_ids {
     const char *v[PARTS_MAX];
     size_t n, n_of_rows;

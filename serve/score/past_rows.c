@@ -32,7 +32,7 @@ struct past_reader {
     const struct list_cfg **missing;
     size_t n_names, user, item, first_field[N_QUESTIONS];
     struct text *inputs;
-    char *digits; /* [inputs, COUNTER_DIGITS] for the texts of counters */
+    char *digits; /* [inputs, COUNTER_DIGITS] scratch for printing counter values */
     struct bad_rows bad;
     struct raw *raw;
     struct arena arena;

@@ -9,7 +9,8 @@ enum { MIN_STEPS = 8 };
 
 static enum status measure_round(struct trainer *t, struct threads *threads, struct step_phases *p, struct error *err)
 {
-    /* Batches are built for as many steps at once as there are threads. */
+    /* The number of steps is rounded up to a multiple of the threads, because batches are built for that many steps
+     * at once. */
     size_t n = threads_size(threads), steps = (MIN_STEPS + n - 1) / n * n;
     enum status st = ST_OK;
     threads_measure(threads, &p->account);

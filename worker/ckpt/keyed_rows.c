@@ -13,7 +13,7 @@ static bool add_chunk(struct keyed_rows *t)
         while (t->row_bytes << (t->chunk_bits + 1) <= CHUNK_BYTES) t->chunk_bits++;
     }
     if (!ARRAY_RESERVE(t->chunks, t->max_chunks, t->n_chunks + 1)) return false;
-    /* A small table touches only a few pages of its only chunk. */
+    /* The first chunk gets no huge pages, since a small table would use little of them. */
     char *chunk = (t->n_chunks ? mem_huge : mem_array)((size_t)1 << t->chunk_bits, t->row_bytes);
     if (chunk) t->chunks[t->n_chunks++] = chunk;
     return chunk != NULL;

@@ -17,7 +17,7 @@ struct keyed_place {
     size_t row;
 };
 
-/* Set `name` and `dim`, and zero the rest. */
+/* The embedding rows of one table in memory, with their keys. To begin, set `name` and `dim`, and zero the rest. */
 struct keyed_rows {
     const char *name; /* borrowed */
     size_t dim;

@@ -18,7 +18,7 @@ struct spares {
     const struct team *team;
     const struct carried *carried;
     struct arena arena;
-    const struct ckpt_attachment *files; /* [n_files] */
+    const struct ckpt_attachment *files; /* [n_files] the files of the counters' states */
     size_t n_files;
     size_t *own; /* [n_own] the indices of the files that this worker copies */
     size_t n_own;
@@ -105,9 +105,9 @@ static void *copy_own(void *spares)
     return NULL;
 }
 
-/* Leader. Creates a temporary folder for copies of counter files, and packs its name and the ids of the files to
- * copy for the other workers; it packs nothing if there are none. The name is new each time, because other hosts may
- * still have the last folder cached. */
+/* At the leader: creates a temporary folder for copies of counter files. It packs the folder's name and the ids of
+ * the files to copy into `out`, for the other workers, or nothing if no file needs a copy. The name is new each
+ * time, because other hosts may still have the last folder cached. */
 static void plan(struct spares *s, struct buffer *out)
 {
     snprintf(s->folder, sizeof s->folder, "%s/.tmp-spares-%08x", s->dir, unique_number());

@@ -18,9 +18,9 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h)
     return h->mode >= HOT_SPARSE_SHARED && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
-/* Whether the settings let a hot start leave the files that were already learnt unread. That needs
- * publish.with_counters: a published version without the counters' states can be compared with the new model only by
- * counting all files of data.train. */
+/* Whether the settings let a hot start skip reading the files that were already learnt. One condition is
+ * publish.with_counters. Without the counters' states, a published version can be compared with the new model only
+ * by counting all files of data.train again. */
 static bool skips_learnt_rows(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;
@@ -78,8 +78,9 @@ enum status old_files_can_be_recounted(const struct data_cfg *data, bool *out, s
     return ST_OK;
 }
 
-/* Whether the run needs the validation rows that were split off the old files. It does if it validates on such a
- * split. The first hot start without a split needs them too, because it learns the rows that the first run held out. */
+/* Whether the run needs the validation rows that an earlier run split off the old training files. It does if it
+ * validates on that split too. The first hot start that drops the split also does, because it trains on those rows,
+ * which were never learnt. */
 static bool needs_validation_rows(const struct settings *s, const struct learnt *l)
 {
     if (!s->data.valid.given || s->data.valid.source.files.n) return false;

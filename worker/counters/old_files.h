@@ -1,15 +1,17 @@
-/* Tells, before any row is read, what an unchanged file can still give to a hot start. */
+/* Decides, before any row is read, whether a hot start must read the unchanged files that its checkpoint has already
+ * learnt. */
 #ifndef MTPS_WORKER_COUNTERS_OLD_FILES_H
 #define MTPS_WORKER_COUNTERS_OLD_FILES_H
 
 #include "data/prepared/learnt/record.h"
 
-/* Whether a hot start keeps all that the checkpoint has learnt. Only then may it skip rows. */
+/* Whether a hot start keeps all that the checkpoint has learnt. Only then may it skip the rows that were learnt
+ * already. */
 bool old_files_stay_learnt(const struct hot_start_cfg *h);
 
-/* Returns where the task's targets come from, as the flags of census_origins(). The targets are what the checksums
- * of learnt rows cover: the label, `present`, the row's weight and the duration. With 0, the same bytes of a file
- * always give the same targets. */
+/* Returns flags (census_origins()) that say which outside sources, such as side tables or event logs, the task's
+ * label, `present`, row weight and duration depend on. With 0, an unchanged file always gives the same values for
+ * these. */
 unsigned old_files_target_origins(const struct data_cfg *data, const struct raw_columns *all, const struct task_cfg *t);
 
 /* Leader. Tells whether the files that the checkpoint has learnt need not be read, as long as they are unchanged:

@@ -26,7 +26,7 @@ struct comparison {
     struct item_content content;
     struct feature_rows ids, vectors;
     float *initial; /* scratch for an untrained embedding row */
-    bool *is_new;   /* [test rows] */
+    bool *is_new;   /* [test rows] the row's item was never trained */
     size_t n_read;
     struct key_set users;
     float *tastes; /* [users, n_scores, dim] sums of the content vectors of each user's liked items */
@@ -73,7 +73,8 @@ static enum status visit_batches(struct comparison *c, struct dataset *data, str
     return st;
 }
 
-/* Marks the batch's rows whose item is new. A pull of an unknown key gives its initial row. */
+/* Marks the batch's rows whose item is new. An item is new if its embedding, pulled from the servers, still has its
+ * initial values, which is also what an unknown id gets. */
 static enum status find_new(struct comparison *c, const struct batch *b, struct error *err)
 {
     const char *table = c->spec->session->tables->name[c->ids.table];
@@ -219,7 +220,8 @@ static enum status compare(struct comparison *c, struct error *err)
 
 void new_items_rank(const struct scorer_spec *spec, struct metric_result *results)
 {
-    /* Scores without the diagnostics of `spec`, which have counted these rows in the main evaluation. */
+    /* Leaves out the diagnostic counters of `spec`, since the main evaluation has already counted these rows in
+     * them. */
     const struct scorer_spec plain = {.session = spec->session,
                                       .data = spec->data,
                                       .client = spec->client,

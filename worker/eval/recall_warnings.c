@@ -6,7 +6,8 @@
 #include "common/base/log_cause.h"
 #include "data/feature/ranking/ranking.h"
 
-static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* warn above these shares of seen and new targets */
+static const double MOST_SEEN = 0.2,
+                    MOST_NEW = 0.5;    /* the tolerated shares of test items that the user has seen, or that are new */
 static const double LEAST_KEPT = 0.97; /* the share of retrieval's recall that must remain after ranking */
 static const double NOISE = 2;         /* a gap of up to so many standard errors may be chance */
 
@@ -88,9 +89,10 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
                            : "docs/serve/retrieval.md says what helps");
 }
 
-/* Warns if the served recommendations have a lower recall than the retrieval task alone, or than the popular items.
- * The standard error of their lead over the popular items is unknown here, because only the workers have each user's
- * recall of those. So that of the retrieval task's lead is used, or that of the served recall if it is larger. */
+/* Warns if the served recommendations have a lower recall than the retrieval task alone, or than a list of the
+ * popular items. The second comparison lacks its own standard error, which would need each user's recalls from the
+ * workers. It uses the larger of two others: that of the retrieval task's lead over the popular items, and that of
+ * the served recall. */
 static void warn_of_feed(const struct settings *s, const struct metric_result *m, const char *what)
 {
     const struct metric_retrieval *r = &m->retrieval;

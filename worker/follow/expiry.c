@@ -9,7 +9,7 @@
 
 enum {
     TURNS_PER_PERIOD = 16,
-    RESOLUTION = 32 /* entries of the timeline are merged only if they lie within 1 / RESOLUTION of their age */
+    RESOLUTION = 32 /* two recorded times are merged only if they differ by at most their age / RESOLUTION */
 };
 
 size_t timeline_bytes(const struct timeline *t)

@@ -1,12 +1,11 @@
 /* Eviction by age (tables.TABLE.evict.unseen) for a job that follows a log.
  *
- * Embedding rows know the step of their last update, so the job keeps a *timeline* of the time at
- * which steps were trained. Scanning whole tables after each pass would take too long. Instead a
- * hand moves over the hash buckets as time passes, 16 times in each `unseen` period, and only the
- * buckets that it passes are scanned. A row is deleted 1 to 1.1 periods after its last pass.
+ * Embedding rows know the step of their last update, so the job keeps a *timeline* of the time at which steps were
+ * trained. Scanning whole tables after each pass would take too long. Instead the hash buckets are scanned in turn
+ * as time passes, each 16 times in an `unseen` period. A row is deleted 1 to 1.1 periods after its last pass.
  *
- * All this depends on the steps and times alone, so it is the same on any layout and in a
- * replay. Only the leader uses it. */
+ * All this depends on the steps and times alone, so it is the same on any layout and in a replay. Only the leader
+ * uses it. */
 #ifndef MTPS_WORKER_FOLLOW_EXPIRY_H
 #define MTPS_WORKER_FOLLOW_EXPIRY_H
 
@@ -30,13 +29,13 @@ size_t timeline_bytes(const struct timeline *t);
 /* Reads a stored timeline. False, with an empty timeline, if the bytes are not one. */
 bool timeline_read(struct timeline *t, const void *bytes, size_t n);
 
-/* Records that all steps before `step` were trained by `time`. `step` is counted like the last_step of embedding
- * rows, and the timeline never goes back in time. Returns the previous time, or NaN if there was none. If `time` is
- * NaN, nothing changes and NaN is returned, so the pass's steps get the time of the next pass. */
+/* Records that all steps before `step` were trained by `time`, and returns the previously recorded time, or NaN if
+ * there was none. `step` is counted like the last_step of embedding rows. The recorded time never decreases. If
+ * `time` is NaN, nothing is recorded and NaN is returned, so these steps get the time of the next call. */
 double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows);
 
-/* Returns which embedding rows to evict now that the time has moved on from `before`, for a table whose evict.unseen
- * is `period` seconds. */
+/* Returns which embedding rows to evict, now that the timeline's newest time has advanced from `before`. `period` is
+ * the table's evict.unseen in seconds. */
 struct wire_expiry expiry_of(const struct timeline *t, double before, double period);
 
 #endif

@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 static const double RECENT_ROWS = 8192; /* the recent rows that a task's remembered losses cover */
-/* A pass's change of the scores needs proof if it is this many times the usual change, and this many times the
- * tolerance. */
+/* If a pass changes the scores by this many times the usual amount, and this many times the tolerance, the change
+ * must be shown to be good before the model is served. */
 static const double LEAP = 5;
-enum { LEAST_UNLEARNT = 100 }; /* the fewest unlearnt rows that can vouch for a large change of scores */
+enum { LEAST_UNLEARNT = 100 }; /* the fewest rows, scored before being learnt, that can show a model to be good */
 enum { LEAST_TO_WIN = 1000 };  /* from so many rows on, a loss below the served version's needs no margin for noise */
 
 /* ---- comparisons ---- */
@@ -104,9 +104,9 @@ static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
     return fmax(tolerance, lead * (1 + tolerance) - 1);
 }
 
-/* Whether a held-back or hot-started model was as good as the served version before the pass. If there was none to
- * compare with, it must not be clearly worse than a constant. A retrieval task need not match the most popular
- * items, since a useful model may stay below them for good. */
+/* Whether a held-back or hot-started model may be served again. Before the pass, it must not have lost to the served
+ * version. If the two were not compared, it must not be clearly worse than a constant score. Retrieval tasks are
+ * exempt from that, since a useful model may always stay below their baseline, the most popular items. */
 static bool has_recovered(const struct task_evidence *e, struct standing standing, double tolerance, char *why,
                           size_t size)
 {
@@ -149,9 +149,9 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct st
     return fit;
 }
 
-/* Compares a model with the served one on recent rows. Once these show it to be worse, they are dropped and the sums
- * start again, because the model keeps learning. To prove itself it must win by a margin for noise. With many rows
- * no margin is asked, or a task with a rare label would wait for ever. */
+/* Compares a model with the served one on running sums of recent losses. Sums that show it to be worse are reset
+ * when new rows come, because the model keeps learning. With `needs_proof`, a margin for noise counts against the
+ * model. That margin is dropped once there are many rows, or a task with a rare label might never pass. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall, bool needs_proof,
                   double tolerance, char *why, size_t size)
 {

@@ -20,14 +20,14 @@
 
 #include "worker/judge/evidence.h"
 
-/* Whether these losses of a model and of the served one exceed task_tolerance() beyond noise. A
- * model that `needs_proof` gets less benefit of the doubt. */
+/* Whether a model's loss exceeds that of the served one by more than `tolerance`, beyond what noise explains. With
+ * `needs_proof`, less is allowed for noise. */
 bool task_falls_short(const struct loss_pair *p, bool needs_proof, double tolerance);
 
 enum task_state {
     TASK_NEW,     /* the task is not served yet */
     TASK_TRUSTED, /* the model before the pass was fit */
-    TASK_DOUBTED, /* the model was fit, but a hot start has changed it since */
+    TASK_DOUBTED, /* a hot start has changed the model, so it must match the served one again */
     TASK_HELD     /* the model was worse than the served one */
 };
 

@@ -1,5 +1,5 @@
-/* Holds the guard's state, stores it for checkpoints, and leads a pass through the checks for
- * soundness. review.c judges the model. Only the leader decides. */
+/* Holds the guard's state, stores it for checkpoints, and runs the checks of a pass's data. review.c judges the
+ * model. Only the leader decides. */
 #include "worker/guard/guard_impl.h"
 
 #include <assert.h>
@@ -94,8 +94,8 @@ void guard_pack(const struct guard *g, struct buffer *out)
         if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
 }
 
-/* Reads from the guard's stored state the names of the named scores that the last model fit for serving had, and
- * marks them in g->offered. They fill the rest of that state. */
+/* Restores g->offered, which marks the named scores that the last model fit for serving had. Their names make up the
+ * rest of the guard's stored state. */
 static void unpack_offered(struct guard *g, struct unpacker *u)
 {
     while (u->left && !u->bad) {
@@ -217,7 +217,7 @@ size_t guard_collect_rows(struct guard *g, size_t task, const float *before)
         const struct batch *b = batches[j];
         assert(first_row + b->n_rows <= SAMPLE_ROWS);
         for (size_t row = 0; row < b->n_rows; row++) {
-            /* The labels are stored by batch, and the logits for the whole sample. */
+            /* `i` indexes this batch's labels, and `at` the logits, which are stored for the whole sample. */
             size_t i = row * g->n_tasks + task, at = first_row * g->n_tasks + i;
             if (isnan(b->labels[i]) || b->weights[i] == 0) continue;
             double target = target_of_label(g->settings->tasks[task].loss, (double)b->labels[i],
@@ -283,8 +283,9 @@ static enum status find_verdict(struct guard *g, uint64_t pass, const struct cen
     return ST_OK;
 }
 
-/* The leader measures the pass and finds its verdict, which sets it aside only if the guard enforces and has to
- * decide. Only a pass that is learnt is added to the record of learnt rows. */
+/* At the leader: measures the pass and finds its verdict. That can set the pass aside only if the guard is
+ * enforcing, and `order` does not dictate the outcome. Only a pass that is learnt is added to the record of learnt
+ * rows. */
 static enum status judge_pass(struct guard *g, uint64_t pass, const struct pass_origin *from,
                               const struct pass_files *files, enum guard_order order, struct verdict *v,
                               struct error *err)

@@ -39,8 +39,8 @@ enum guard_order {
 
 /* What the raw files of a pass show. */
 struct pass_files {
-    /* Tells how a column's ids are spelt, compared with the pass that was learnt last. It is NULL for a replayed
-     * pass, whose journal record has the result in `new_ids`. */
+    /* A callback that tells whether a column's ids are written in the same way as in the pass that was learnt last.
+     * It is NULL for a replayed pass, whose journal record has the result in `new_ids`. */
     enum spelling (*spelling)(void *arg, const char *column);
     void *arg;
     struct text_list new_ids;
@@ -61,7 +61,7 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
 struct review {
     const struct metric_result *metrics; /* [n_tasks] of the rows before they were learnt */
     bool fit;
-    bool sound; /* every served task is usable at all, which is enough to publish after a rollback */
+    bool sound; /* no served task is unusable; after a rollback, that suffices to publish */
     /* Either of these two flags asks for a comparison with the served version on the next pass. */
     bool is_held;               /* a served task has been harmed, and has not recovered */
     bool is_changed;            /* a hot start has changed the model */

@@ -47,10 +47,9 @@ static uint64_t name_writing(const char *path)
     return hash_bytes(path, strlen(path), folder);
 }
 
-/* Without data.time: whether a pass belongs to the current period, judging by when its file was written. That time
- * says something about the rows if the period began after a pause, or if the file came a minute or more after the
- * one before. Files that are written in a burst may be a copy of many hours of the log, so for them the paths
- * decide. */
+/* Without data.time: whether a pass belongs to the current period, judging by when its file was written. Files
+ * written in a burst may be a copy of many hours of the log, so for them the paths decide instead. A file is in no
+ * burst if the period began after a pause, or if it came a minute or more after the previous file. */
 static bool is_written_with(const struct periods *p, const struct pass_origin *from)
 {
     if (from->written >= p->end || from->written < p->end - 2 * HOUR) return false;
@@ -134,7 +133,8 @@ static bool is_usual_silence(struct periods *p, double from, double to)
     return false;
 }
 
-/* Checks for a gap in time before the current period, unless an earlier period lies in that gap. */
+/* Reports unusually long time without rows before the current period. A gap does not count if rows for it have
+ * arrived earlier, out of order, or if the log is usually silent then. */
 static void find_gap(struct periods *p, struct period_news *news)
 {
     char text[DURATION_SIZE];

@@ -21,7 +21,7 @@ enum {
     MANY_POSITIVES = 100, /* so many missing positives are more than a rare task's quiet day */
     FAR_FEWER = 20,       /* a class counts as gone if it has shrunk by this factor */
     FEW_NEW = 100,        /* if under one row in so many is new, the new rows cannot keep the old tasks from drifting */
-    LONG_STRETCH = 10     /* the first rows are judged only if they have over 1 in so many of the labels */
+    LONG_STRETCH = 10     /* early rows are tested for missing positives only if they have over 1/10 of the labels */
 };
 
 /* The checkpoint's rate of labelled rows and its mean label; NULL if it lacks the task. */
@@ -34,7 +34,8 @@ static const double *past_rates(const struct session *s, size_t task)
     return a && a->type == DTYPE_F64 && a->rows >= 2 ? a->data : NULL;
 }
 
-/* Returns the checkpoint's tasks that would learn, or without `are_old` the added tasks. */
+/* Returns a bit for each task of a hot start whose weight is above 0: with `are_old` for those that the checkpoint
+ * has too, and otherwise for the added ones. */
 static uint64_t tasks_of_age(const struct session *s, bool are_old)
 {
     const struct settings *settings = s->spec.settings;
@@ -64,18 +65,18 @@ static void add_labels(const struct tally *t, const struct tally_entry *e, size_
     to->n_positive += (double)e->sums[SLOT_POSITIVE * width + 1 + task];
 }
 
-/* Returns how many positives the first rows lack, compared with the positive rate of all rows. Each positive that
- * they do have counts FAR_FEWER times, so the result is above 0 only if they have hardly any. It is 0 if the first
- * rows are only a small share of all. */
+/* Returns how many positive labels the earliest rows lack, given the positive rate of all rows. Each positive that
+ * they do have is counted FAR_FEWER times, so the result is above 0 only if they have hardly any. It is 0 if they
+ * are only a small share of all rows. */
 static double lack_of(struct labels first, struct labels all)
 {
     if (LONG_STRETCH * first.n <= all.n) return 0;
     return all.n_positive * first.n / all.n - FAR_FEWER * first.n_positive;
 }
 
-/* Detects a label that was not logged at first, and reads as 0 there. Returns the number of labels in an initial
- * stretch of time with hardly any positives, or 0 if there is none. Without times, the order of files proves
- * nothing, so the stretch is the rows that the checkpoint has learnt. */
+/* Detects a label that was not logged at first, and so is 0 in the early rows. Returns the number of labels in an
+ * initial stretch of time with hardly any positives, or 0 if there is none. Without times, the rows that the
+ * checkpoint has learnt count as the early ones, since the order of files proves nothing. */
 static double count_early_zeros(const struct tally *t, size_t task, bool has_clock)
 {
     struct labels all = {0}, first = {0}, worst = {0};
@@ -111,10 +112,11 @@ static bool lacks_negatives(const double *past, struct labels now)
     return now.n * (1 - past[1]) - FAR_FEWER * (now.n - now.n_positive) >= MANY_LABELS;
 }
 
-/* Collective. Sets *why if training on the new rows would ruin an old task, because they lack its labels or one of
- * its classes. The rows are judged all together, since a single file may hold one class. Having no labels is
- * tolerated, unless the hot start adds a task or loads only embeddings. Having no positives is tolerated if
- * hot_start.relearn is set and no task is added, as in `mtps retrain`, whose own test catches a harmed model. */
+/* Collective. Sets *why if training on the new rows would ruin an old task, because all together they lack its
+ * labels, or its positives or negatives.
+ *
+ * Two cases are tolerated if no task is added. Missing labels are, unless only the embeddings are loaded. Missing
+ * positives are if hot_start.relearn is set, as in `mtps retrain`, whose own test catches a harmed model. */
 static enum status why_untaught(const struct session *s, const struct learner_facts *f, size_t task, const char **why,
                                 struct error *err)
 {

@@ -66,7 +66,7 @@ static int add_bytes(const char *bytes, size_t n, void *buffer)
     return 0;
 }
 
-/* Writes the file with a line for each decision, which no indentation of jansson gives. */
+/* Formats decisions.json with one line for each decision. jansson has no option for that layout. */
 static void put_lines(struct buffer *b, json_t *all)
 {
     const char *name, *before = "\n  ";

@@ -13,10 +13,12 @@
 
 enum { DECISIONS_DIGITS = 12 }; /* digits of a number; enough for a time in seconds */
 
-/* For a run that resumes, after it has made its decisions: takes from decisions.json those that only the run's first
- * start makes, and the original reasons for the values that have stayed. A missing or damaged file gives nothing. */
+/* Completes a resumed run's decisions from decisions.json; call it after the run has made its own. It adds those
+ * that only a run's first start makes, and restores the original reason of each value that has not changed. A
+ * missing or damaged file is ignored. */
 void decisions_file_recall(const struct settings *s);
-/* Replaces every new decision by the stored one, for a resume that leaves the run as it is. */
+/* Replaces the decisions that were just made by those in decisions.json, for a resume that changes nothing in the
+ * run. */
 void decisions_file_restore(const struct settings *s);
 /* Writes RUN/decisions.json. A failure is a warning, as with all reports. */
 void decisions_file_write(const struct settings *s);

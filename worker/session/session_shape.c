@@ -63,7 +63,8 @@ enum status session_small_batch(const struct session *s, const struct settings *
         TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, err));
     size_t least = is_unchanged ? SHAPE_BASE_BATCH / 2 : 0;
     if (then && then->train.base_batch_size > least) least = then->train.base_batch_size;
-    /* A run without new rows counts as the smallest log, so that it hands a small batch on to the next hot start. */
+    /* A run without new rows counts as having one, so it gets the smallest allowed batch. A larger one would become
+     * the lower limit for the next hot start. */
     const uint64_t rows = s->is_idle ? 1 : facts_of_rows(s).rows;
     settings_destroy(then);
     *out = small_batch_choose(settings, rows, least, workers, shape);

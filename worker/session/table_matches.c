@@ -1,5 +1,6 @@
-/* Compares how many rows find their key in each side table (table_matches.h). Parsing has counted that for whole
- * files. Rows are read again only if these counts are suspicious, and then only a sample of them. */
+/* Compares the share of rows that find their key in each side table with that in training (table_matches.h). It
+ * first uses the counts for whole files from parsing. Only if those look wrong does it read a sample of the rows
+ * again. */
 #include "worker/session/table_matches.h"
 
 #include "common/base/log.h"

@@ -5,8 +5,9 @@
 
 #include "worker/session/session.h"
 
-/* Warns if side tables match far fewer rows of `d` than of the training rows. `what` names `d`, which may be NULL.
- * The training is that of `ckpt`, whose state has been read, or without one the session's own. */
+/* Warns if the side tables match a far smaller share of the rows in `d`, which may be NULL, than of the training
+ * rows. `what` names `d` in the message. The training rows are those of `ckpt`, whose state must have been read, or
+ * the session's own if it is NULL. */
 void table_matches_warn(const struct session *s, const struct dataset *d, const char *what, struct ckpt *ckpt);
 
 #endif

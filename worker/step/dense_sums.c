@@ -25,7 +25,7 @@ struct dense_sums {
     struct dense_sums_spec spec;
     struct arena arena;
     size_t next_lane;
-    struct wire_node nodes[MAX_NODES]; /* the largest subtrees of the summation tree that the lanes so far complete */
+    struct wire_node nodes[MAX_NODES]; /* for each partial sum so far: the subtree of lanes that it covers */
     float *sums[MAX_NODES];
     size_t n_nodes;
     float **unused; /* a stack of free vectors, so that the next lane gets one that is in the cache */

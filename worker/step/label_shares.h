@@ -1,8 +1,8 @@
 /* The share of the rows that have a task's label, by which training divides the task's loss.
  *
- * It is one of the model's statistics, which a followed job takes from its first pass. But an event
- * log may have covered little of that pass, and the task would then outweigh the others in all later
- * ones. So a pass with far more labels has its own share. */
+ * A followed job measures it on its first pass. But if few of those rows had their late labels, the share is too
+ * small, and the task would outweigh the others in all later passes. So a pass with far more labels uses its own
+ * share. */
 #ifndef MTPS_WORKER_STEP_LABEL_SHARES_H
 #define MTPS_WORKER_STEP_LABEL_SHARES_H
 

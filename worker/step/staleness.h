@@ -29,7 +29,7 @@ static inline uint64_t staleness_version(uint64_t step, uint64_t lag, uint64_t w
     return step - warmup < lag ? warmup : step - lag;
 }
 
-/* The number of replies that may be in use or in flight at one time. */
+/* Returns how many of a server's replies with parameters a worker may be using or awaiting at one time. */
 static inline size_t staleness_depth(const struct staleness *s)
 {
     uint64_t most = s->rows > s->network ? s->rows : s->network;

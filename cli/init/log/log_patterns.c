@@ -144,8 +144,8 @@ struct numbering pattern_numbering(struct event_table *t, const struct event_col
         all.rises += run.rises;
         all.falls += run.falls;
     }
-    /* Consecutive numbers count only if the groups that were examined have at least a quarter of the rows. A few
-     * groups of two rows may have neighbouring numbers by chance. */
+    /* Consecutive numbers count only if the groups with several rows or sessions hold at least a quarter of all
+     * rows. A few groups of two rows may have neighbouring numbers by chance. */
     if (4 * rows < owner->present) consecutive = 0;
     return (struct numbering){fmin(1, share_of(all.numbers, all.steps)), share_of(consecutive, rows),
                               share_of(all.rises, all.rises + all.falls)};

@@ -228,7 +228,7 @@ struct data_cfg {
     const char *cache;       /* folder of prepared files */
     bool verify;             /* detect changed data files by reading them in full */
     uint64_t join_memory;    /* bytes that side tables may take */
-    size_t dictionary_limit; /* distinct values of a one_hot feature that are counted at once */
+    size_t dictionary_limit; /* the most distinct values of a one_hot feature that one scan of the data counts */
     bool shuffle;            /* false: training rows come as the files have them */
     size_t shuffle_window;   /* rows permuted together, 65,536 */
     bool one_pass;           /* training reads rows as they are parsed, without preparing them first */

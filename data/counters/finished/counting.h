@@ -30,7 +30,7 @@ void counter_keeper_clear(struct counter_keeper *k);
 struct file_counting {
     const struct raw_assignment *assignment;
     struct counter_keeper *keeper; /* a request to store the final counter states in files; or NULL */
-    bool holds_back;               /* only the rows that a `where` selects are counted */
+    bool holds_back;               /* a filter `where` keeps some of the rows from being counted */
     struct bins_job job;
 
     struct arena arena;

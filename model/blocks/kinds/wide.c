@@ -10,8 +10,8 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, 1, false);
 }
 
-/* Plans an empty value: the block's features are the model's direct inputs, which are added to the logits outside
- * the nodes (model/layers/gather.h). */
+/* Adds nothing to the compiled network. The wide part's weights are added straight to the logits when the features
+ * are gathered (model/layers/gather.h). */
 static enum status plan(struct plan *p, UNUSED const struct block *b)
 {
     return plan_status(p);

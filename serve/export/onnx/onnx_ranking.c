@@ -12,7 +12,7 @@ struct arithmetic {
     const struct ranking *r;
     const char **tasks, **params, **columns; /* the graph's values of the score's inputs, as doubles */
     const char *zero, *one, *missing;
-    const char *batch; /* the shape of an output */
+    const char *batch; /* the graph's value with the shape of a task's output */
 };
 
 #define NODE(op, ...) onnx_node(a->o, op, NULL, NULL, __VA_ARGS__, NULL)

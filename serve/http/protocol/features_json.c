@@ -69,7 +69,8 @@ static struct text write_row(const struct ask *a, const struct mtps_shown *shown
     return out.failed ? (struct text){NULL, 0} : (struct text){out.text, out.n - 1};
 }
 
-/* Returns the input row behind entry i of the answer. That of a ranked candidate is put together in `room`. */
+/* Returns the request's input values for entry i of the answer. For a ranked candidate, the user's and the
+ * candidate's values are combined in `room`. */
 static const struct mtps_value *row_of(const struct ask *a, size_t i, struct mtps_value *room)
 {
     if (!a->rank) return ask_value(a, i, 0);

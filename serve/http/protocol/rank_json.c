@@ -74,7 +74,8 @@ static bool begins_with_bare_id(struct jsonin r)
 {
     if (jsonin_peek(&r) != JSONIN_ARRAY || !jsonin_array(&r)) return false;
     if (!jsonin_item(&r)) return false;
-    /* An object is a candidate's row, unless it encodes a single value (ask_is_coded()). */
+    /* A JSON object is a whole row of inputs, and no bare id, unless it is only the encoding of a single value
+     * (ask_is_coded()). */
     return jsonin_peek(&r) != JSONIN_OBJECT || ask_is_coded(&r);
 }
 

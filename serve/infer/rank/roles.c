@@ -244,8 +244,9 @@ static enum status make_part(struct roles *r, const struct mtps_model *m, enum i
     return ST_OK;
 }
 
-/* Lists in r->pair_counters the counters that are computed row by row for each user-item pair: those whose columns
- * of_pairs marks, unless they are deferred. It marks the columns in their `of` in `groups`. */
+/* Lists in r->pair_counters the counters that must be computed separately for each user-item pair. These are the
+ * counters among the columns in `of_pairs`, except those computed for a whole chunk at once (r->deferred). It also
+ * marks the columns that they group by in `groups`. */
 static void choose_groups(struct roles *r, const struct mtps_model *m, const bool *of_pairs, struct choice *groups)
 {
     for (size_t i = 0; i < m->history.n_counters; i++) {
@@ -267,8 +268,9 @@ static bool has_pairs(const struct roles *r, const struct mtps_model *m)
     return any;
 }
 
-/* Lists the inputs besides the id that an item's features read, with which a request can override the bundle's item.
- * Most are optional inputs, but not all: in a bundle without side tables, an item's vector is an ordinary input. */
+/* Lists the inputs besides the id that an item's features read. By sending one, a request can override what the
+ * bundle stores for the item. Most are optional inputs, but not all: in a bundle without side tables, an item's
+ * vector is an ordinary input. */
 static void find_overrides(struct roles *r, const struct mtps_model *m, const bool *item_columns)
 {
     loaded_find_places(m, item_columns, r->reads[ROLE_ITEM]);
@@ -300,7 +302,7 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m, const
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies || !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
-    /* Find the overriding inputs before make_part() adds the time's columns to the item's. Otherwise a request that
+    /* This must precede make_part(), which adds the time's columns to those of the item. Otherwise a request that
      * sends a time would seem to override its items' features, and they would not be cached. */
     find_overrides(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)

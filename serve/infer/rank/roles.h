@@ -45,8 +45,8 @@ struct roles {
     /* The inputs beside its id that an item's features read. An item that is sent with a value for one of them
      * differs from the bundle's, and its result is not cached. */
     size_t *overrides, n_overrides;
-    /* The user's lists that attention pools against each candidate, as indexes among the id features. They are
-     * parsed with the user's features. */
+    /* The user's list features, such as histories, that are pooled by attention with each candidate as the target.
+     * They are indexes among the id features, and are parsed with the user's features. */
     size_t *lists, n_lists;
 };
 

@@ -19,9 +19,9 @@ static const float OWN_SCORE = 20;
 struct history_list {
     size_t place;              /* the list's index in a request's row */
     size_t column;             /* the catalogue column whose values it lists; SIZE_MAX: it gets only `filler` */
-    const char *filler;        /* the text that stands for a missing value, or NULL */
+    const char *filler;        /* the id that pads the list where an item has no value, or NULL */
     const char *where;         /* the `where` of the counter that makes this history; "" if it lists all rows */
-    struct mtps_value *values; /* [MTPS_MAX_RELATED] */
+    struct mtps_value *values; /* [MTPS_MAX_RELATED] the list's elements, made from the request's items */
 };
 
 /* ---- the lists of the user's side ---- */
@@ -38,8 +38,8 @@ static bool shares_item_table(const struct mtps_model *m, size_t feature)
     return false;
 }
 
-/* Describes a feature if it is a history of the user: a list counter, or a column of the log that has the embeddings
- * of the items. */
+/* Returns whether a feature is a history of the user, and if so describes it in *list. A history is a list counter,
+ * or a column of the log that shares the items' embedding table. */
 static bool describe_list(const struct mtps_model *m, size_t feature, struct history_list *list)
 {
     const struct feature_plan *p = &m->schema->plan->features[feature];

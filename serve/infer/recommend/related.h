@@ -13,13 +13,13 @@
 
 /* A scorer's memory for lists of related items. A zeroed struct is ready. */
 struct related_items {
-    /* The user who is made up to have had only the last request's items. is_known is false if the model can say
-     * nothing of any of them. */
+    /* The result: a made-up user whose only history is the items of the last request. Its is_known is false if the
+     * model knows nothing about any of them. */
     struct asking_user imagined;
     /* This member and those after it are private. */
     struct row_part item_side;
-    struct mtps_value *row;     /* [n_wide] */
-    float *vector, *sum;        /* [mtps_vector_width()] */
+    struct mtps_value *row;     /* [n_wide] the input values of the item or user being parsed */
+    float *vector, *sum;        /* [mtps_vector_width()] one item's vector; the sum of the items' unit vectors */
     uint32_t *trained;          /* [MTPS_MAX_RELATED] those of the request's items that occurred in training */
     struct history_list *lists; /* [n_lists] the user's history features; none unless one lists ids */
     size_t n_lists;
@@ -30,7 +30,7 @@ void related_close(struct related_items *r);
 struct related_request {
     const struct mtps_related *related;
     const struct mtps_value *user; /* the real user, whose context inputs the made-up one gets; or NULL */
-    size_t width;                  /* of the user's row, and of the items' rows */
+    size_t width;                  /* the number of values in `user`, and in each item's row */
     struct item_source *vectors;
 };
 

@@ -11,8 +11,8 @@ static bool is_layers(const struct block *b)
     return b->kind == &block_mlp || b->kind == &block_chosen;
 }
 
-/* If the block that gives a task's logit has no layers of its own, such as a sum or a mixture, marks its inputs as
- * the task's output layers instead. These are its inputs of width 1, or the two vectors of a `match` block. */
+/* Looks for a task's output layers behind a block that gives its logit but has no layers, such as a sum or a
+ * mixture. It marks that block's inputs of width 1, or the two vectors of a `match` block, as outputs of the task. */
 static void pass_output_on(struct hot_graph *g, const struct block *b)
 {
     size_t task = g->blocks[b->index].output_of;

@@ -1,4 +1,4 @@
-/* What the blocks of a graph are to its tasks, as far as a hot start must know. */
+/* Classifies the blocks of a model for a hot start: which are a task's output layers, its tower, or experts. */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_BLOCKS_H
 #define MTPS_WORKER_HOT_PLAN_HOT_BLOCKS_H
 

@@ -25,8 +25,8 @@ struct task_gradient {
     double gain;           /* the product of the constant factors of the task's blocks */
     unsigned normalisers;  /* the normalising operations in the task's blocks (enum normaliser) */
     struct text_set parts; /* the tables and blocks that the task trains */
-    /* For a task of the new run, the size of its gradient relative to that in the checkpoint's run. For a task of
-     * the checkpoint, the factor that applies if the new run no longer has it. */
+    /* How the hot start changes the size of the task's gradient: the new size over the old one. For a task of the
+     * checkpoint, it applies only if the new run drops that task. */
     struct hot_factor factor;
 };
 
@@ -346,7 +346,7 @@ void hot_gradients_close(struct hot_gradients *g)
 
 /* A sum over the gradients of tasks. They count as independent, so their squares add up. */
 struct task_sum {
-    double then, low, high; /* the summed squared gradient sizes: in the checkpoint, and bounds for the new run */
+    double then, low, high; /* sums of squared gradient sizes: in the checkpoint's run; the new run's bounds */
     /* The lowest and highest factor by which a task's gradient has changed, among the tasks whose gradients may
      * dominate the sum. */
     double dominant_low, dominant_high;
@@ -373,7 +373,7 @@ static void add_old_task(const struct hot_gradients *g, const struct hot_gradien
     for (size_t k = 0; k < g->now.n_tasks; k++)
         if (g->changes->tasks[k].old == old && trains(&g->now, k, part->name)) f = g->now.tasks[k].factor;
     if (part->has_task_columns && f.high == 0)
-        return; /* a column that only this task trained gets no gradient now, and is ignored */
+        return; /* no task trains this task's own column of weights any more, so it is ignored */
     const double square = t->size * t->size;
     sum->then += square;
     sum->low += square * f.low * f.low;

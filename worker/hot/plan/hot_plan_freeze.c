@@ -1,12 +1,12 @@
-/* Applies a struct hot_freeze to the plan. */
+/* Freezes tables and tensors in the plan of a hot start, as a struct hot_freeze asks, so that the old tasks keep
+ * their scores. */
 #include "data/prepared/learnt/record.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/hot/plan/rates.h"
 
-/* Whether the hot start leaves this table or tensor so that the old tasks score as in the checkpoint, which makes
- * freezing them worthwhile. That holds if it is loaded unchanged. It also holds for the new weights of an added
- * feature, which have no effect at first. But those go on learning from all tasks, so they pass only if the rows
- * would harm no old task. */
+/* Whether this table or tensor lets the old tasks begin with the checkpoint's scores, which makes freezing them
+ * worthwhile. It does if it is loaded unchanged. The new weights of an added feature do too, since they have no
+ * effect at first. But all tasks will train those, so they qualify only if the new rows would harm no old task. */
 static bool is_as_loaded(const struct hot_plan *p, const struct hot_target *t, const struct hot_freeze *freeze)
 {
     if (t->action == HOT_LOADED) return !t->resized;

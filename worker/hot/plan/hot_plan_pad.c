@@ -98,9 +98,9 @@ bool hot_has_interactions(const struct settings *s)
     return s->model.interactions.n && !preset_lacks_interactions(&s->model);
 }
 
-/* Returns what happens to a loaded tensor whose size has changed (hot_start.resize). If that is not set and the
- * model gains blocks that multiply embeddings, it is padded. `mtps init` widens the embeddings when it adds such
- * blocks, so a newer draft for the same log could not be hot-started otherwise. */
+/* Returns what happens to a loaded tensor whose size has changed: the value of hot_start.resize. If that is not set
+ * and the model gains feature interactions, the tensor is padded. `mtps init` widens the embeddings when it adds
+ * interactions, so without padding its newer draft could not start from the older model. */
 enum hot_resize hot_resize_of(const struct planning *pl)
 {
     const struct hot_plan *p = pl->p;
