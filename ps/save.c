@@ -50,8 +50,7 @@ struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table
-        *tables; /* the embedding tables, then their ids awaiting admission, then their copies for evict.each_epoch */
+    struct ckpt_table *tables; /* embedding tables; their ids awaiting admission; copies for evict.each_epoch */
     size_t n_tables;
     struct source *sources; /* [n_tables][n_shards] each shard's snapshot of each table */
     size_t n_sources;

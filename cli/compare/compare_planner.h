@@ -31,9 +31,8 @@ struct planner {
 struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
-    size_t params,
-        n_loaded;        /* dense parameters; tables and tensors that the hot start loads (planner_decide_start()) */
-    double learnt_share; /* share of training rows that the old model has learnt; set with `params` */
+    size_t params, n_loaded; /* dense parameters; tables and tensors that the hot start loads */
+    double learnt_share;     /* share of training rows that the old model has learnt; set with `params` */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;

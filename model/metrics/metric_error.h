@@ -48,10 +48,8 @@ struct metric_tie {
 struct metric_placements {
     struct metric_tie last; /* the examples with the highest score so far, not yet in the sums below */
     double p, n;
-    struct metric_moments x,
-        y; /* moments of x (the negatives' weight below an example) and of y (the positives'), weighted by p^2 and n^2 */
-    double pn, pn_x, pn_y,
-        pn_xy; /* sums of p n (positive times negative weight), also times x, y and x y; 0 without soft labels */
+    struct metric_moments x, y;   /* moments of the negatives (x) and positives (y) below, weighted by p^2 and n^2 */
+    double pn, pn_x, pn_y, pn_xy; /* sums of positive times negative weight, times 1, x, y, x y; 0 for hard labels */
 };
 
 /* The sums for the AUC's error over one range of the examples in order of score. The examples with its lowest score,

@@ -34,8 +34,7 @@ struct staged {
 /* One thread's memory for merging the workers' messages. */
 struct combiner {
     struct join_work work;
-    struct staged *
-        shares; /* [n_tables, n_subtrees + 1] this thread's merged keys: of each subtree's gradients, then of the pulls */
+    struct staged *shares;  /* [n_tables, n_subtrees + 1] merged keys: of each subtree's gradients, then of pulls */
     struct range *keys;     /* [n_tables, n_workers] this thread's part of each worker's pull */
     struct key_merge merge; /* merges this thread's ranges of the workers' pulled keys */
 };

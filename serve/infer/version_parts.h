@@ -41,9 +41,8 @@ static inline bool version_parts_is_slice(struct range buckets)
 }
 
 struct version_parts {
-    struct shared_part
-        *v[PARTS_MAX]; /* the shared files: those with embedding rows, newest first; then the others, oldest first */
-    bool is_new[PARTS_MAX]; /* the part is not shared with an open model, so it is not validated yet */
+    struct shared_part *v[PARTS_MAX]; /* files of embedding rows, newest first; then other files, oldest first */
+    bool is_new[PARTS_MAX];           /* the part is not shared with an open model, so it is not validated yet */
     size_t n, n_of_rows;
 };
 

@@ -6,8 +6,7 @@
 #include "common/base/log_cause.h"
 #include "data/feature/ranking/ranking.h"
 
-static const double MOST_SEEN = 0.2,
-                    MOST_NEW = 0.5;    /* the tolerated shares of test items that the user has seen, or that are new */
+static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* warn above these shares of seen and new test items */
 static const double LEAST_KEPT = 0.97; /* the share of retrieval's recall that must remain after ranking */
 static const double NOISE = 2;         /* a gap of up to so many standard errors may be chance */
 

@@ -133,7 +133,7 @@ static bool is_usual_silence(struct periods *p, double from, double to)
     return false;
 }
 
-/* Reports unusually long time without rows before the current period. A gap does not count if rows for it have
+/* Reports an unusually long time without rows before the current period. A gap does not count if rows for it have
  * arrived earlier, out of order, or if the log is usually silent then. */
 static void find_gap(struct periods *p, struct period_news *news)
 {

@@ -27,8 +27,7 @@ enum status step_refuse_bare_lists(const struct guess *g, const struct guess_req
     if (!q->may_retrieve || q->labels.n || q->user || q->item || !are_lists(g->names, g->n_columns)) return ST_OK;
     for (size_t i = 0; i < g->n_columns; i++) {
         const bool is_score = !strncmp(g->names[i], "score_", strlen("score_"));
-        if (!is_score && guess_hints(g->names[i]) & HINT_OUTCOME)
-            return ST_OK; /* the user has added a label, so the log can be learnt */
+        if (!is_score && guess_hints(g->names[i]) & HINT_OUTCOME) return ST_OK; /* the user added a label to learn */
     }
     error_set(err, ST_USAGE, "%s: this is a server's log of lists, which does not say what users chose", q->files.v[0]);
     return error_hint(err, ST_USAGE,

@@ -90,10 +90,9 @@ struct source_cfg {
     struct list_cfg missing;  /* texts that mean missing; default [""] */
     struct items_cfg items;
     struct named_files named;
-    const struct values_cfg *values; /* how cells are read as values; filled in */
-    const char *cache;               /* filled in: data.cache; NULL = none */
-    const struct feature_cfg
-        *features; /* [n_features] the model's features, whose `split` gives a list column's separator */
+    const struct values_cfg *values;    /* how cells are read as values; filled in */
+    const char *cache;                  /* filled in: data.cache; NULL = none */
+    const struct feature_cfg *features; /* [n_features] their `split` gives a list column's separator */
     size_t n_features;
     const struct settings *settings; /* filled in: the settings whose tasks read the rows; NULL in a side table */
     struct origin at;
@@ -121,12 +120,11 @@ enum { JOIN_MAX_KEYS = 8 };
 
 struct join_cfg {
     struct source_cfg source;
-    struct list_cfg keys;  /* columns present in the main rows and in the side table */
-    struct text_cfg key;   /* filled in: the names of the key columns, with ", " between them */
-    struct text_cfg as_of; /* gives the time from which a row of the side table is valid */
-    bool replaces;         /* if several files have the same key, the row of the last file wins */
-    bool never_hides,
-        always_hides; /* as in older releases: a row that fails `where` never, or always, hides its key's earlier rows */
+    struct list_cfg keys;           /* columns present in the main rows and in the side table */
+    struct text_cfg key;            /* filled in: the names of the key columns, with ", " between them */
+    struct text_cfg as_of;          /* gives the time from which a row of the side table is valid */
+    bool replaces;                  /* if several files have the same key, the row of the last file wins */
+    bool never_hides, always_hides; /* old releases: a row failing `where` never, or always, hides older ones */
     struct events_cfg events;
     const char *kept; /* [n_kept] stored statistics of each item, which replace reading the files; or NULL */
     size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */

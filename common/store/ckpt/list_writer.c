@@ -33,8 +33,7 @@ struct open_list {
     uint64_t widths[CKPT_COLUMNS];
     size_t rows, chunk_rows; /* rows written, and rows of an HDF5 chunk, which is 0 until the layout is chosen */
     struct h5_data *data[CKPT_COLUMNS]; /* each column's HDF5 dataset, if the list has chunks */
-    struct words offsets,
-        pieces; /* the file's index so far: HDF5 chunk offsets; a first key and checksums per PIECE_ROWS rows */
+    struct words offsets, pieces;       /* the file's index: HDF5 chunk offsets; keys and checksums of row blocks */
     char *buffers[CKPT_COLUMNS];
     size_t n_buffered, capacity; /* the rows in the buffers, and the room for them */
 };

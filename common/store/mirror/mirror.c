@@ -36,8 +36,7 @@ struct mirror {
     pthread_cond_t changed;
     uint64_t drawn;  /* the number of the newest request for an update; 0 until the job has something to copy */
     uint64_t urgent; /* the number of the newest request by mirror_secure_all() */
-    uint64_t tried, has_journal,
-        has_all; /* the newest update request that was attempted; that uploaded the journal; all files */
+    uint64_t tried, has_journal, has_all; /* the newest update tried; with the journal uploaded; with all files */
     bool haul_is_over;
     struct outcome journal, all; /* whether the last update has mirrored the journal, and all files */
     struct mirror_pins pins;

@@ -32,8 +32,7 @@ struct read_counter {
     const struct counter_cfg *cfg;
     uint64_t seed;
     size_t time, *of, where, value;
-    size_t
-        *beside; /* [cfg->beside.n] the `value` expression of each list aligned with this one; NO_TERM if unreadable */
+    size_t *beside;    /* [cfg->beside.n] the `value` of each list aligned with this; NO_TERM if its column is absent */
     size_t first_part; /* the index of the counter's first `of` value in the array of all counters' values */
     bool lacks_events;
     size_t *logs, n_logs; /* the indices in data->joins of the event logs that the counter reads */

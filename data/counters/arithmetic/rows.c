@@ -30,8 +30,7 @@ struct stored_event {
     union {
         double number;
         struct {
-            uint32_t id_length,
-                rank; /* for a list counter: the added id's length, and its order among simultaneous events */
+            uint32_t id_length, rank; /* for a list: the added id's bytes; its order among simultaneous events */
         };
     };
 };

@@ -40,11 +40,10 @@ struct bins_job {
 /* One thread's working memory for one counter. */
 struct bin_counter {
     uint64_t seed;
-    struct overlap_evidence evidence; /* bin_survey()'s counts of rows that an earlier run may have counted */
-    struct counter_first_events
-        unseen;          /* with `prior: auto`: events that the stored overall mean does not include yet */
-    uint64_t n_repeated; /* the rows' events that the newest stored states already list */
-    bool keeps_marks;    /* the newest stored states' row fingerprints carry over to the new states */
+    struct overlap_evidence evidence;   /* bin_survey()'s counts of rows that an earlier run may have counted */
+    struct counter_first_events unseen; /* `prior: auto`: events that the stored overall mean lacks */
+    uint64_t n_repeated;                /* the rows' events that the newest stored states already list */
+    bool keeps_marks;                   /* the newest stored states' row fingerprints carry over to the new states */
     struct buffer marks, replaced_marks, found_marks, state;
 };
 

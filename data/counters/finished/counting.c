@@ -150,8 +150,7 @@ static enum status find_verdicts(struct file_counting *g, struct error *err)
         if (!g->job.is_surveyed[i]) continue;
         for (size_t t = 0; t < g->n_workers; t++) {
             overlap_evidence_add(&own, &g->workers[t].counters[i].evidence);
-            counter_first_events_close(
-                &g->workers[t].counters[i].unseen); /* these depend on `are_new`, which is about to be decided */
+            counter_first_events_close(&g->workers[t].counters[i].unseen); /* deciding `are_new` outdates these */
         }
         TRY(team_fold(g->job.team, &all, sizeof all, add_evidence, &own, err));
         g->job.are_new[i] = overlap_are_new(&o, &all, g->records.spans[family_of(plan, i)].first);

@@ -7,9 +7,8 @@
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/hot/plan/rates.h"
 
-static const double WANTED_SIZE =
-    0.3; /* the RMS to which imported vectors are scaled: 3 times a table's default learning rate */
-enum { SAMPLE_ROWS = 1 << 16 }; /* rows are in the order of their hashes, so the first ones are a fair sample */
+static const double WANTED_SIZE = 0.3; /* RMS for imported vectors: 3 times a table's default learning rate */
+enum { SAMPLE_ROWS = 1 << 16 };        /* rows are in the order of their hashes, so the first ones are a fair sample */
 
 /* The root mean square of the weights of these keys, or of the whole table if `used` is NULL. */
 static enum status measure(struct ckpt *c, size_t table, const struct hot_keys *used, double *out, struct error *err)
