@@ -227,7 +227,7 @@ static enum status search_rows(struct search *s, struct raw *raw, struct error *
             const size_t before = n_unnamed(s->leads[i].target);
             enum status st = before ? search_feature(s, s->leads[i], err) : ST_OK;
             s->n_sought -= before - n_unnamed(s->leads[i].target);
-            if (st != ST_DATA) TRY(st); /* training has skipped a bad row too */
+            if (st != ST_DATA) TRY(st); /* a bad row is skipped, as in training */
         }
     }
     return ST_OK;
@@ -333,7 +333,7 @@ static enum status search_vectors(struct search *s, const struct table_origin *o
     for (struct target *t = s->targets; st == ST_OK && t < s->targets + s->n_targets; t++) {
         const struct table_file *file = table_folder_find(&folder, t->name);
         if (!file) file = table_folder_find(&folder, model_tables_source(t->name));
-        if (!file && folder.n == 1) file = folder.files; /* hot_start.rename may have given it another name */
+        if (!file && folder.n == 1) file = folder.files; /* hot_start.rename may have renamed the table */
         if (file && n_unnamed(t)) st = table_file_visit_ids(*file, t->rule, name_key, t, err);
     }
     table_folder_close(&folder);

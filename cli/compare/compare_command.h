@@ -4,9 +4,9 @@
 
 #include "cli/compare/compare.h"
 
-/* Writes the run's cell.yaml, and appends the arguments of `mtps train` to `words`. `threads` applies unless the
- * cell has its own. The run trains from that file, or with `compare --from`, from the command line of its start
- * (compare_starts.h). */
+/* Writes the run's configuration to cell.yaml, and appends the arguments of `mtps train` to `words`. `threads`
+ * applies unless the cell sets its own number. The command trains from that file. With `compare --from` it is
+ * instead the command of a hot start (compare_starts.h). */
 enum status compare_command_train(struct compare *c, const struct compare_run *r, size_t threads,
                                   struct key_changes *words, struct error *err) MUST_USE;
 

@@ -233,8 +233,9 @@ static bool has_fresh_counters(const struct side *s)
 static enum status score_side(struct comparison *c, struct side *s, const char *whose, struct error *err)
 {
     enum status st = score_rows_of(c, s, err);
-    /* With `eval_counters: continued`, a test row that repeats a training row would be counted twice, and so see its
-     * own label. */
+    /* If the stored counter states already include the test rows, the counters are recomputed from the files. That
+     * is not done with `eval_counters: continued`: a test row that repeats a training row would be counted twice,
+     * and so see its own label. */
     const bool counts_copies = c->candidate.spec.settings->data.eval_counters == EVAL_COUNTERS_CONTINUED;
     if (st == ST_OK && is_covered(s) && !counts_copies && count_from_files(c, s)) st = score_rows_of(c, s, err);
     if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
@@ -362,9 +363,9 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
-    /* If the new model's counters were recomputed only to match the served one's, its ranking quality is not
-     * recorded as a reference. Later tests will use its stored counter states, and so would look worse in
-     * comparison. */
+    /* If the new model's counters were recomputed from the files only because the served model's were, its ranking
+     * quality is not kept as a reference for later tests. Those use its stored counter states, which are staler, so
+     * the model would seem to have got worse. */
     for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));

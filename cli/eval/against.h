@@ -25,7 +25,7 @@ struct test_facts {
     uint64_t rows; /* the test's rows; a large one is sampled (worker/judge/sample.h); 0: all are compared */
     /* The time of the last row that the models' counters cover, apart from rows whose clocks are ahead. */
     double log_end;
-    bool has_learnt_rows; /* the model has learnt a few test rows, so all up to `old_until` are left out */
+    bool has_learnt_rows; /* the model has learnt a few test rows, so those up to `old_until` are not tested */
     double old_until;
     double arrived[FACTS_TASKS]; /* the share of each task's labels that has arrived */
 };

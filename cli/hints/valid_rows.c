@@ -15,8 +15,9 @@
 #include "data/raw/raw.h"
 #include "worker/session/session.h"
 
-/* Appends the options that validate on a random tenth of the training rows. The rows of one data.group stay together,
- * unless the group is the user, since only new users would be validated then. */
+/* Appends the options that validate on a random tenth of the training rows. The split keeps the rows of one
+ * data.group together. It does not if the group is the user, since validation would then have only users whom
+ * training never saw. */
 static void put_random_tenth(struct buffer *b, const struct settings *s)
 {
     const char *group = s->data.group.text, *user = s->data.user.text;
@@ -24,13 +25,15 @@ static void put_random_tenth(struct buffer *b, const struct settings *s)
     if (group && user && !strstr(user, group)) shell_put_set(b, "data.valid.by", group);
 }
 
-/* The fewest unlearnt training rows from which a random tenth is set aside for validation. That tenth then exceeds
- * OVERLAP_LEAST_ROWS, the minimum for metrics, by over three standard deviations. */
+/* The fewest training rows that a hot start's old model must not have learnt, for a random tenth of them to serve as
+ * validation rows. That tenth then exceeds OVERLAP_LEAST_ROWS, the minimum for metrics, by over three standard
+ * deviations. */
 enum { LEAST_NEW_ROWS = 14 * OVERLAP_LEAST_ROWS };
 
 /* Whether a random tenth of data.train can validate a hot start from `source`: either that model has learnt none of
- * the rows, or enough others remain for the metrics. This prepares the rows unless they are cached. It gives false
- * if they cannot be read, and in a job of several ranks, where each rank would read all of them. */
+ * the rows, or it has left enough of them unlearnt for the metrics. This parses the rows unless they are cached. It
+ * gives false if they cannot be read. It also gives false in a job of several ranks, because each rank would read
+ * all rows. */
 static bool has_new_rows(const struct settings *s, struct ckpt *source)
 {
     if (launcher_size() > 1) return false;
@@ -49,8 +52,8 @@ static bool has_new_rows(const struct settings *s, struct ckpt *source)
     return st == ST_OK && !o.is_uncertain && (!n_learnt || o.rows >= n_learnt + LEAST_NEW_ROWS);
 }
 
-/* Whether a hot start from this path leaves unlearnt rows to validate on. With `sha256`, the checkpoint at the path
- * must also have that hash. */
+/* Whether a hot start from the checkpoint at this path would have validation rows: separate files, or training rows
+ * that the checkpoint has not learnt. With `sha256`, the checkpoint must also have that hash. */
 static bool can_start_from(const char *path, const char *sha256, const struct settings *s)
 {
     struct ckpt *source;
@@ -113,8 +116,9 @@ static bool can_read_again(const struct settings *s)
     return true;
 }
 
-/* Gives the path of the model that the run was hot-started from, if a copy of the run can start from it too. --fresh
- * may have moved that model, and its own run may have trained further. */
+/* Finds the checkpoint that the run was hot-started from, so that the run can be repeated with validation rows.
+ * False if it is gone, or leaves no rows to validate on. Several paths are tried, because --fresh may have moved the
+ * checkpoint, and hot_start.from may name a run that has newer ones by now. */
 static bool find_source(const char *run, const struct settings *s, char out[PATH_MAX])
 {
     char file[PATH_MAX], moved[PATH_MAX];

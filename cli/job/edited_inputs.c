@@ -169,8 +169,8 @@ static size_t find_join(const struct comparison *c, size_t trained)
     return best;
 }
 
-/* Compares the trained and the present settings of the side tables that the model reads. A table with the key
- * `items` is skipped, since lists_attach() has its own warning for it. */
+/* Compares the trained and the present settings of the side tables that the model reads. A table that is computed
+ * from lists (the setting `items`) is skipped, since lists_attach() warns of its changes. */
 static void compare_joins(struct comparison *c)
 {
     bool reads_time = false;
@@ -215,7 +215,8 @@ static bool may_edit_data(const struct common_args *args)
     return args->config != NULL;
 }
 
-/* Lists the keys of both configurations. Returns false if there is nothing to compare. */
+/* Begins a comparison by flattening the trained and the present configuration into lists of keys and values. Returns
+ * false if no comparison is needed on this rank, or if that fails. */
 static bool begin(struct comparison *c, const struct common_args *args, const struct settings *then,
                   const struct settings *now)
 {

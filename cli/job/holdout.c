@@ -191,9 +191,9 @@ static enum status find_first_reached(const struct settings *s, struct reached *
     return st;
 }
 
-/* Whether data.holdout's first training should restart from step 0, instead of continuing, to mirror the run's
- * schedule. That is so if the run's cosine decay has changed its length midway. A whole new decay resembles that
- * better than a finished decay that is extended. */
+/* Whether data.holdout's first training should restart from step 0 instead of resuming. It should if the run's total
+ * steps have changed in the middle of a cosine decay of the learning rate. The first training must imitate the run's
+ * schedule, and one new decay does that better than extending a decay that has finished. */
 static bool follows_better_anew(const struct settings *s, const struct reached *run)
 {
     bool is_under_way = run->step < run->planned && !run->has_stopped_early;
@@ -209,8 +209,8 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     bool is_same = false;
     if (is_finished) TRY(give_same_result(then, s->holdout, &is_same, err));
     if (is_same) {
-        /* While the run has no checkpoint, even a finished first training is resumed, since only resuming notices if
-         * the data have changed. */
+        /* The stored first training stays valid if the run has a checkpoint. Otherwise it is resumed even though it
+         * has finished, because only a resume checks whether the data have changed. */
         *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
         return ST_OK;
     }
@@ -218,8 +218,8 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     TRY(find_first_reached(s, &first, err));
     if (first.step > first.last) return ST_OK;
     if (!run->can_resume && first.has_other_hot_start) return ST_OK;
-    /* An unfinished first training is always resumed, which loses nothing. A finished one is trained further only if
-     * the run also continues from its checkpoint, so that both get the same schedule. */
+    /* An unfinished first training is always resumed. A finished one is resumed only if the run itself resumes too,
+     * so that both have the same schedule of learning rates. */
     bool follows_run = run->can_resume && first.can_resume && !follows_better_anew(s, run);
     if (!is_finished || follows_run) *out = FIRST_RESUMES;
     return ST_OK;
@@ -280,7 +280,8 @@ enum status holdout_find(const struct settings *s, const char *resume, json_t **
     json_decref(stored);
     if (st != ST_OK || first == FIRST_HOLDS) return st;
     if (first == FIRST_STARTS) return start_again(s, &run, err);
-    /* Removes the old result: after a kill, it would count as that of the new settings. */
+    /* Removes the first training's old result.json. If the job were killed, that file would otherwise pass for the
+     * result of the new settings. */
     return resume ? file_remove_tree(path_of(s, RUN_RESULT, path), err) : ST_OK;
 }
 

@@ -7,10 +7,10 @@
 #include "cli/options.h"
 #include "common/base/mem.h"
 
-/* Checks, on the first rank, a command whose configuration a run has stored. ST_MISMATCH if the file would continue
- * another run that has other settings. If it would train another folder in any other way, this warns. A command that
- * sets run_dir or name gets neither. ST_USAGE if a copy of a run's file, with an edited run_dir, would publish over
- * the model of another run. */
+/* Checks, on the first rank, a command that is given a run's stored config.yaml. The file's run_dir may name another
+ * folder than the file's own, as after the run was copied. That gives ST_MISMATCH if the folder holds a run with
+ * other settings, and otherwise a warning. A command that sets run_dir or name gets neither. ST_USAGE if a copy of
+ * the file, with an edited run_dir, would publish over the model of another run. */
 enum status stored_config_check(const struct common_args *args, const struct training_options *options,
                                 const struct settings *s, struct error *err) MUST_USE;
 

@@ -33,8 +33,9 @@ struct step_sizes {
     struct key_counts lane, own; /* the keys of one lane, and of all lanes of the worker */
 };
 
-/* Estimates the distinct keys of so many lanes. A log that is sorted by user has fewer ids in a batch than random
- * rows would have, so it takes the lower of the upper bound and the expected number. */
+/* Estimates the distinct embedding keys in one step of so many lanes. It takes the smaller of two estimates: an
+ * upper bound, and the expected number for random rows. The bound can be the smaller one in a log that is sorted by
+ * user, whose batches repeat ids. */
 static struct key_counts keys_of_lanes(const struct step_sizes *z, size_t lanes)
 {
     const struct key_counts most = table_ids_most(z->s, z->ids, lanes);
@@ -49,7 +50,7 @@ enum status step_memory_example(const struct session *s, struct example_bytes *o
     const struct schema *schema = s->schema;
     struct record record;
     const enum status st = record_open(schema, s->fit, 1, &record, err);
-    double words = (double)record.lists + 1; /* one more for the row's place in the order */
+    double words = (double)record.lists + 1; /* the 1 is the row's entry in the training order */
     double keys = 0;
     for (size_t i = 0; st == ST_OK && i < schema->n_ids; i++) {
         const struct schema_feature *f = &schema->features[schema->plan->ids[i]];
@@ -81,8 +82,8 @@ static uint64_t window_rows(const struct step_sizes *z)
     return z->lanes * (smaller(2 * window, epochs * all) + dealt);
 }
 
-/* The bytes of the batches that are in use, of those that are built ahead, and as much for each thread that builds
- * one. */
+/* Returns the bytes of a worker's batches: those in use, those that are prefetched, and one batch's worth of scratch
+ * for each thread that builds them. */
 static uint64_t batches_bytes(const struct step_sizes *z, uint64_t example, size_t threads)
 {
     const struct settings *c = z->s->spec.settings;

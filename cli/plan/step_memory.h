@@ -10,8 +10,8 @@ struct step_memory {
     uint64_t trainer; /* a worker's rows, batches, activations and gradients; freed after the last step */
     uint64_t worker_messages, server_messages; /* bytes of message buffers, which stay until the job ends */
     uint64_t relay;                            /* bytes of the server that relays the gradients of several workers */
-    uint64_t stale;                            /* the stale parameters that a checkpoint stores */
-    uint64_t traffic;                          /* the most bytes that all ranks send in a step */
+    uint64_t stale;   /* bytes of the older parameters that a checkpoint stores for staleness */
+    uint64_t traffic; /* the most bytes that all ranks send in a step */
 };
 
 enum status step_memory(const struct session *s, const struct table_ids *ids, const struct memory_layout *layout,

@@ -14,9 +14,10 @@ static bool is_like_tonight(const struct label_rates *r, struct point p, float f
     return are_all_equal(r, r->tonight) ? are_all_equal(r, p) : p.value < fall * r->tonight.value;
 }
 
-/* Returns the label rates of the earlier tests, as the reference for the current one. It is empty if they already
- * had rates as low as the current one, which is then normal. The previous test is left out, since the fault may have
- * begun in it. The training log cannot serve as the reference, since its labels have had more time to arrive. */
+/* Returns the label rates in the test rows of earlier retrainings, against which the current rate is judged. The
+ * result is empty if those rates were already as low as the current one, which then counts as normal. The previous
+ * retraining is left out, since the fault may have begun in it. The training rows cannot serve as the reference,
+ * since their labels have had more time to arrive. */
 static struct series usual_rates(const struct label_rates *r, float fall)
 {
     const bool all_equal = are_all_equal(r, r->tonight);
@@ -36,8 +37,8 @@ static bool has_fallen_by(const struct label_rates *r, float fall, double *usual
     test.point.turn = history.n;
     const struct finding f = rule_check(&test, &history, 1);
     if (!f.direction) return false;
-    /* The fall of the label rate in the newest training rows, as a share of its fall in the test. It must be
-     * substantial, since a fault that only the test rows have cannot have harmed the model. */
+    /* How far the label rate has fallen in the newest training rows, divided by how far it has fallen in the test
+     * rows. A small ratio means that only the test rows have lost labels, which cannot have harmed the model. */
     const double learnt_share = ((double)r->newest.value - f.usual) / ((double)r->tonight.value - f.usual);
     *usual = f.usual;
     return learnt_share * (double)COLLAPSE >= 1;

@@ -60,13 +60,13 @@ enum status runs_check_erasures(struct run_series *r, struct error *err)
         st = runs_step_back(r, &number, err);
         if (st == ST_OK && number) st = check_erasures_of(runs_path_of(run, r, number), err);
     }
-    /* Clearing r->live keeps a refused retraining from publishing an earlier model again. */
+    /* A refused retraining would publish the model of r->live again, so that is cleared. */
     if (st != ST_OK) *r->live = '\0';
     return st;
 }
 
-/* Sets r->source to the newest run that was published before the served version, if there is one. It is for a
- * version whose own run is gone. */
+/* Sets r->source, the run to start from, to the newest run that was published before the served version, if there is
+ * one. This is the fallback if the run that made the served version has been deleted. */
 static enum status find_ancestor(struct run_series *r, struct error *err)
 {
     for (uint64_t number = UINT64_MAX;;) {

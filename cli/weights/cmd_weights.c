@@ -174,8 +174,8 @@ static enum status get_rows(struct weights *w, struct job *j, bool *scored, stru
     return st == ST_OK && *scored ? score_rows_once(w, j, err) : st;
 }
 
-/* Stores the scores for later searches; a failure is only a warning. Nothing is stored for a damaged checkpoint,
- * since an older one was scored, and the key would name the wrong one. */
+/* Caches the rows' scores for later searches; a failure is only a warning. Nothing is cached if the checkpoint is
+ * damaged: the scores then come from an older checkpoint, but would be filed under this one. */
 static void store_rows(const struct weights *w)
 {
     struct error why;
@@ -224,8 +224,8 @@ static void weights_close(struct weights *w)
     arena_close(&w->arena);
 }
 
-/* Scores the rows and searches the weights, and returns the exit code. All ranks must hear of an earlier failure, so
- * that is passed on as `st` and `err`. */
+/* Scores the rows, searches the weights, and returns the exit code. `st` and `err` are the outcome of the caller's
+ * earlier steps. Call it even after a failure, so that the other ranks learn of that. */
 static int search_weights(struct weights *w, enum status st, struct error *err)
 {
     struct job job;

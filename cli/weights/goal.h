@@ -7,7 +7,7 @@
 
 enum { GOAL_MOST_WORDS = 64 }; /* the most uses of --require, and of --range */
 
-/* The words of the command line. */
+/* The options of `mtps weights`, as they were typed. */
 struct goal_args {
     const char *score, *baseline; /* the values of --score and --baseline, or NULL */
     const char *goal;
@@ -51,7 +51,7 @@ struct goal {
      * are only reported. */
     struct measure *measures;
     size_t n_measures, n_constraints;
-    size_t n_tried;             /* so many measures, from the first on, are computed in every trial */
+    size_t n_tried;             /* each trial computes the first n_tried of `measures` */
     struct param_range *ranges; /* [ranking->n_params] */
     double margin;              /* the safety margin of the constraints, in standard errors */
     size_t trials;

@@ -57,7 +57,7 @@ bool guess_has_currency(struct text t)
     if (first == end) return false;
     struct text before = {t.s, first};
     const struct text after = from(t, end + (end < t.n && t.s[end] == '.'));
-    /* Ids may be spelt like AUD001 or SAR-7. */
+    /* A capital right before a whole number is not taken for a currency, since ids look like that: AUD001, SAR-7. */
     const char last = first ? t.s[first - 1 - (first > 1 && t.s[first - 1] == '-')] : ' ';
     if (last >= 'A' && last <= 'Z' && !memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n)) return false;
     /* Skips a sign or a point between the symbol and the digits, as in $-5 and $.50. */

@@ -8,8 +8,8 @@
 #include "cli/init/import/lost_parts.h"
 #include "cli/init/write/guess_text.h"
 
-/* Known models, by the name of their message or by the model_name of a backbone. `lost` says
- * how the draft differs from the original. */
+/* Maps EasyRec's models to model types of mtps. `name` is that of the model's protobuf message, or the model_name of
+ * a backbone. `lost` says how the draft differs from the original. */
 static const struct {
     const char *name, *type, *lost;
 } models[] = {
@@ -267,8 +267,8 @@ static void import_cross(struct easyrec *e, const char *model)
 
 /* ---- two towers ---- */
 
-/* Imports one tower of a two-tower model. The draft is an ordinary ranking model until the towers' entries are
- * added. */
+/* Translates one tower of a two-tower model into YAML in *out. That text is added to the draft later; until then the
+ * draft is an ordinary ranking model. */
 static enum status import_side(struct easyrec *e, const char *side, struct proto *group, struct proto *others,
                                const char **out, struct error *err)
 {
@@ -302,8 +302,8 @@ static enum status import_two_tower(struct easyrec *e, struct error *err)
 
 /* ---- the model ---- */
 
-/* Marks the layers of an EasyRec backbone that the draft's model type has too as imported. The others are reported
- * as lost. */
+/* Marks a layer of an EasyRec backbone as imported if the draft's model type has the same layer, such as MLP or FM.
+ * Unmarked layers are later reported to the user as not imported. */
 static void mark_kept_layers(struct easyrec *e, const char *type)
 {
     proto_agree(e->model, "class_name", "MLP");

@@ -5,11 +5,12 @@
 
 #include "cli/init/guess.h"
 
-/* Obeys --data, --eval, --command, --dates and --encoding. The first two replace the files in g->data. */
+/* Applies the options --data, --eval, --command, --dates and --encoding to the imported data settings. The first two
+ * replace the files in g->data. */
 enum status import_take_sources(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
-/* Warns of --label, --each-class, --ids, --columns, --join and --rows. The caller clears those that
- * it has obeyed. `why` ends the sentence "... has no effect, because". */
+/* Warns that --label, --each-class, --ids, --columns, --join and --rows are ignored, if `q` has them. The caller
+ * first clears those that it has applied. `why` ends the sentence "... has no effect, because". */
 void import_warn_of_options(const struct guess_request *q, const char *why);
 
 #endif

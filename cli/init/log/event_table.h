@@ -24,7 +24,7 @@ struct event_column {
     struct guess_column *column;
     bool is_clock;                 /* the values can be read as real times, though they may be ids */
     bool is_idle;                  /* later passes over the files do not load this column */
-    bool is_position, is_numbered; /* it numbers the rows of each user or the like; it is such a user */
+    bool is_position, is_numbered; /* the column counts 1, 2, 3 within another's groups; it is that other column */
     uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
     struct event_value *values;    /* [keys.n] */
     struct key_set keys;           /* hashes of the values */
@@ -50,7 +50,7 @@ enum { UNSAMPLED_USERS = 1024, LONGEST_USER = 128 };
  * most frequent one by Boyer and Moore's majority vote. */
 struct unsampled_user {
     uint64_t key, lead;
-    uint64_t rows; /* the user's rows since becoming the slot's most frequent one */
+    uint64_t rows; /* the user's rows since the user has taken this slot */
     char text[LONGEST_USER];
 };
 
@@ -63,7 +63,8 @@ struct event_table {
     struct event_groups groups;
     /* event_table_read_users() skips the rows of the users and items with these keys. */
     struct key_set skipped_users, skipped_items;
-    /* After event_table_read_users(), the number and the items of all rows of the files that it has not skipped. */
+    /* The number of rows in the files, and their distinct items, also outside the sample of users. Skipped rows do
+     * not count. Set by event_table_read_users(). */
     uint64_t all_rows;
     struct key_set items;
     /* [UNSAMPLED_USERS] The busiest users outside the sample; NULL if the sample has all users. */
@@ -80,8 +81,8 @@ uint64_t event_table_key(const struct event_table *t, struct text text);
 
 /* Reads about `rows` rows from the beginnings of the files. */
 enum status event_table_read_head(struct event_table *t, uint64_t rows, struct error *err) MUST_USE;
-/* Replaces the rows by those of all files. If they are too many, it keeps all rows of a random
- * sample of the users. */
+/* Reads all files into the table, replacing the rows that it has. If the files have too many rows, it keeps all rows
+ * of a random sample of the users. */
 enum status event_table_read_users(struct event_table *t, const struct event_column *user,
                                    const struct event_column *item, struct error *err) MUST_USE;
 /* Drops the rows of the users and items that have been added to t->skipped_users and t->skipped_items. The result is

@@ -29,8 +29,8 @@ static enum position_sign sign_of_position(struct log_reading *l, const struct e
     if (c->column->said == SAID_TOKEN || c->column->read || !guess_is_number(p)) return POSITION_NONE;
     if (p->whole < p->numbers || p->usual_low > 1 || p->usual_high > LONGEST_MEAN) return POSITION_NONE;
     bool is_other = guess_hints(name) & (HINT_ID | HINT_NUMBER);
-    /* Without a column of lists, as in a sample of the rows, only the name can show a position. A rank that is fixed
-     * for an item or a user, such as a sales rank, is a feature and no position. */
+    /* If no column identifies the shown lists, as in a sample of the rows, a position is recognised by its column's
+     * name alone. A rank that is fixed for an item or a user, such as a sales rank, is a feature and no position. */
     if (!list) return name_tells_place(name) && !is_other && !log_is_attribute(l, c) ? POSITION_LIKELY : POSITION_NONE;
     struct numbering n = pattern_numbering(&l->table, list, NULL, c);
     if (n.distinct <= 0.95) return POSITION_NONE;
@@ -44,8 +44,8 @@ static enum position_sign sign_of_position(struct log_reading *l, const struct e
 
 static double as_position(struct log_reading *l, const struct event_column *c)
 {
-    /* Also rates the column by its name alone, because the test within lists fails for a grid, in which several
-     * items share a position. */
+    /* The column is rated as a position both by its values within each list and by its name alone. The values would
+     * mislead for a grid, in which several items share a position. */
     return fmax(sign_of_position(l, l->list.c, c), log_decides(l, l->list.c, c) ? 0 : sign_of_position(l, NULL, c));
 }
 
@@ -78,8 +78,8 @@ static double as_list(struct log_reading *l, const struct event_column *c)
     if (column->time != TIME_NONE || column->said == SAID_TOKEN) return 0;
     if (has_fine_clock(l)) return log_decides(l, c, l->time.c);
     if (l->g->data.train.items.given && is_contiguous) return 1;
-    /* Positions within its groups suggest a list, unless the column is named like a session, whose steps are
-     * numbered too but were not shown together. */
+    /* The column is likely a list's id if another column numbers the rows that share its value. That does not hold
+     * for a column named like a session: a session's steps are numbered too, but were not shown together. */
     return !name_says(column->name, ROLE_SESSION) && has_positions(l, c);
 }
 
@@ -99,8 +99,9 @@ static enum status find_moments(struct log_reading *l, struct error *err)
         m->values[m->codes[row]].rows++;
     }
     for (size_t k = 0; k < m->keys.n; k++) alone += m->values[k].rows == 1;
-    /* Rows with the same visitor and time count as shown lists only if under 5 % of all rows stand alone. Users also
-     * rate or buy several items in one second, but such a log has many single rows. */
+    /* Rows with the same visitor and time are taken as one shown list only if under 5 % of all rows share these with
+     * no other row. In a log of ratings or purchases, users also have several rows in one second, but many rows
+     * there are single. */
     bool are_lists =
         m->keys.n >= FEWEST_LISTS && 20 * alone < m->present && ((visitor && has_fine_clock(l)) || has_positions(l, m));
     if (l->g->data.train.items.given ? visitor || has_fine_clock(l) : are_lists)
@@ -113,8 +114,9 @@ static enum status find_without_list_id(struct log_reading *l, struct error *err
     const struct log_role user = l->user, item = l->item, session = l->session;
     if (log_has_clock(l) && !(user.c && item.c)) log_find_other_ids(l);
     TRY(find_moments(l, err));
-    /* Keeps the guessed user and item only if lists were found, or the user's rows come in visits. A time and two
-     * columns of ids alone prove too little, since many plain tables have them. */
+    /* Keeps the guessed columns of the user and the item only if shown lists were found, or each user's rows come in
+     * short bursts of time. Otherwise the guess is undone: many tables that are no logs also have a time and two
+     * columns of ids. */
     if (l->list.c || log_has_visits(l, l->user.c, l->item.c)) return ST_OK;
     l->user = user;
     l->item = item;
@@ -156,8 +158,8 @@ enum status log_find_lists(struct log_reading *l, struct error *err)
     if (!l->list.c) return ST_OK;
     if (l->position.c && as_position(l, l->position.c) > POSITION_LIKELY)
         l->position.why = "it numbers the rows of a list";
-    /* Chooses the item again, as a column that differs within each list. That test does not hold if the list is all
-     * rows of a user, who may see an item twice. */
+    /* Chooses the item's column again, now as one whose values do not repeat within a list. The earlier choice stays
+     * if a list is all rows of a user, because a user may see an item twice. */
     if (!l->q->item && l->list.c != l->user.c) l->item.c = NULL;
     log_choose(l, &l->item, as_item, "it differs within a list");
     if (l->list.c != &l->moments) log_find_other_ids(l);

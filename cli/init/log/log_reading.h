@@ -37,7 +37,7 @@ struct log_reading {
     struct event_table table;
     struct log_role user, item, session, time, event;
     bool user_is_session;
-    bool has_labels; /* guess_tasks() and guess_kinds() have run, and lists of shown items are sought */
+    bool has_labels; /* the log has labels, so guess_tasks() and guess_kinds() have run */
     struct log_role list, position;
     /* A synthetic list id, for a log that has no column for it: one value for each pair of visitor and time, since
      * such rows were shown together. Its `column` is NULL. */
@@ -73,10 +73,11 @@ enum status log_find_roles(struct log_reading *l, struct error *err) MUST_USE;
 void log_close(struct log_reading *l);
 /* Rates how well a column fits a role, such as the user or the item; 0 if its values rule it out. */
 typedef double log_merit_fn(struct log_reading *l, const struct event_column *c);
-/* If the role, such as l->user, has no column yet, gives it the unassigned one with the highest `merit`, and among
- * equals the most values. */
+/* Chooses the column for a role, such as l->user, unless it has one. Among the columns without a role, it takes the
+ * one that `merit` rates highest. A tie goes to the one with more distinct values. */
 void log_choose(struct log_reading *l, struct log_role *role, log_merit_fn *merit, const char *why);
-/* Whether nearly all rows with one value in the column `owner`, which may be NULL, agree in the column `c`. */
+/* Whether the column `owner` nearly always determines the value of the column `c`, as an item determines its
+ * category. False if `owner` is NULL. */
 bool log_decides(struct log_reading *l, const struct event_column *owner, const struct event_column *c);
 
 /* ---- log_lists.c ---- */
@@ -88,7 +89,7 @@ enum status log_find_lists(struct log_reading *l, struct error *err) MUST_USE;
 
 /* Whether the column holds times and surely no ids. */
 bool log_is_time(const struct event_column *c);
-/* Takes the likeliest real time for l->time, unless that is set. */
+/* Sets l->time, unless it is set, to the column that most likely holds the events' timestamps. */
 void log_find_clock(struct log_reading *l);
 /* Finds the columns that are positions within another column's groups, and sets is_position and is_numbered. The
  * table must have the order of the files. */
@@ -99,9 +100,10 @@ bool log_numbers_sessions(struct log_reading *l, const struct event_column *user
 void log_find_order(struct log_reading *l);
 /* Sets g->when, the time of rows with labels, and drops other time columns. It clears l->time if that is unusable. */
 void log_settle_time(struct log_reading *l);
-/* Warns of each feature whose dates have a placeholder, which may reveal the label as gaps do. */
+/* Warns of each feature of dates that has a value for "never", such as 1970-01-01. That may leak the label, as a
+ * date of first purchase does for all who never bought. */
 void log_warn_of_placeholders(struct log_reading *l);
-/* Sets r->time, the column that orders the events, and the members that follow from it. */
+/* Sets r->time, the column that orders the events, and the draft's settings in `r` that depend on it. */
 void log_describe_order(struct log_reading *l, struct guess_retrieval *r);
 
 /* ---- log_ids.c ---- */
@@ -153,8 +155,8 @@ enum status log_merge_kinds(struct log_reading *l, struct error *err) MUST_USE;
 
 /* Finds the column of the kinds of events for l->event, unless that is set or no column holds them. */
 enum status log_find_event(struct log_reading *l, struct error *err) MUST_USE;
-/* Describes the behaviours: sets r->event and the members that follow from it. ST_USAGE if --event or --goal does
- * not fit. */
+/* Sets r->event, the column with the kind of each event, and the draft's settings in `r` for the behaviours.
+ * ST_USAGE if --event or --goal does not fit the log. */
 enum status log_describe_behaviours(struct log_reading *l, struct guess_retrieval *r, struct error *err) MUST_USE;
 
 /* ---- log_context.c ---- */

@@ -1,8 +1,9 @@
-/* The blocks by which a feed's draft uses the vectors of its items' content.
+/* Writes the blocks by which a feed's draft uses its items' content vectors, such as text embeddings.
  *
- * Layers over the vectors memorise a catalogue of some thousand items, and then order new items worse
- * than the plain cosine does. So both sides end with the vectors themselves, which puts that cosine into
- * the score. A large catalogue cannot afford such wide sides, and gets two projections instead. */
+ * Dense layers over these vectors overfit a catalogue of a few thousand items, and then rank new items worse than
+ * the vectors' cosine similarity does. So the output of each tower includes the vectors themselves, which makes that
+ * cosine a term of the score. For a large catalogue such wide outputs cost too much, so each tower gets a projection
+ * of the vectors instead. */
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/retrieval/feed.h"
@@ -38,18 +39,19 @@ struct lengths {
     double item, user;
 };
 
-/* Chooses the norms to which the content vectors are scaled in both towers. Short-lived items get other ones,
- * because their score is a plain dot product, and no cosine divided by a temperature. */
+/* Chooses the norms to which the content vectors are scaled in both towers. A feed of short-lived items needs
+ * different norms, because it scores by a plain dot product, and not by a cosine divided by a temperature. */
 static struct lengths lengths_of(const struct guess *g)
 {
     if (g->feed->is_short_lived) return (struct lengths){2, 2};
     if (is_projected(g)) return (struct lengths){6, 0.45};
-    /* In a log without an order, the user's vector sums one mean of item embeddings instead of three. So the content
-     * gets a smaller norm, or it would dominate, and new items would crowd out the others. */
+    /* The user's vector normally sums three means of the history's item embeddings, but only one if the log's events
+     * have no order. The content then gets a smaller norm. Otherwise it would dominate the vector, and new items
+     * would crowd out the others. */
     return (struct lengths){12, g->retrieval->order ? 0.7 : 0.3};
 }
 
-/* Appends a block, and returns its name as a list with room for a second. */
+/* Appends the YAML of a block to `b`. Returns a list that holds the block's name, and has room for a second name. */
 static struct list_cfg block(struct guess *g, const char *name, struct list_cfg of, const char *kind, struct buffer *b)
 {
     struct list_cfg self = {.v = arena_take(g->arena, 2, sizeof *self.v)};

@@ -151,7 +151,7 @@ enum status guess_respell_request(struct guess *g, struct guess_request *q, stru
     TRY(guess_copy_list(g, q->labels.v, q->labels.n, &q->labels, err));
     TRY(guess_copy_list(g, q->ids.v, q->ids.n, &q->ids, err));
     TRY(guess_copy_list(g, q->drop.v, q->drop.n, &q->drop, err));
-    /* The next stage reports a file that cannot be read. */
+    /* An unreadable file is ignored here, and reported when init reads its rows. */
     if (raw_columns_read(&g->data, &g->data.train, &known, NULL) != ST_OK) return ST_OK;
     const struct list_cfg columns = {.v = (const char **)known.names, .n = known.n};
     for (size_t i = 0; i < q->labels.n; i++) q->labels.v[i] = respelt_label(g, &columns, q->labels.v[i]);

@@ -9,9 +9,9 @@
 /* Init compares the header lines of at most so many files of a table. */
 enum { GUESS_MOST_HEADERS = 32 };
 
-/* Removes the explicit column list from the source, so that training's reader finds each file's header line by
- * searching for the columns `names`. That line must have the names of source->columns. It also clears skip_lines if
- * the reader would skip those lines by itself. */
+/* Lets training detect each file's header line by itself, by removing the explicit list of columns from the source.
+ * Training then takes the line that has the column names `names`, which must be the line that lists source->columns.
+ * skip_lines is cleared too, if training would skip those lines anyway. */
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source, struct list_cfg names,
                                   struct error *err) MUST_USE;
 

@@ -15,7 +15,7 @@ const char *const guess_delimiters[N_DELIMITERS] = {"\t", "\001", "::", ",", "|"
 enum { N_OF_SHORT_ROWS = 2 };
 static const double MOST_LINES = 0.9; /* the share of lines that must fit; others may be bad rows */
 
-/* The column for which the header line has no cell. */
+/* Which column lacks a name, if the header line has one cell fewer than the rows. */
 enum unnamed { UNNAMED_NONE, UNNAMED_FIRST, UNNAMED_LAST };
 
 /* The cells of the first lines. */
@@ -401,8 +401,8 @@ static enum status keep_type(struct guess *g, const char *name, enum guess_said 
     return ST_OK;
 }
 
-/* Whether a column without a name is empty, or numbers the rows as the index of a data frame does. An
- * index of ids, of times or of exploded lists is data. */
+/* Whether a column without a name carries no information: it is empty, or holds row numbers, as the index of a data
+ * frame does. Texts, numbers as large as Unix times, and numbers that mostly repeat do count as information. */
 static bool says_nothing(const struct cell_grid *grid, size_t k)
 {
     size_t n_repeats = 0;

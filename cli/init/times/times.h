@@ -25,16 +25,16 @@ const char *times_serial_formula(struct guess *g, const struct guess_column *c);
 /* Whether the column holds texts such as 21:10. */
 bool times_are_of_day(const struct guess_column *c);
 
-/* Expressions that are computed for each sampled row. During a visit, numbers[i] is the value of texts[i]: NaN if
- * that is missing or no number, and 1 for a NULL text. */
+/* Expressions to evaluate on each sampled row. While the callback for a row runs, numbers[i] is the value of the
+ * expression texts[i]. It is NaN if that value is missing or no number, and 1 if texts[i] is NULL. */
 struct row_expressions {
     const char *const *texts;
     double *numbers;
     size_t n;
     bool keeps_cells; /* rows keep their raw time cells, and get no computed ones */
     uint64_t n_true;  /* the result: rows in which texts[0] holds */
-    /* One array of values for each reading thread. When rows go to row_sample's put() on several threads, it is
-     * filled in place of `numbers`, and n_true is not counted. */
+    /* The expressions' values for each reading thread. If several threads read the rows, each fills its array here
+     * instead of `numbers`, and n_true is not counted. */
     double *of_reader[ROW_READERS];
 };
 /* Like row_sample_read(), but a time column that an expression replaces (guess_column.formula) has that expression's
@@ -44,7 +44,8 @@ enum status times_sample(const struct guess *g, const struct data_cfg *data, str
 
 /* Returns the expression that replaces the time column, or else its name, for use in another expression. */
 const char *times_expression(struct guess *g, const struct guess_column *c);
-/* Like times_expression(), but as a text, for functions such as seconds(), which take a bare column for a number. */
+/* Like times_expression(), but the expression yields a string. Functions such as seconds() need that, because they
+ * would read a bare column as a number. */
 const char *times_text(struct guess *g, const struct guess_column *c);
 /* Like times_expression(), for a column of plain numbers that only order the rows. It adds 0 or a small fraction to
  * the column, so that a value such as 20260105 is never read as a date. */

@@ -37,7 +37,7 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
     TRY(spec.config ? run_home_find(&spec, &home, err) : config_no_memory(err));
     *is_guess = home.is_guess;
     key_changes_add(keys, of_the_job, sizeof of_the_job / sizeof *of_the_job);
-    /* The keys that `mtps compare` has chosen for its own runs, and that are not inherited from one. */
+    /* `mtps compare` sets these keys for the runs that it starts, so a hot start from such a run resets them. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
     stored_keys_unresolve(stored, keys);
@@ -141,8 +141,9 @@ static void add_train_keys(struct key_changes *to, const char *const *sets, size
         if (sets[i] && is_in_section(sets[i], "train")) key_changes_add(to, &sets[i], 1);
 }
 
-/* Whether the new run ends within a later epoch. `off` has the keys without which that would be refused. The other
- * sections of the configuration, and early stopping, may name tasks that are yet to be added. */
+/* Whether the new run has a fractional number of epochs above 1. The configuration is loaded with the keys `off`,
+ * which turn off evict.each_epoch, or it would be refused. Only the command's keys under `train` are applied, and
+ * early stopping is removed, because the rest may name tasks that are not added yet. */
 static bool has_partial_epoch(const char *config, const struct key_changes *off, const struct key_changes *keys,
                               const struct common_args *typed)
 {
@@ -187,7 +188,7 @@ void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes 
         if (t->evict.each_epoch && !strchr(t->name, '.'))
             key_changes_put(&off, arena_printf(keys->arena, "tables.%s.evict.each_epoch", t->name), "false");
     keys->failed |= off.failed;
-    /* A resume keeps this choice, even with other epochs. */
+    /* A run that has begun keeps evict.each_epoch as it has stored it, even if it resumes with other epochs. */
     if (spec->begun ? !restarts_a_table(spec->begun) : has_partial_epoch(spec->config, &off, keys, spec->typed))
         key_changes_add(keys, off.v, off.n);
 }
@@ -368,7 +369,8 @@ static enum status derive(struct opening *o, struct error *err)
         TRY(new_labels_settle(&spec, &o->keys, &found, err));
         if (o->tells) new_labels_tell(&spec, &found);
     }
-    /* A begun run keeps its name, since a resume may change the keys that the name's hash covers. */
+    /* A run that has already begun keeps its stored name. A new name would be a hash of the command's keys, which a
+     * resume may have changed. */
     if (!has_own && o->begun) key_changes_put_text(&o->keys, "name", o->begun->name);
     if (!has_own && !o->begun) TRY(put_name(o->next.source, o->old, o->typed, &o->keys, err));
     key_changes_add(&o->keys, o->typed->sets, o->typed->n_sets);

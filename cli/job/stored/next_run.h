@@ -9,9 +9,9 @@ enum { NEXT_RUN_MAX_TASKS = 256 };
 
 struct next_run {
     const char *source;                    /* becomes hot_start.from */
-    const char *load;                      /* becomes hot_start.mode; NULL: the default */
+    const char *load;                      /* --load, which becomes hot_start.mode; NULL: the default */
     const char *const *files;              /* the files of the new training rows; none: those of the old run */
-    const char *tasks[NEXT_RUN_MAX_TASKS]; /* each NAME=LABEL, or a column */
+    const char *tasks[NEXT_RUN_MAX_TASKS]; /* the tasks to add, each as NAME=LABEL or as a label's column */
     size_t n_files, n_tasks;
     bool is_fresh; /* --fresh: a run in the new run's folder will be moved aside */
 };
@@ -19,8 +19,9 @@ struct next_run {
 /* Refuses a value of --load that hot_start.mode does not take. It may be NULL. */
 enum status next_run_check_load(struct cli_parser *p, const char *word) MUST_USE;
 
-/* Gives `args` the configuration of the new run of `mtps train --from`. That is the old run's own unless `args` has
- * one already. The keys of the command line come last. With `tells`, it logs what the user may not expect. */
+/* Sets `args` to the configuration for `mtps train --from`. The file is the old run's config.yaml, unless `args`
+ * names another. Keys from the command line override all others. With `tells`, it logs choices that may surprise the
+ * user. */
 enum status next_run_open(const struct next_run *next, struct arena *arena, bool tells, struct common_args *args,
                           struct error *err) MUST_USE;
 
@@ -46,8 +47,9 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
 void next_run_start(const struct next_run *next, const struct settings *old, const struct common_args *later,
                     struct key_changes *keys);
 
-/* Appends the keys that turn an inherited evict.each_epoch off if the new run has a partial last epoch, which that key
- * excludes. It does so only if the old run was a hot start, since the key may then have come with an added task. */
+/* Appends keys that turn off the inherited evict.each_epoch if the new run's number of epochs is fractional, such as
+ * 1.5, because that combination is refused. It does so only if the old run was a hot start: mtps may then have set
+ * evict.each_epoch itself, when a task was added. */
 struct new_labels_spec;
 void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes *keys);
 
