@@ -16,7 +16,7 @@ static inline bool label_scale_is_set(struct label_scale s)
     return s.spread > 0;
 }
 
-/* The derivative of label_scale_apply(). */
+/* Returns how many units of the label one unit of the network's output is: the derivative of label_scale_apply(). */
 static inline double label_scale_slope(struct label_scale s)
 {
     return label_scale_is_set(s) ? s.spread : 1;

@@ -109,7 +109,7 @@ bool dense_delta_is_valid(const struct dense_delta *c)
     return true;
 }
 
-/* Adds to the bfloat16 in the upper half of a float. */
+/* Applies one element's delta: adds `difference` to the upper 16 bits of *before, which are its bfloat16. */
 ALWAYS_INLINE void add_bits(const float *before, uint32_t difference, float *after)
 {
     uint32_t bits;

@@ -31,10 +31,10 @@ static inline size_t dense_delta_blocks(size_t n)
 
 struct dense_delta_encoder {
     size_t n;
-    uint16_t *last; /* [n] the current vector */
+    uint16_t *last; /* [n] the vector in bfloat16, as it was last set */
     int8_t *differences;
     uint16_t *counts;
-    uint16_t *patches; /* [n] high bytes of large differences; before encoding, block b's begin at its offset */
+    uint16_t *patches; /* [n] high bytes of large differences, with gaps between blocks until encoding */
 };
 /* Prepares an encoder of n elements. The arena owns its memory and remembers a failure. */
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s);

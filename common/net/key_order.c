@@ -12,7 +12,7 @@ enum {
     SPREAD_KEYS = 8192  /* fewer keys take no longer than waking the threads */
 };
 
-/* Compares key i with key i + 1, for each i in `pairs`. */
+/* Whether key i comes before key i + 1, by hash bucket and then by key, for each i in `pairs`. */
 VECTOR_CLONES
 static bool increases(const uint64_t *keys, struct range pairs)
 {

@@ -56,8 +56,8 @@ bool mpi_network_needs_thread_multiple(void)
     bool is_chosen = pml && *pml != '^', is_named = pml && strstr(pml, "ucx");
     bool may_use_ucx = is_chosen ? is_named : !is_named && !access("/dev/infiniband", F_OK);
     if (!may_use_ucx || ucx_lacks_threads(RTLD_DEFAULT)) return false;
-    /* The UCX plug-in stays loaded, for Open MPI to use. Debian installs it in another folder, and turns it off
-     * unless the user chooses it. */
+    /* The UCX plug-in is never unloaded, since Open MPI will use it. Debian keeps it in the second folder below,
+     * which is tried only if the user has chosen UCX, because Debian disables it otherwise. */
     void *plugin = open_ucx_plugin("openmpi");
     if (!plugin && is_chosen) plugin = open_ucx_plugin("openmpi/lib/openmpi3");
     return !plugin || !ucx_lacks_threads(plugin);
@@ -76,7 +76,8 @@ static bool open_mpi_uses(const char *framework, const char *component)
 
 static void ask_open_mpi(struct mpi_network *out)
 {
-    /* The known networks. Of several that are open, Open MPI prefers any to TCP. */
+    /* The networks that can be recognised by Open MPI's components. If several are active, Open MPI uses TCP only as
+     * the last choice. */
     static const struct {
         const char *pml, *framework, *component, *name;
     } known[] = {{"cm", "mtl", "psm2", "Omni-Path"},

@@ -316,8 +316,8 @@ static enum status compute_checksum(const struct place *p, const struct remote_i
     TRY(stat_at(p, all_kinds ? ALL_CHECKSUMS : ONE_CHECKSUM, &now, err));
     if (now.bytes != version->bytes || now.modified != version->modified) return changed(address, err);
     *out = now.tag;
-    /* If the store gives no version tag, a change within the same second would go unnoticed, so the checksum of a
-     * new file is not cached. */
+    /* The checksum of a file written in the last two seconds is not cached if the store gives no version tag. The
+     * file could change again within the same second, and its time would not show that. */
     if (!version->tag && fabs(clock_unix_seconds() - (double)now.modified) < 2) return ST_OK;
     pthread_mutex_lock(&computed.lock);
     *slot = (struct computed_checksum){key, now.tag};

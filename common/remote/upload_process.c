@@ -17,7 +17,7 @@
 enum {
     POLL_MS = 50,
     ABORT_SECONDS = 5, /* the time allowed for removing an upload's parts from the store */
-    MOST_TRIES = 100   /* S3's library allows no more attempts in a row */
+    MOST_TRIES = 100   /* the most attempts of a request that rclone's S3 library allows */
 };
 
 /* ---- starting ---- */

@@ -12,8 +12,8 @@
 #include "common/remote/exchange.h"
 #include "common/remote/rclone_log.h"
 
-/* The progress of an upload, in two measures, because rclone does not log the single requests for every kind of
- * store. */
+/* The progress of an upload. It has a percentage beside the count of requests, because for some kinds of store
+ * rclone does not log its requests. */
 struct upload_reach {
     uint64_t n_answers; /* requests that the store has accepted, mostly parts of a multipart upload */
     uint64_t percent;   /* how much of the file is sent, until a request fails */

@@ -77,9 +77,9 @@ struct side_change {
     struct side_version version;
 };
 
-/* Records that the job has loaded more files, `batches`, of the event log `id`. The job then has all events between
- * `from` and `until`, but cannot label rows whose times lie in `unknown`. It drops the loaded files that lie outside
- * the times `keep`, or without `keep` those before `from`. */
+/* Records that the job has loaded more files (`batches`) of the event log `id`. The job now has all events between
+ * the times `from` and `until`. It cannot label rows whose times lie in `unknown`. It unloads the files whose events
+ * lie outside the time spans `keep`, or, without `keep`, before `from`. */
 struct events_change {
     const char *id;
     double from, until;
@@ -173,7 +173,7 @@ struct pass_record {
     /* `earliest` and `latest` bound the times of the delivery's rows, without outliers. `clock` is the time that the
      * log had reached before this delivery (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
-    struct time_span bulk; /* that span without its tails of late rows; zeros if it has no such tail */
+    struct time_span bulk; /* earliest to latest, without rows that were logged late; zeros if there are none */
 
     struct text_list new_ids;  /* features whose many unknown ids the guard took for new users or items */
     const char *rule;          /* the rule of the guard that the pass breaks, or NULL */
@@ -241,7 +241,7 @@ struct version_record {
 struct loss_pair {
     double rows, weight, own, other;
     double squares; /* the sum over rows of the squared difference of the two losses */
-    double noise;   /* the variance of own - other that is due to chance in binary labels */
+    double noise;   /* the variance of the loss difference own - other that random binary labels alone cause */
 };
 struct task_losses {
     const char *task;
@@ -331,7 +331,7 @@ const char *record_kind_name(enum record_kind kind);
 /* A deep copy in one block (mem_free). */
 enum status record_clone(const struct journal_record *r, struct journal_record **out, struct error *err) MUST_USE;
 
-/* The first file that gave the pass rows ("" if none did), and how many did so. */
+/* Where a pass's rows come from: the first file that had any ("" if none), and the number of such files. */
 struct pass_source {
     const char *first;
     size_t n_files;

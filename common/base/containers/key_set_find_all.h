@@ -4,7 +4,8 @@
 
 #include "common/base/containers/sets.h"
 
-/* Sets codes[i] to key_set_find(keys[i]). That is several times faster when the set is larger than the caches. */
+/* Sets codes[i] to key_set_find(keys[i]) for all n keys. This is several times faster than n separate calls if the
+ * set exceeds the processor's caches. */
 void key_set_find_all(const struct key_set *s, const uint64_t *keys, size_t n, uint32_t *codes);
 
 #endif

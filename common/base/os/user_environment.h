@@ -14,7 +14,8 @@
 enum status user_environment_keep(struct error *err) MUST_USE;
 /* Replaces the saved environment by the one with which process `pid` has started, unless that cannot be read. */
 void user_environment_take_from(long pid);
-/* Removes the saved variables that `is_foreign` chooses, unless user_environment_take_from() has supplied them. */
+/* Removes from the saved environment each variable for which `is_foreign` is true. It does nothing if
+ * user_environment_take_from() has replaced that environment. */
 void user_environment_drop(bool (*is_foreign)(const char *entry));
 
 /* Returns the saved environment of the user, for child_spec.environment. It is NULL before user_environment_keep(). */

@@ -90,8 +90,9 @@ static enum status enter_all(struct dims *d, struct node *root)
 enum status dims_override(struct arena *a, struct node *root, struct error *err)
 {
     struct dims d = {.arena = a, .err = err};
-    /* Goes through all dims twice. The first pass finds each table's dim of the highest precedence. The second
-     * removes the overridden dims that the first had passed before it found that one. */
+    /* Goes through all dims twice. The first pass finds the winning dim of each table, by the precedence of its
+     * source. An overridden dim that comes before the winner cannot be recognised in that pass, so the second
+     * removes it. */
     enum status st = enter_all(&d, root);
     if (st == ST_OK) st = enter_all(&d, root);
     text_set_close(&d.tables);
@@ -114,7 +115,7 @@ static bool reads_table(struct arena *a, const struct node *feature, const char 
 {
     const struct node *named = member(feature, "table");
     struct name_list names = {0};
-    struct error ignored; /* loading has checked the names */
+    struct error ignored; /* the names were checked when the file was loaded */
     if (named) return named->text && !strcmp(named->text, table);
     if (element_names(a, feature, &names, &ignored) != ST_OK) return false;
     for (size_t i = 0; i < names.n; i++)

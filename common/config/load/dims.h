@@ -15,7 +15,7 @@ struct table_dim {
 bool dims_may_follow_source(const struct settings *s);
 /* Whether the configuration file gives this very table a dim, itself or through one of its features. */
 bool dims_is_written(const struct settings *s, const char *table);
-/* Makes the settings anew, as if the file had these dims. */
+/* Reloads the settings as if the configuration file gave these embedding tables these dims. */
 enum status dims_write(struct settings *s, const struct table_dim *dims, size_t n, struct error *err) MUST_USE;
 
 /* ---- inside common/config ---- */

@@ -109,7 +109,8 @@ enum writer writers_of(const struct writers *w, const struct option *o, const st
         return is_empty_list || is_default(w, o, value) ? WRITER_NOBODY : writer_by_place(w, value);
     }
     enum writer latest = WRITER_NOBODY;
-    /* Choosing an alternative other than the default counts as writing a value, even without keys, as in {sgd: {}}. */
+    /* For an option that chooses among kinds, such as an optimiser, naming another kind than the default counts as
+     * written by the user, even without any keys, as in {sgd: {}}. */
     if (o->type == OPTION_CHOICE && !strstr(o->def, value->keys[0]->text)) latest = writer_by_place(w, value);
     /* model.bias_tower counts as written even if it has only default values, because a user who writes it asks for
      * that tower. That does not hold in a file that mtps has printed, which always has the key. */

@@ -4,7 +4,8 @@
 
 #include "common/config/config.h"
 
-/* Who has written a value. A later writer in this list is more likely to expect an effect in this very run. */
+/* Where a value of the configuration comes from. The later a source is in this list, the more likely the user meant
+ * its value to affect this very run. */
 enum writer {
     WRITER_NOBODY,  /* nobody has set the value, or it was set to its default */
     WRITER_PRINTED, /* mtps wrote the value, in a file such as a run's config.yaml */

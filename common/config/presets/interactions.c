@@ -1,4 +1,4 @@
-/* Which features model.interactions multiplies. */
+/* Resolves model.interactions into the features whose embeddings are multiplied with each other. */
 #include <stdlib.h>
 #include <string.h>
 

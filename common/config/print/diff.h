@@ -10,7 +10,8 @@ enum model_change {
     /* The model differs, but all of its weights can be loaded. Examples are a removed feature, and a rename that
      * hot_start.rename declares. */
     CHANGE_KEEPS_WEIGHTS,
-    /* A model without retrieval gets more experts, wider layers or a larger dim, and otherwise keeps its weights. */
+    /* The model only grows: it gets more experts, wider layers or a larger dim, and keeps its old weights. A model
+     * with retrieval never counts as this. */
     CHANGE_GROWS,
     CHANGE_OTHER
 };

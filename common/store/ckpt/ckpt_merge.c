@@ -55,7 +55,7 @@ struct merging {
     struct ckpt_file_info *files;
 };
 
-/* The source of the rows of one new sparse file. */
+/* The state of reading the embedding rows that go into one file of the merged checkpoint. */
 struct merged_file {
     const struct merging *m;
     struct range buckets;

@@ -1,4 +1,4 @@
-/* docs/spec/checkpoint-format.md describes the arrays. */
+/* Lists the checkpoint's arrays for each kind of training state. docs/spec/checkpoint-format.md describes them. */
 #include "common/store/ckpt/state_parts.h"
 
 #include <fnmatch.h>

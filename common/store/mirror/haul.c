@@ -1,8 +1,8 @@
 /* Deletes a mirror's unused objects and uploads a checkpoint, on a background thread.
  *
- * The deleting may happen arbitrarily late, as in a job that was frozen while a later job took the mirror over. That
- * does no harm. It touches nothing that the later job has written, and that job has begun with this job's index or a
- * newer one, so it needs nothing that this index lacks. */
+ * Deleting is safe even if this job was suspended and a later job has taken the mirror over meanwhile. The later
+ * job's own objects are never deleted. And it began from this job's list of files or a newer one, so it needs no
+ * older object that this list lacks. */
 #include "common/store/mirror/haul.h"
 
 #include <inttypes.h>

@@ -15,8 +15,8 @@ struct haul {
     struct transfer transfer;
     struct mirror_files upload; /* the files to upload, as transfer_upload() takes them */
     struct sweep {
-        /* The mirror's index, a list of its files, by which objects are judged unused. It is one after whose upload
-         * the job has confirmed that it still owns the mirror. If it is "", nothing is deleted. */
+        /* The version of the mirror's index (its list of files) that decides which objects are unused. After
+         * uploading it, the job must have confirmed that it still owns the mirror. If it is "", nothing is deleted. */
         struct index_name index;
         struct text_set needed; /* the objects to keep, including all that the mirror's index lists */
         uint64_t next_object;   /* this job's objects from this number on are newer than `needed`, and are kept too */

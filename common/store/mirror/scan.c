@@ -106,8 +106,8 @@ static enum status add_tree(struct scan *s, const char *name, struct error *err)
     return st == ST_OK && !file_is_dir(path) ? has_changed(s, name, err) : st;
 }
 
-/* Whether a name is that of a finished pass, or of a finished copy of a side table: a number or a hash, and at most
- * one extension. Other names are unfinished or being deleted. */
+/* Whether a file name is that of a completely written pass, or copy of a side table. Such a name is a number or a
+ * hash, with at most one extension. Files with other names are being written or deleted. */
 static bool is_finished(const char *name)
 {
     const char *rest = name + strspn(name, "0123456789abcdef");
