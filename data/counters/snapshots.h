@@ -53,9 +53,9 @@ struct snapshot_period {
 /* What is known of a counter's stored states without reading them. The totals of different groups add up. */
 struct snapshot_totals {
     uint64_t n_groups, state_bytes, n_marks;
-    uint64_t n_pending; /* events up to times.latest that are stored singly, and not only in totals */
+    uint64_t n_pending; /* events up to times.latest that are stored one by one, to recognise repeats */
     uint64_t n_latest;  /* those of n_pending whose time is exactly times.latest */
-    double unmarked;    /* the time of the last singly stored event whose row is unknown, or -INFINITY */
+    double unmarked;    /* the time of the last event stored without its row's fingerprint, or -INFINITY */
     double reach;       /* the latest time of a row, or of an event in the totals; may exceed times.latest */
 };
 
@@ -64,7 +64,7 @@ struct counter_snapshot {
     struct snapshot_times times;
     struct snapshot_totals totals;
     size_t slot;    /* which of the states that the files store for each group is this counter's */
-    bool is_by_key; /* the files name each group by its key, and not by the hashes of its `of` values */
+    bool is_by_key; /* the files store only each group's combined hash, and not that of each `of` value */
     const struct snapshot_block *blocks; /* [n_blocks] in the order of their groups' hashes */
     const struct snapshot_period *periods;
     size_t n_blocks, n_periods;
@@ -72,7 +72,7 @@ struct counter_snapshot {
     struct text columns; /* the columns that the stored row fingerprints cover, each name ended by a zero byte */
 };
 
-/* Returns the stored counter states of a run without rows. */
+/* Returns a snapshot of counter states that holds no rows. */
 struct counter_snapshot counter_snapshot_empty(void);
 
 enum { COUNTER_MOST_SNAPSHOTS = 2 };
@@ -88,8 +88,8 @@ bool counter_past_is_valid(struct text past);
 bool counter_past_next(struct text *rest, struct counter_snapshot *out);
 bool counter_past_uses_file(struct text past, uint64_t file);
 struct counter_snapshots counter_past_find(struct text past, const struct counter_cfg *cfg);
-/* Appends a counter's stored states to `past` under the definition of `heir`, a counter of a new configuration that
- * continues them (arithmetic/continued.h). */
+/* Appends a counter's stored states to the series of snapshots `past`, relabelled as those of the counter `heir`.
+ * That is a counter of a new configuration which continues from them (arithmetic/continued.h). */
 void counter_past_hand_on(const struct counter_snapshot *s, const struct counter_cfg *heir, struct buffer *past);
 
 /* Returns the columns that the row fingerprints cover in the last snapshot of `past`. */
@@ -98,16 +98,16 @@ struct text counter_past_columns(struct text past);
 /* Whether the row fingerprints in a counter's stored states cover just these columns. */
 bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text columns);
 
-/* Returns the latest time that a counter's stored states cover. A later row cannot be a repeat, and may see all the
- * events in their totals. */
+/* Returns the latest time that a counter's stored states cover. A row after it has not been counted yet, and its
+ * value may use the states' totals without seeing its own future. */
 double counter_snapshot_end(const struct counter_snapshot *s);
 /* Whether rows that begin at this time neither continue the stored states nor repeat all their rows. Their counter
  * values are then inexact: the stored totals include later events, and counting from nothing misses earlier ones. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time);
 
-/* Whether rows begin at the same time as those behind the stored states, but with a different row, and cannot be
- * matched with the stored events one by one. It is then unknown which of them are new. `row` is the smallest
- * fingerprint of the rows at that time. */
+/* Whether it cannot be told which of a run's rows the stored states have counted. That is so if the rows begin at
+ * the same `time` as the counted ones but with a different row, and cannot be matched with the stored events one by
+ * one. `row` is the smallest fingerprint of the rows at that time. */
 bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double time, uint64_t row);
 
 /* Whether rows from this time on overlap with stored events whose rows cannot be recognised, because they have no
@@ -117,7 +117,8 @@ bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text 
 
 /* ---- writing ---- */
 
-/* Appends a snapshot to `past`. The buffer remembers a failure. */
+/* Appends a snapshot to the serialised series of snapshots in `past`. If memory is short, the buffer is marked as
+ * failed. */
 void counter_past_add(const struct counter_snapshot *s, struct buffer *past);
 /* Joins one counter's snapshots in `parts`, which have different groups, and appends them to `past` as a single one. */
 enum status counter_past_unite(struct text parts, const struct counter_cfg *cfg, struct text prior, struct buffer *past,

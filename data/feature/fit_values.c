@@ -21,7 +21,8 @@ static double take_value(const struct sorted *s, size_t *at)
     return (double)count;
 }
 
-/* The division of values into frequent ones, which get a bucket each, and rare ones. */
+/* How a numeric feature's values divide into n frequent ones, which get a bucket each, and rare ones, which share
+ * buckets. */
 struct frequent {
     double least; /* the number of examples from which a value is frequent */
     size_t n;
@@ -63,8 +64,9 @@ static bool ends_before(const struct frequent *rest, size_t buckets, double fill
     if (buckets <= rest->n) return false;
     size_t spare = buckets - rest->n;
     if (next < rest->least) return filled + next / 2 >= rest->rare / (double)spare;
-    /* The next value is frequent, and gets a bucket of its own. If only one bucket is left for rare values, it is
-     * used here only if at least half of their remaining examples lie before that value. */
+    /* The next value is frequent, and gets a bucket of its own. Closing the current bucket uses up one of those for
+     * rare values. The last of these is used up only if it has at least half of the remaining examples of rare
+     * values. */
     return spare > 1 || 2 * filled >= rest->rare;
 }
 

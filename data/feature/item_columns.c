@@ -1,4 +1,5 @@
-/* Collects the item's columns from the id outwards, along the keys of the side tables. */
+/* Collects the columns that describe an item: its id first, and then the columns of each side table whose key
+ * consists of columns already found. */
 #include "data/feature/item_columns.h"
 
 #include <assert.h>

@@ -1,4 +1,5 @@
-/* The user's side of the retrieval task must be known before the item is. */
+/* Checks that the user's tower of a retrieval task reads nothing of the item, since the user's vector is computed
+ * before any item is chosen. */
 #ifndef MTPS_DATA_FEATURE_USER_SIDE_H
 #define MTPS_DATA_FEATURE_USER_SIDE_H
 

@@ -1,4 +1,5 @@
-/* Reads the rows of a raw: each main row, with its side rows, events and counters. */
+/* Reads the rows of a struct raw: each row of the log (a *main* row), joined with its side tables, late events and
+ * counters. */
 #include <math.h>
 #include <stdio.h>
 
@@ -14,7 +15,8 @@ static void side_cells(const struct joined *join, uint32_t side)
         for (size_t i = 0; i < join->n; i++) join->fields[i].n = 0;
 }
 
-/* A row that lacks a column of the key has no match. */
+/* Returns the row of a side table that matches the log's row, or RAW_NO_MATCH. A row that lacks a value of the key
+ * has no match. */
 static uint32_t find_side(const struct raw *r, const struct joined *join, const struct raw_field *main, double time)
 {
     struct text key[JOIN_MAX_KEYS];
@@ -35,7 +37,8 @@ static void look_ahead(const struct raw *r, struct joined *join)
     side_ahead_add(&join->ahead, raw_join_table(join->table), &r->data->values, key, join->n_key);
 }
 
-/* Find the side rows of the main row just read and their cells. ST_DATA means a bad row. */
+/* Joins the log's row that was just read with each side table, and fetches the matching cells. ST_DATA means a bad
+ * row. */
 static enum status join_row(struct raw *r, const struct raw_field *main, struct error *err)
 {
     double time = NAN;
@@ -50,7 +53,8 @@ static enum status join_row(struct raw *r, const struct raw_field *main, struct 
     return ST_OK;
 }
 
-/* The next main row whose counters can be read. */
+/* Reads the log's next row, with its precomputed counter values. Rows whose counters could not be computed are
+ * skipped as bad. */
 static enum status next_main(struct raw *r, bool *got, struct error *err)
 {
     struct counted *c = &r->counted;
@@ -79,7 +83,7 @@ static void gather(struct raw *r, const struct raw_field *main, size_t first, si
     }
 }
 
-/* Looks up events. ST_DATA means a bad row. */
+/* Looks up the row's late events in each event log, by the row's key and time. ST_DATA means a bad row. */
 static enum status join_moments(struct raw *r, const struct raw_field *main, struct error *err)
 {
     static const uint32_t sides[] = {[EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
@@ -94,8 +98,8 @@ static enum status join_moments(struct raw *r, const struct raw_field *main, str
     return ST_OK;
 }
 
-/* Looks up followed counters, which may read events. ST_DATA means a bad row. The row's own event is
- * read only to find that out: as in a finished log, a row with an unreadable event was not counted. */
+/* Looks up the row's counter values in a followed job. ST_DATA means a bad row. The row's own event is parsed only
+ * to detect that: a row whose event cannot be parsed was not counted, and is bad here as in any other run. */
 static enum status join_counts(struct raw *r, const struct raw_field *main, struct error *err)
 {
     struct counted *c = &r->counted;
@@ -112,7 +116,8 @@ static enum status join_counts(struct raw *r, const struct raw_field *main, stru
     return ST_OK;
 }
 
-/* The next main row whose moments can be read, with its joins. */
+/* Reads the log's next row, and joins it with the side tables, the event logs and a followed job's counters. Rows
+ * for which that fails are skipped as bad. */
 static enum status next_joined(struct raw *r, bool *got, struct error *err)
 {
     for (struct error why;;) {

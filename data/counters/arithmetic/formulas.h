@@ -37,9 +37,9 @@ ALWAYS_INLINE double counter_seconds_since(double then, double now)
     return now > then ? (micros - whole >= 0.5 ? whole + 1 : whole) / 1e6 : 0;
 }
 
-/* Returns the value that a count without a window or half-life gives a row at `time`, from its group's totals `t`.
- * Depending on `gives`, it is a number of rows, of seconds, or a session id. counter_remembers_value() says what
- * t.sum holds. */
+/* Returns a count counter's value for a row at `time`, from its group's totals `t`. The counter has no window or
+ * half-life. `gives` selects the value: a number of rows, a number of seconds, or a session id.
+ * counter_remembers_value() says what t.sum holds. */
 ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap, struct counter_totals t, double time)
 {
     const bool is_new = counter_starts_anew(gap, t.last, time);

@@ -28,8 +28,9 @@ bool counter_files_are_distinct(const struct raw_ranges *all);
 struct counter_history {
     const struct source_cfg *const *sources; /* [n] */
     size_t n;
-    /* The main counting's assignment of files to processes. It gives the processes that take part here, and its
-     * files are skipped here, since they are counted anyway. Its progress callback is called with 0 bytes. */
+    /* The files whose rows need counter values, and their assignment to processes. The same processes take part in
+     * this scan. It skips those files, since their own scan counts them. It calls the assignment's progress callback
+     * with 0 bytes. */
     const struct raw_assignment *counted;
     bool whole_files;              /* read each file as one range, so that none can be split within a row */
     const double *before;          /* points to a time: only rows before it are counted; NULL: all rows */

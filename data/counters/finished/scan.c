@@ -29,8 +29,8 @@ struct scan {
     const char **columns; /* [n_columns] the reader's columns, then those of `where` */
     size_t n_columns;
     struct expr *where;      /* selects the rows that count; or NULL */
-    bool *repeated, *cut;    /* [n_files] */
-    bool *learns_prior;      /* [plan->n] */
+    bool *repeated, *cut;    /* [n_files] the file is listed earlier too; it was split within a row */
+    bool *learns_prior;      /* [plan->n] whether each counter learns its prior */
     struct bad_rows ignored; /* bad rows; not reported here, since the later read of the rows does that */
     struct raw *raw;
     struct record_exchange exchange;
@@ -55,7 +55,7 @@ struct scanner {
     const struct raw_range *range; /* the range that is being read, or NULL */
     uint64_t checked_file;
     double range_done;
-    struct counter_records seen; /* the time spans and priors' events of this thread's rows; it stores no rows */
+    struct counter_records seen; /* this thread's time spans, and its first events for the priors; it stores no rows */
     struct counter_timeline timeline;
     struct buffer listed; /* this thread's row hashes, for finding repeats (spec->copies) */
 
@@ -188,8 +188,9 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag, bo
     struct buffer *out = &t->bins[family * n_bins + positions_part_of(ALL_POSITIONS, rows->key, n_bins)];
     const size_t at = out->n;
     counter_record_add(f->family, rows, tag, out);
-    /* The record gets the row's fingerprint if the row has events, or is old enough for an earlier run to have
-     * counted it. Even without an event now, it may have had one then, which the fingerprint identifies. */
+    /* The record gets the row's fingerprint if the row has events. It also gets it if the row is old enough for an
+     * earlier run to have counted it: the row may have had an event then, and the fingerprint finds that event in
+     * the stored states. */
     if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;

@@ -1,6 +1,6 @@
-/* The first step of counting a finished log. The threads of each process read its ranges of the files. A row gives
- * one record for each family of counters that share their groups, and the record goes to the process that counts the
- * row's group. */
+/* The first step of computing the counters of a log that no longer grows. The threads of each process read its byte
+ * ranges of the files. Counters that group rows alike form a *family*. Each row gives one record for each family,
+ * which is sent to the process that counts the row's group. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SCAN_H
 #define MTPS_DATA_COUNTERS_FINISHED_SCAN_H
 
@@ -37,7 +37,7 @@ struct counter_records {
     /* [plan->n_families] The first and last time of the rows that this process has read, or after
      * counter_records_finish() of all processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_pause *pauses; /* [plan->n_families] the times around the gap before the evaluated rows */
+    struct counter_pause *pauses; /* [plan->n_families] when the earlier rows end, and the evaluated rows begin */
     uint64_t *first_rows; /* [plan->n_families] identifies the earliest row: the least fingerprint at its time */
     struct counter_timeline *timeline; /* counts the events of this process's rows by time, unless it is NULL */
     /* The names of the columns that are hashed into the rows' fingerprints. It is empty until a source has had all
@@ -60,10 +60,10 @@ struct counter_scan_spec {
     struct counter_lines *lines;
     bool events_optional;         /* rows may lack the columns that only counters' events read, such as labels */
     const double *before;         /* if rows only add events (no `lines`): only those before this time count; or NULL */
-    const struct text_cfg *where; /* if rows only add events (no `lines`): selects those that count; or NULL */
-    /* Keeps evaluated rows that repeat earlier files' rows from counting twice, or is NULL. A scan of the earlier
-     * files, which has no `lines`, stores its rows' hashes here. In the scan of the evaluated rows, a row whose hash
-     * is stored adds no events. */
+    const struct text_cfg *where; /* in a scan without `lines`: only rows that pass this filter add events; or NULL */
+    /* The hashes of the rows that are counted before the test rows, so that a test row which repeats one is not
+     * counted twice; or NULL. The scan of the earlier files, which has no `lines`, fills it. In the scan of the test
+     * files, a row whose hash is in it adds no events. */
     struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);

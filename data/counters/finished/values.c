@@ -58,11 +58,11 @@ struct counter_values {
     struct counter_values_spec spec;
     size_t n_members, self;
     size_t n_senders;          /* the team's processes, and then this process's threads */
-    struct shared_ids *shared; /* [plan->n][n_senders] */
+    struct shared_ids *shared; /* [plan->n][n_senders] the list ids received from each sender */
     _Atomic uint64_t shared_bytes;
     unsigned bin_bits; /* a bin of `store` has 2^bin_bits blocks of rows */
     struct spool store;
-    struct buffer *rooms; /* [n_threads] */
+    struct buffer *rooms; /* [n_threads] scratch for records */
 };
 
 static size_t padded(size_t n)
@@ -159,9 +159,9 @@ static void trim(struct shared_ids *shared, size_t list_bytes)
     ids->n = shared->n_referred + list_bytes;
 }
 
-/* Stores one received list of a row's record, and changes its cells to say where it is stored. `fresh` has those of
- * its ids that were not sent before. If memory is short, the whole list is appended to `record` instead, which may
- * move the cells. */
+/* Stores one list counter's value from a row's received record, and changes the record's cells to point to the
+ * stored ids. `fresh` has the list's ids that were not sent before. If the shared ids have reached their memory
+ * limit, the whole list is appended to `record` instead, which may move the cells. */
 static enum status keep_list(struct counter_values *v, size_t counter, size_t from, struct text fresh,
                              struct buffer *record, size_t cell_at, struct error *err)
 {
@@ -180,8 +180,8 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
     assert(bytes <= shared->ids.n);
     cell->sender = (uint32_t)from;
     cell[2].place = shared->ids.n - bytes;
-    /* Lists share their ids only until these take half of the memory meant for them. The buffers grow by doubling,
-     * so the next growth still fits. */
+    /* A list points into the shared ids only while these take at most half of their memory limit. Their buffers grow
+     * by doubling, so the next growth then still fits. */
     if (!bytes || v->shared_bytes <= counter_memory(v->spec.plan, MEMORY_OF_ITEMS) / 2) {
         if (bytes) shared->n_referred = shared->ids.n;
         return ST_OK;
@@ -380,8 +380,9 @@ static enum status move_to_blocks(void *sorting, size_t thread, size_t bin, stru
     return ST_OK;
 }
 
-/* Redistributes the values, if several blocks of rows have shared a bin, so that each block has a bin of its own.
- * With so many bins from the start, a large log's values would have been spilled to disk in tiny chunks. */
+/* Re-sorts the values so that each block of rows has its own bin in the store. Until now, several blocks may have
+ * shared a bin: with one bin for each from the start, a large log's values would have been spilled to disk in tiny
+ * chunks. */
 enum status counter_values_finish(struct counter_values *v, struct error *err)
 {
     if (!v->bin_bits) return ST_OK;

@@ -10,7 +10,7 @@ struct drafted_counter {
     double old_until;                 /* n_old counts the events up to this time; the caller may set it */
     uint64_t n_old;                   /* the events up to old_until that the written states keep one by one */
     struct key_set period_keys;
-    struct snapshot_period *periods; /* [period_keys.n] */
+    struct snapshot_period *periods; /* [period_keys.n] the counts of singly stored events, by time interval */
     size_t max_periods;
 };
 

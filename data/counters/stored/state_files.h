@@ -52,7 +52,7 @@ struct state_watcher {
 };
 
 struct state_writer {
-    struct state_watcher *watcher; /* may be set before the first block */
+    struct state_watcher *watcher; /* sees each block that is written; NULL, or set before the first block */
     const char *folder;
     bool is_named;
     struct atomic_file file;

@@ -7,7 +7,8 @@
 
 enum { EXPR_BLOCK_ROWS = 128 };
 
-/* A number for each row. Both arrays have one width, so that a vector holds the same rows of each. */
+/* A number for each row of a block. Both arrays have 8-byte elements, so that a SIMD register holds the same rows of
+ * each. */
 struct expr_numbers {
     double x[EXPR_BLOCK_ROWS];         /* each row's number: finite, or NaN if it is missing */
     int64_t is_whole[EXPR_BLOCK_ROWS]; /* 1: the row's number is an integer, and not -0; 0: a float */

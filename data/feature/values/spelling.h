@@ -34,8 +34,8 @@ enum date_order spelling_of_date(struct text t);
 struct text spelling_translate_number(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                       char *buf);
 
-/* Rewrites the date in a time as 2026-01-05, as the settings `from` read it. Gives t itself if the settings `to`
- * read the same date there. */
+/* spelling_translate_time() rewrites the date of the timestamp t in the form 2026-01-05, reading its day and month
+ * in the order of the settings `from`. It returns t itself if the settings `to` would read the same date in t. */
 enum { SPELLING_TIME = 96 };
 struct text spelling_translate_time(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                     char buf[SPELLING_TIME]);

@@ -83,8 +83,8 @@ static bool is_listed_by_value(const struct values_cfg *cfg, const struct list_c
         const struct text marker = raw_text_of(list->v[i]);
         if (!may_have_spellings(marker) || !may_have_spellings(item)) continue;
         if (is_numeric && are_same_number(cfg, marker, item)) return true;
-        /* In a numeric column, only texts as long as a date are compared with the marker as ids. As an id, 1.000
-         * would equal the marker 1, although the number may be a thousand. */
+        /* In a numeric column, a text is compared with the marker as a normalised id only if it is long enough to be
+         * a date. Otherwise 1.000 would match the marker 1, although it may mean a thousand. */
         if (is_numeric && item.n < strlen("2026-01-05")) continue;
         if (raw_text_equal(values_id_by(cfg, marker, a), values_id_by(cfg, item, b))) return true;
     }
@@ -118,8 +118,9 @@ static void screen_bytes(uint8_t *table, const char *bytes, uint8_t flag)
     for (; *bytes; bytes++) table[(unsigned char)*bytes] |= flag;
 }
 
-/* Flags the first and last bytes with which a marker of missing values may be spelt otherwise. 7 is also 07 and
- * .7e1, 1 is True, and a time zone may change a year. */
+/* Adds to the quick test for missing values all bytes with which another spelling of this marker may begin or end.
+ * For example, 7 may be written 07 or .7e1, 1 may be True, and a timestamp in another time zone may begin with
+ * another year. */
 static void screen_spellings(struct values_screen *s, const char *marker)
 {
     char buf[VALUES_ID];

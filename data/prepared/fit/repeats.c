@@ -1,4 +1,5 @@
-/* Each worker reads some of the sampled stretches of rows, and all count the keys that any has found. */
+/* Each worker collects the embedding keys in its share of the sampled rows. They exchange these, and each counts the
+ * distinct keys of the whole sample. */
 #include "data/prepared/fit/repeats.h"
 
 #include "common/base/partition.h"

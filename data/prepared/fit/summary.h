@@ -18,7 +18,7 @@
 #define NO_STAGE SIZE_MAX
 
 struct summary_request {
-    const struct fit *fit; /* the statistics fitted so far, for applying the transforms before `stage` */
+    const struct fit *fit; /* the statistics so far, which give the transforms before the one being fitted */
     bool is_first;         /* this is the first reading of the rows; later ones only add what is requested below */
     bool labels;           /* whether to sum the labels, except the outliers by the limits in `fit` */
     float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
@@ -46,12 +46,12 @@ struct plain_labels {
 struct label_summary {
     struct exact_sum weight, target; /* sums of row weights, and of weighted targets */
     struct exact_sum squares;        /* the weighted sum of squared targets */
-    struct exact_sum weight_squares; /* only of a regression task with weighted rows */
+    struct exact_sum weight_squares; /* the sum of squared row weights; only for a weighted regression task */
     double low, high;                /* the labels' range; INFINITY and -INFINITY without a label */
     struct plain_labels plain;       /* the same sums without row_weight; only for a task that has one */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
-    struct magnitudes labels, weights; /* their magnitudes, to find outliers; empty if there can be none */
+    struct magnitudes labels, weights; /* how large both are, to find outliers; empty if there can be none */
 };
 
 struct summary {

@@ -22,8 +22,8 @@ struct pass_contents {
     struct text kept;               /* the raw columns kept with the rows, as layout_choose_kept() packs them */
     struct segment_writer *segment; /* the pass's rows, in memory; see pass_file_add() */
     const struct census_taker *census;
-    /* The report of parsing. Its counts of values are those of the rows that `where` selects. Its other counts are
-     * those of all parsed rows, and are replaced. */
+    /* The statistics of parsing the pass. Its counts of values must cover only the rows that `where` selects. Its
+     * other counts cover all parsed rows, and pass_file_write() changes them to fit the selected ones. */
     struct parse_report *report;
     bool is_read_soon;    /* false: the file need not stay in the page cache */
     struct text left_out; /* the rows that are not trained on, packed by slice_pack(), for the seen items */

@@ -107,8 +107,9 @@ static void warn_if_unreadable(struct log_watch *w, struct entry *e, int code)
            e->listed.path, strerror(code));
 }
 
-/* Updates the entry's size and times, and returns whether the file is there and unchanged. At first sight, a file
- * with the name, size and time of one that was read counts as that one, so that a start need not open every file. */
+/* Updates the entry's size and times, and returns whether the file is there and unchanged. A file that this process
+ * sees for the first time counts as already read if one with the same name, size and time was read. So a job that
+ * starts need not open every file. */
 static bool refresh(struct log_watch *w, struct entry *e)
 {
     struct storage_info info;
@@ -292,8 +293,8 @@ static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t
     return true;
 }
 
-/* Sets the times at which the n files of one delivery are complete. They wait for each other,
- * but not for a file that never comes to rest. */
+/* Sets the time at which each of a delivery's n files counts as completely written. That is the time of the last of
+ * them, but no file waits for the others longer than LATE_S after it appeared. */
 static void time_delivery(struct log_watch *w, struct queued *q, size_t n)
 {
     assert(n > 0);
@@ -323,8 +324,8 @@ static void find_deliveries(struct log_watch *w)
     }
 }
 
-/* Leaves only the complete files in the queue. Those behind a file that has only just appeared wait for it, so that
- * files which arrive together keep their order. */
+/* Leaves only the completely written files in the queue. A complete file is held back too if an earlier one has just
+ * appeared and is not complete yet, so that files which arrive together are read in order. */
 static void keep_complete(struct log_watch *w)
 {
     size_t n = 0;
@@ -354,8 +355,9 @@ static void note_unavailable(void *watch, const struct error *why)
     notice_begin(NOTICE_FOLDER_UNAVAILABLE, "%s; the job waits for this folder", why->text);
 }
 
-/* The pause after a scan that took `cost` seconds. Time that the number of files does not explain
- * comes from a busy or restarting file server, and must not hide new files for hours. */
+/* Returns the pause after a scan of the folder that took `cost` seconds. The pause is a large multiple of the cost,
+ * but only of as much cost as the number of files explains. The rest comes from a busy or restarting file server,
+ * and would otherwise delay the next scan by hours. */
 static double pause_after_scan(const struct log_watch *w, double cost)
 {
     const double folder_s = 0.05, file_s = 0.001;
@@ -581,7 +583,8 @@ bool watch_fail(struct log_watch *w, bool retry)
 {
     assert(w->head > 0);
     struct entry *e = w->queue[w->head - 1].e;
-    /* A file that has changed since it was handed out has not failed: its new contents will be read. */
+    /* If the file has changed since watch_next() gave it, the failure does not count, because its new contents will
+     * be read. */
     bool may_have_changed = retry && w->given.hash;
     bool is_replaced = may_have_changed && !refresh(w, e) && e->pending;
     mem_free(e->replaced);

@@ -15,8 +15,8 @@ struct log_watch;
 enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg, struct log_watch **out,
                        struct error *err) MUST_USE;
 void watch_close(struct log_watch *w);
-/* Lets deliveries that wait together come in the order of their rows' times, where `data` says
- * what these are. With counters, those that overlap in time become one delivery. */
+/* Makes the watch sort the deliveries that are ready at once by their rows' times, instead of by name. `data` says
+ * how to read those times. With counters, deliveries that overlap in time are merged into one. */
 void watch_order_by_time(struct log_watch *w, const struct data_cfg *data);
 
 /* Names the delivery in which an earlier job has stopped. Its unread files then come first, as

@@ -13,9 +13,10 @@ struct item_rows {
     struct record record;
     struct store *store;
     struct pool_source pool;
-    /* The catalogue indices of the items that can be negatives, which are those with a training row. Training would
-     * only ever lower the score of any other item, which so would never be shown and get its first row. If the
-     * item's side reads only the id, such an item's vector is noise, and all items can be negatives. */
+    /* The catalogue indices of the items that can be drawn as negatives: those that have a training row. An item
+     * without one would only ever have its score lowered, so it would never be shown, and never get a row. The
+     * exception is an item tower that reads only the id. Such an item's vector is then just noise, so all items can
+     * be drawn. */
     uint32_t *drawable;
     size_t n_drawable;
     double *cumulative; /* [n_drawable] the running sum of the drawable items' weights */

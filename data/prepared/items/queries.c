@@ -24,7 +24,7 @@ struct finder {
     const struct counter_histories *seen; /* the histories of retrieve.seen, or NULL */
     bool drops_seen;                      /* seen items are never recommended; false with retrieve.keep_seen */
     struct kept_counter seen_reader;
-    size_t user_column;   /* the index of data.user in a page, or SIZE_MAX */
+    size_t user_column;   /* the index of the column data.user in a page of rows, or SIZE_MAX */
     size_t list;          /* the feature that reads retrieve.seen as a list with times, or SIZE_MAX */
     struct row_expr time; /* the rows' time; set only if earlier evaluated rows count as seen */
     struct filter filter;
@@ -48,9 +48,9 @@ static uint64_t hash_list(uint64_t h, const struct page *p, size_t row, size_t f
     const struct layout *l = p->layout;
     size_t m = l->schema->plan->features[feature].at;
     size_t first = page_starts(p, m)[row], end = page_starts(p, m)[row + 1];
-    /* A row stores a history without times as two keys: that of its group, and that of the row's own item (struct
-     * list_reference). Only training reads the second. It is not hashed, so that a user's rows with different items
-     * are one query. */
+    /* For a history without times, a row stores only two keys: that of its group, which finds the history, and that
+     * of the row's own item (struct list_reference). Only training needs the second. It is left out of the hash, so
+     * that a user's rows with different items fall into one query. */
     if (schema_untimed_list(l->schema, feature) && end > first) end = first + 1;
     for (size_t i = first; i < end; i++) {
         h = hash_pair(h, column_key(&p->columns[l->items + m], i));
@@ -251,8 +251,8 @@ static enum status sight_slice(void *finder, const struct page_slice *s, struct 
     return ST_OK;
 }
 
-/* Goes through all rows to note the items that their users have seen. With data.one_pass, the data set is a sample
- * that holds only selected rows. */
+/* Goes through all rows to note the items that their users have seen. With data.one_pass no filter is applied,
+ * because the data set is then a sample of rows that have passed it already. */
 static enum status sight_rows(struct finder *f, struct error *err)
 {
     const struct dataset *d = f->spec->data;

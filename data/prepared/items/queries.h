@@ -1,9 +1,9 @@
-/* The held-out rows of a retrieval task as *queries*. The positive rows of one user that have the
- * same values on the user's side and have seen the same items are one query, and their distinct items
- * are its *targets*.
+/* Groups the held-out rows of a retrieval task into *queries*, each of which gets one list of recommendations. A
+ * query is the positive rows of one user that have the same inputs to the user's tower, and the same seen items.
+ * Their distinct items are its *targets*, which the list should contain.
  *
- * The user of a row is its data.user, or else its group of retrieve.seen. A row without either is
- * a user together with the rows that have the same values on the user's side. */
+ * A row's user is its data.user, or else its group in the counter retrieve.seen. Rows without either count as one
+ * user if they have the same inputs to the user's tower. */
 #ifndef MTPS_DATA_PREPARED_ITEMS_QUERIES_H
 #define MTPS_DATA_PREPARED_ITEMS_QUERIES_H
 

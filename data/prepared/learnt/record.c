@@ -20,7 +20,8 @@
 
 enum { PERIODS_FIRST_FORMAT = 1, PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
-/* Flags for what a stored record of learnt rows lacks. */
+/* What a stored record of learnt rows may omit: nothing, learnt rows altogether, or only entries in its list of
+ * files. */
 enum { LACKS_NOTHING, MAY_LACK_ROWS, LACKS_ONLY_FILES };
 static_assert(sizeof(struct learnt_file) == 96, "checkpoints store this struct");
 
@@ -516,8 +517,9 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
         l->has_repeated = l->has_repeated || repeats_earlier_run(l, &f);
         struct learnt_file *entry = find_rows_before(l, &f);
         f.stamp = stamp_of_entry(e);
-        /* A stamp proves that a file has not been written to. If it differs between two passes over this file, rows
-         * of the first may have been changed, so no stamp is kept. */
+        /* A file's stamp changes with every write, so it can prove that the learnt rows are unchanged. If it differs
+         * between two passes over this file, the rows of the first pass may have been overwritten, so no stamp is
+         * kept. */
         if (entry && entry->stamp != f.stamp) f.stamp = 0;
         if (entry)
             f.first_row = entry->first_row;

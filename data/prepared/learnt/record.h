@@ -33,21 +33,22 @@ struct source_guard;
 double learnt_last_time(const struct named_array *state, size_t n);
 
 /* The most files, samples of fingerprints and checksums of passes that the record of learnt rows keeps; the oldest
- * are forgotten. A run that follows no log may exceed the limit of files: it lists all of its own, and keeps as many
- * more as its source still has. */
+ * are forgotten. A run without --follow may exceed the limit of files. It lists all that it has read itself, and the
+ * limit for earlier runs' files grows by the number of files that its source has now. */
 enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 1 << 14 };
 /* The end_row of a file that data.one_pass has read, which does not count its rows. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
-/* The `where` that is recorded for a training file from which test rows were left out (tested_rows.h). It selects no
- * row, because no filter describes the learnt ones. They are recognised only by the sample of fingerprints. */
+/* The filter that is recorded for a training file whose test rows were left out (tested_rows.h). No expression
+ * describes the rows that were learnt, so this one selects none. Only the sample of fingerprints then recognises
+ * those rows. */
 #define LEARNT_IN_PART "0"
 
 /* How a training has selected its rows. A text is "" if it is not given. */
 struct learnt_split {
     const char *where, *valid_where, *valid_by;
     double valid_fraction;
-    uint64_t seed;    /* of valid_fraction, or 0 */
+    uint64_t seed;    /* the seed of the random split by valid_fraction, or 0 */
     uint64_t command; /* a hash of the command that converts the files */
     uint64_t sides;   /* a hash of the side tables that the filters read; 0 in a followed job */
 };
@@ -75,7 +76,7 @@ struct learnt_plan {
     uint64_t skips;      /* set if each task skips the rows that it has learnt in earlier runs */
     uint64_t new_tasks;  /* a learnt_task_bit() for each task that the hot start adds */
     uint64_t continues;  /* set if the model is unchanged, and just goes on with new rows */
-    uint64_t is_idle;    /* there are no new rows, and no step is taken */
+    uint64_t is_idle;    /* set if there are no new rows, so the run takes no step */
     uint64_t is_unsplit; /* no training rows go to validation */
 };
 static inline uint64_t learnt_task_bit(size_t task)
@@ -152,9 +153,9 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out);
 /* Reads the checksums of the learnt periods, as learnt_pack_periods() has packed them, into `l`. ST_NOINPUT if they
  * are damaged. */
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
-/* For a hot start, puts into l->before the checksums of the rows that count as learnt. Those include the earlier
- * run's own rows only if that run `is_finished`. Without `keeps_periods`, no checksums are kept. Files whose rows
- * are not covered are marked `is_void`. Call it before learnt_hand_on_files(). */
+/* At a hot start, sets l->before to the checksums of the rows that the old model has learnt. The rows of the old run
+ * itself count only if it `is_finished`. Without `keeps_periods`, all checksums are dropped. Files whose rows are
+ * left without checksums are marked `is_void`. Call it before learnt_hand_on_files(). */
 void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods);
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
@@ -197,7 +198,7 @@ bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_spl
 
 /* Where a file's rows are in a data set. */
 struct file_place {
-    uint64_t number;       /* the number of the file's first row */
+    uint64_t number;       /* the number of the file's first row in the data set */
     uint64_t split_number; /* the first row's number for choosing validation rows (data.valid.fraction) */
     uint64_t n_rows;       /* the file's rows, or LEARNT_UNCOUNTED */
 };

@@ -127,7 +127,7 @@ struct sampled_row {
 struct sampling {
     struct learnt_sample_head *head;
     struct key_set keys;
-    struct sampled_row *rows; /* [keys.n] */
+    struct sampled_row *rows; /* [keys.n] what is known of each fingerprint in `keys` */
     size_t capacity;
 };
 

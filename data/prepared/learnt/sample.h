@@ -24,7 +24,8 @@ struct learnt_sample {
     } * origins; /* [n] each fingerprint's pass, while a followed job adds to the sample (passes.h) */
     size_t n, capacity, origins_capacity;
 };
-/* If a larger share of the rows look alike, the fingerprints do not tell rows apart. */
+/* The largest share of rows that may have another row's fingerprint by chance. Above it, fingerprints cannot tell
+ * whether a row was learnt. */
 #define LEARNT_MOST_CHANCE 0.2
 
 struct learnt_sample learnt_sample_empty(struct fingerprint_kind kind);

@@ -40,9 +40,9 @@ struct pool_source {
     const bool *features;      /* [n_features] whether the items' rows in `store` have this feature */
     size_t id;                 /* the id feature that names an item */
     struct key_set keys;       /* the embedding keys of the items' ids */
-    uint32_t *places;          /* the catalogue index of each key's item */
+    uint32_t *places;          /* the catalogue index of the item for each entry of `keys` */
     float *log_q, *trend;      /* for each item: log(expected draws per step), and its trend in popularity */
-    float *log_count;          /* by catalogue index; NULL without retrieve.popularity */
+    float *log_count;          /* log(1 + positive rows) of each item; NULL without retrieve.popularity */
 };
 
 /* The catalogue index of the item with this key, or SET_NONE. */

@@ -11,9 +11,9 @@ struct gathering {
     const struct record *record;
     const uint32_t **own, **donors; /* [rows->n] the batch's stored rows, and those from which swapped features come */
     size_t capacity;
-    /* `strip` caches the keys of a few neighbouring id features for all rows of the batch, one feature after
-     * another, so that each stored row is fetched once for all of them. `strip_words` are the words of a stored row
-     * that it has. */
+    /* `strip` caches the embedding keys of a few id features that lie side by side in a stored row, for all rows of
+     * the batch, one feature after another. So each stored row is fetched once for all these features. `strip_words`
+     * is the range of a stored row's 32-bit words that is cached. */
     struct range strip_words;
     uint64_t *strip;
 };
@@ -25,8 +25,8 @@ void gathering_begin(struct gathering *g, const struct batch_rows *rows);
 
 /* Returns how many ids a feature has in the batch. For a list, it also fills off[rows + 1] with each row's offset. */
 size_t gathering_count(const struct gathering *g, size_t id, uint32_t *off);
-/* Writes the keys of a feature's ids in the batch (gathering_count()), and their factors if the list's items have
- * weights. */
+/* Writes the embedding keys of all ids that a feature has in the batch; gathering_count() gives their number and
+ * `off`. For a list with weighted items, `factors` gets the pooling factor of each. */
 void gathering_write(struct gathering *g, size_t id, const uint32_t *off, uint64_t *keys, float *factors);
 
 /* Copies the key at word `at` of each of n stored rows. */

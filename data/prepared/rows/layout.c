@@ -16,7 +16,7 @@
 
 enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4, AS_WRITTEN = 8 };
 
-/* The columns of a source, and how each is used. */
+/* The state of choosing which raw columns of a source the prepared rows keep as text. */
 struct choice {
     struct raw_columns columns;
     bool is_followed;
@@ -57,8 +57,9 @@ bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *
     return true;
 }
 
-/* Keeps the columns that the first training of data.holdout needs, so that both trainings have the same segments. It
- * keeps none if one of them could make a row bad. */
+/* Keeps the columns that the filter data.holdout reads, so that the training without the test rows and the one with
+ * them share their cached rows. It keeps none if one of them is checked strictly as a number, since that could turn
+ * a good row into a bad one. */
 static enum status add_holdout(struct choice *c, const struct data_cfg *d, struct error *err)
 {
     const size_t before = c->n;
@@ -140,9 +141,9 @@ static enum status add_history(struct choice *c, const struct data_cfg *data, si
     return st;
 }
 
-/* Keeps the raw columns that the catalogue needs: the item's columns and data.user. Columns from side tables are not
- * kept, because the catalogue reads those tables itself. A followed job keeps them too, since there it reads the
- * tables only when they change. */
+/* Keeps the raw columns that the catalogue needs: the item's columns and data.user. Columns from side tables are
+ * normally not kept, because the catalogue reads those tables itself. A followed job does keep them, since its
+ * catalogue rereads a table only when that changes. */
 static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
 {
     struct item_columns item;
@@ -155,8 +156,8 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
 }
 
 /* Keeps the raw columns that worker/checks/column_roles.h examines to tell whether they belong to the user or to the
- * item. Most need not be kept, because a feature has their values unchanged. The time is left out too: it has a new
- * value in each row, and is known not to belong to the item. */
+ * item. A column that some feature stores unchanged is left out, since the check can read that feature. So is the
+ * time, which is known not to belong to the item. */
 static enum status add_checked(struct choice *c, const struct schema *s, struct error *err)
 {
     const char *time = s->settings->data.time.text;
@@ -294,7 +295,7 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
     struct keep_request all[] = {*keep, {.option = "ranking.scores"}};
     TRY(raw_columns_read(data, source, &columns, err));
     enum status st = ST_OK;
-    /* The metrics of named scores need their input columns. */
+    /* Rows keep the input columns of the named scores, if metrics are computed for those scores. */
     if (layout_measures_named_scores(s->settings)) st = ranking_create(s->settings, NULL, 0, &ranking, err);
     if (ranking) {
         all[1].names = ranking->columns;

@@ -18,13 +18,14 @@
 
 /* A raw column whose text is stored, because a filter or the output needs it. */
 struct kept_column {
-    /* Set in an extra entry, right after the column's own, for the texts as the file spells them. It has a value
-     * only in the rows whose decimal sign or date order was translated (raw_written()). */
+    /* Marks a second entry for the same column, right after the first, which keeps the texts as the file spells
+     * them. It has a value only in rows where parsing has converted the decimal sign or the order of day and month
+     * (raw_written()). */
     bool as_written;
     const char *name;
     bool as_number; /* a filter reads the column as a number, so other texts make a row bad */
     bool strict;    /* with as_number: even yes, no and times, which usually pass, make a row bad */
-    bool stays;     /* a catalogue or a history reads the column, so page_write_slice() keeps it */
+    bool stays;     /* the catalogue or a history needs the column, so copies by page_write_slice() keep it */
 };
 
 struct layout {
@@ -53,7 +54,8 @@ struct keep_request {
  * the named scores. ST_USAGE when a requested column is not in the data. */
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source, const struct keep_request *keep,
                                struct buffer *out, struct error *err) MUST_USE;
-/* Whether two sources name the same files, so that the rows of each can be selected by both. */
+/* Whether two sources name the same files, as the training and test rows of one log do. Their cached rows then keep
+ * the columns that either one's `where` reads. */
 bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *b);
 /* Packs the list of kept columns for a followed log, which has the schema's columns. Unlike layout_choose_kept(), it
  * leaves out the inputs of the named scores. */

@@ -6,7 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* With data.one_pass, the bits of a row's number above these are the index of the file's range that has it. */
+/* With data.one_pass, a row's number has two parts. So many low bits count the rows within one byte range of the
+ * files, and the higher bits are the index of that range. */
 enum { ROW_BITS_IN_RANGE = 40 };
 
 /* Hides the labels of some tasks in some rows. Those tasks have learnt the rows already, while others still train on
@@ -24,8 +25,8 @@ struct row_overrides {
         uint64_t row, number;
     } * starts; /* [n_starts] renumberings for the validation split, sorted by row */
     size_t n_starts;
-    /* The time spans whose rows are left out with data.one_pass. Its rows are not parsed in advance, so it cannot
-     * use the bitmap `excluded`. Rows without a time are left out through `ranges`. */
+    /* With data.one_pass, the time spans whose rows are left out. The bitmap `excluded` cannot serve there, because
+     * the rows are not parsed in advance. For rows without a time, `ranges` decides. */
     struct excluded_times {
         double first, last;
     } * times; /* [n_times] ascending and disjoint */

@@ -18,8 +18,8 @@ struct page_vectors {
 
 /* Appends the feature's columns to the bytes of a page. */
 void page_vectors_pack(const struct page_vectors *v, struct buffer *out);
-/* Views the columns of a vector feature, from `column` on, in the bytes that follow a header with VECTOR_CODES
- * (page_format.h). Returns their number, or 0 if they do not fit the page. */
+/* Points the page's columns of one vector feature, from `column` on, into the packed bytes that follow a header with
+ * VECTOR_CODES (page_format.h). Returns the number of those columns, or 0 if the bytes do not fit the page. */
 size_t page_vectors_view(struct page *p, size_t column, size_t n_distinct, struct unpacker *u);
 /* The bytes of the page that a vector's `width` columns take. */
 struct text page_vectors_bytes(const struct column *columns, size_t width);

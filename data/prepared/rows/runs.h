@@ -1,5 +1,5 @@
-/* Divides features into runs, for plain rows (data/raw/format/plain_row.h). The features of a
- * run are each a column as it is, and their values are stored side by side. */
+/* Groups consecutive features into *runs*, which the fast parser of simple CSV lines (data/raw/format/plain_row.h)
+ * handles in one call. Each feature of a run reads one column unchanged, and their values are stored side by side. */
 #ifndef MTPS_DATA_PREPARED_ROWS_RUNS_H
 #define MTPS_DATA_PREPARED_ROWS_RUNS_H
 

@@ -1,4 +1,4 @@
-/* Finds the time and the possible items of a log of impressions in its configuration. */
+/* Guesses from the configuration which columns of a log of impressions hold the time and the shown item. */
 #include "data/prepared/rows/shown_columns.h"
 
 #include <string.h>
@@ -37,8 +37,9 @@ static struct text_cfg time_of(const struct schema *s)
     const struct data_cfg *data = &s->settings->data;
     const struct text_cfg *clock = seen_clock(data);
     if (clock) return *clock;
-    /* Without a configured time, the column that a feature takes the hour of is used. That is skipped if data.group
-     * is a feature, and so probably the user and not a request: the guess is then not worth storing the column. */
+    /* No time is configured, so this guesses it: it is the column of which some feature takes the hour. No guess is
+     * made if data.group is also a feature. The groups are then probably users and not requests, and storing the
+     * time would not pay. */
     if (column_plain_feature(s, data->group.text) != SIZE_MAX) return (struct text_cfg){0};
     return (struct text_cfg){column_of_hour(s), data->group.at, &data->values};
 }

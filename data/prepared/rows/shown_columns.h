@@ -1,5 +1,5 @@
-/* The columns that may say what a row of a list has shown, and when. Prepared rows have them, so that
- * a model can be compared with the items' recent rates (worker/eval/item_rate.h). */
+/* Finds the columns that may hold the shown item and the time in a log of impressions. Prepared rows keep them, so
+ * that a model can be compared with a baseline: each item's recent rate of positives (worker/eval/item_rate.h). */
 #ifndef MTPS_DATA_PREPARED_ROWS_SHOWN_COLUMNS_H
 #define MTPS_DATA_PREPARED_ROWS_SHOWN_COLUMNS_H
 
@@ -9,10 +9,11 @@ enum { SHOWN_MOST_ITEMS = 64 };
 
 struct shown_item {
     const char *column;
-    size_t feature; /* a feature that hashes the column; SIZE_MAX: rows must keep its text */
+    size_t feature; /* a feature that stores the column's hash; SIZE_MAX: none, so rows must keep its text */
 };
 
-/* The time of a log of impressions, and the columns that may name its item. The texts are borrowed from the schema. */
+/* The column with the time of each impression, and the columns that may hold the shown item's id. The texts are
+ * borrowed from the schema. */
 struct shown_columns {
     struct text_cfg time;
     struct shown_item items[SHOWN_MOST_ITEMS]; /* candidates; the rows decide which is the item */

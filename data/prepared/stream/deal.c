@@ -27,15 +27,15 @@ struct dealer {
     bool shuffle;
     size_t lane_rows;
     uint32_t *workers;       /* [n_lanes] the worker that has each lane */
-    struct buffer *messages; /* [workers] */
+    struct buffer *messages; /* [workers] the rows to send to each worker */
     struct buffer received;
     struct buffer *held; /* [max_held] the buffers with the rows that this worker read of the last pass */
     size_t max_held;
     struct dealt_slice *slices; /* this worker's groups of rows, which point into `received` or `held` */
     size_t n_slices, max_slices;
     size_t n_threads;
-    struct page *pages;  /* [n_threads] */
-    struct store *store; /* that the threads are filling */
+    struct page *pages;  /* [n_threads] each thread's view of the page that it is reading */
+    struct store *store; /* the store that the threads are filling with the received rows */
     struct page_writer writer;
     struct arena arena;
 };
@@ -53,8 +53,8 @@ static enum status assign_lanes(struct dealer *d, const struct layout *layout, s
         struct range lanes = lane_table_range(spec->lane_table, spec->n_lanes, w);
         for (size_t l = lanes.first; l < lanes.end; l++) d->workers[l] = (uint32_t)w;
     }
-    /* A lone worker may be asked for only some of the lanes. No worker then has the others, and their rows are
-     * dropped. */
+    /* A job of one worker may be set to compute only some of the lanes. The other lanes then have no worker, and
+     * their rows are dropped. */
     if (n == 1)
         for (size_t l = 0; l < spec->n_lanes; l++)
             if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
@@ -311,9 +311,9 @@ static enum status order_lane(const struct dealer *d, const struct pass *pass, s
     return shuffle_order(&rows, &r, order, err);
 }
 
-/* Lists all rows of a pass in their original order of training, for a pass during which the batch settings have
- * changed. That is the order under the settings of its first step: step after step, and in each step lane after
- * lane. hand->order serves as scratch. */
+/* For a pass during which a resume has changed the batch settings, lists all its rows in the order in which the
+ * original settings would have trained them: step after step, and in each step lane after lane. hand->order serves
+ * as scratch. */
 static enum status list_as_begun(const struct dealer *d, const struct pass *pass, struct hand *hand, uint32_t *out,
                                  struct error *err)
 {

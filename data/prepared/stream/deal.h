@@ -18,14 +18,14 @@ struct dealer;
 enum status dealer_create(const struct dataset *d, const struct stream_spec *spec, struct dealer **out,
                           struct error *err) MUST_USE;
 void dealer_destroy(struct dealer *d);
-/* The number of threads that fill the store of a struct hand, which needs as many writers. */
+/* Returns the number of threads with which dealer_take() fills hand->store. That store must allow as many writers. */
 size_t dealer_threads(const struct dealer *d);
 
 /* Collective. Sends the rows of a pass to the workers that train on them. The dealer keeps the buffers of
  * pass->parts until the next call, and leaves empty ones in their place. */
 enum status dealer_deal(struct dealer *d, const struct pass *pass, struct error *err) MUST_USE;
 
-/* The rows that a worker's lanes have of one pass. */
+/* The rows of one pass that this worker's lanes train on. */
 struct hand {
     struct store *store;
     uint32_t *order; /* rows of the store, lane after lane, in the order of training */

@@ -1,9 +1,9 @@
-/* A record of csv or tsv that is ASCII and has no quotes, as most lines of a log are. Only the
- * offsets of its cells are known. The usual ids and numbers are computed straight from the line,
- * several columns at a time, and a field is made only for the columns that need one.
+/* The fast parser for a *plain* line of csv or tsv: one that is ASCII and has no quotes, as most lines of a log are.
+ * It only finds the offsets of the cells. Simple ids and numbers are computed straight from the line, several
+ * columns at a time. A struct raw_field is made only for the columns that need the general parser.
  *
- * A usual value means the same under every setting of data.values, and is no cause for a warning.
- * So the results are those of feature_id() and feature_numbers(). */
+ * A value is simple if it means the same under every setting of data.values, and causes no warning. So the results
+ * equal those of feature_id() and feature_numbers(). */
 #ifndef MTPS_DATA_RAW_FORMAT_PLAIN_ROW_H
 #define MTPS_DATA_RAW_FORMAT_PLAIN_ROW_H
 
@@ -12,7 +12,7 @@
 
 enum {
     PLAIN_ROW_COLUMNS = 32, /* the most columns in one call */
-    PLAIN_ROW_SPARE = 80    /* entries of `starts` beyond the cells */
+    PLAIN_ROW_SPARE = 80    /* extra entries of `starts`, which splitting may write past the last cell */
 };
 
 struct raw_wanted;
@@ -30,7 +30,7 @@ struct plain_row {
     struct raw_field *fields;
     const struct raw_wanted *want;
     const struct values_screen *screen; /* a quick test for texts that may be missing or need trimming */
-    struct values_screen strict;        /* that quick test as with `data.values: normalized`, whatever is configured */
+    struct values_screen strict;        /* the same test as `screen`, but always for `data.values: normalized` */
     uint64_t missing_key;
     bool reads_digits; /* an empty cell is a missing value, and a cell of digits never is */
 };

@@ -20,10 +20,10 @@ struct list_stats {
     size_t n;
     struct text_set keys;
     uint64_t *counts; /* [keys, 1 + n] for each key, all its rows, and then those with a 1 in each column */
-    uint64_t *totals; /* [1 + n] sums over all keys */
+    uint64_t *totals; /* [1 + n] the sums of `counts` over all keys */
     size_t capacity;
     char (*digits)[NUMBER_TEXT]; /* [n] the numbers of the last row returned, as texts */
-    struct text *texts;          /* [1 + n] */
+    struct text *texts;          /* [1 + n] the cells of the last row returned */
     struct raw_field *fields;
 };
 

@@ -15,7 +15,8 @@ enum status list_stats_create(const struct source_cfg *source, const char *const
                               struct list_stats **out, struct error *err) MUST_USE;
 void list_stats_destroy(struct list_stats *t);
 
-/* Counts a row. fields are the key and then the columns, each "1" or "0". */
+/* Counts one row for its key. fields[0] is the key. Each further field is "1" or "0", and says whether the row is a
+ * hit for that column's rate. */
 enum status list_stats_add(struct list_stats *t, const struct raw_field *fields, struct error *err) MUST_USE;
 /* Give the table's rows, numbered in the order in which their keys first appeared. A row's fields are the key and
  * then the columns; they are valid until the next call. */

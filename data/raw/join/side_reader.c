@@ -36,7 +36,7 @@ struct side_thread {
     struct raw_reader *reader;
     struct bad_rows *bad;
     struct expr_scratch *scratch;
-    struct text *inputs; /* [n_columns] */
+    struct text *inputs; /* [n_columns] scratch for an expression's inputs */
     struct side_batch batch;
     bool has_ended; /* the thread's reader has no more rows */
 
@@ -65,13 +65,13 @@ struct side_reader {
     /* For a table of list statistics: the counts, in which rows with the same key are added up. */
     struct list_stats *tally;
     struct stored_stats kept;
-    struct raw_field *kept_fields; /* [n_columns] */
+    struct raw_field *kept_fields; /* [n_columns] the current row of the stored statistics in `kept` */
     size_t n_given;
 
     struct side_thread *threads; /* the reading threads; NULL: the caller reads alone */
     size_t n_threads, n_in_wave, n_taken;
     struct raw_ranges ranges;    /* in the order of reading */
-    struct source_guard *guards; /* [ranges.n_files] */
+    struct source_guard *guards; /* [ranges.n_files] each file's size and times, to detect a change */
     size_t next_range;
     uint64_t line; /* the line at which the next batch begins */
     bool gave_up;
@@ -243,7 +243,7 @@ static enum status read_range(void *reader, UNUSED size_t thread, size_t i, stru
         TRY(read_row(t, err));
     }
     TRY(raw_reader_finish(t->reader, &t->end, err));
-    /* Check the file, since its ranges might otherwise be from two of its versions. */
+    /* Checks that the file has not changed. Otherwise its byte ranges might come from different versions of it. */
     return source_guard_check(&r->guards[t->range.file], path, err);
 }
 
@@ -342,8 +342,8 @@ static void put_last_file_first(struct raw_ranges *all)
     }
 }
 
-/* Records each file's size and times, to detect changes. Returns false unless all ranges are small, and still cover
- * their files. */
+/* Records each file's size and times, to detect changes. Returns false if a byte range is too large for one thread's
+ * batch, or if a file's size has changed since it was split into ranges. */
 static bool guard_files(struct side_reader *r)
 {
     const struct raw_ranges *all = &r->ranges;

@@ -43,7 +43,7 @@ static inline struct text side_batch_cell(const struct side_batch *b, size_t cel
 }
 
 enum side_reading {
-    SIDE_ROW_BY_ROW, /* nothing is read beyond the rows that are given */
+    SIDE_ROW_BY_ROW, /* each batch is one row, and nothing is read ahead */
     SIDE_IN_ORDER,   /* the calling thread reads alone */
     SIDE_IN_THREADS  /* threads share the reading, if the files allow it */
 };
@@ -57,7 +57,7 @@ void side_reader_close(struct side_reader *r);
 /* Gives the next batch, which is valid until the next call, or NULL at the end. The rows before a failure are given
  * first. */
 enum status side_reader_next(struct side_reader *r, const struct side_batch **out, struct error *err) MUST_USE;
-/* The share of the files that the batches so far stand for; 0 if that is unknown. */
+/* Returns the fraction of the table's files that has been read so far; 0 if that is unknown. */
 double side_reader_done(const struct side_reader *r);
 /* Whether the threads have ended early, because a quoted cell crosses the end of a range, or a file has
  * changed or cannot be read. Forget all rows and bad rows then, and read the table with SIDE_IN_ORDER. */

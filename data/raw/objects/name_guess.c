@@ -70,8 +70,9 @@ static size_t find_series(const struct object_folder *f, struct series v[MOST_SE
 
 /* ---- dates and times ---- */
 
-/* Finds the digits of a date from the year on, with as much of its time as follows. Returns their
- * number, or 0 unless they are a valid time. */
+/* Finds a date in a file's name, such as 2026-01-05, with any hours, minutes and seconds after it. Sets *out to that
+ * time, and `places` to the offset of each of its digits. Returns the number of digits, or 0 if there is no valid
+ * date. */
 static size_t find_time(const char *name, size_t places[TIME_DIGITS], time_t *out)
 {
     char digits[] = "00000000000000", again[32];
@@ -142,7 +143,7 @@ static bool is_new(const struct series *s, const struct name_guess *v, size_t n)
 
 size_t name_guess(const struct object_folder *f, struct name_guess out[MOST_GUESSES])
 {
-    static const int steps[] = {1, 0, 2}; /* a writer may skip a name */
+    static const int steps[] = {1, 0, 2}; /* for guess_numbers(); 2 is for a writer that skips a name */
     struct series all[MOST_SERIES];
     const size_t n_series = find_series(f, all);
     size_t n = 0;

@@ -13,8 +13,8 @@ void object_follower_change(enum object_follower from, enum object_follower to);
 /* Sets the function that tells whether this process was asked to stop. */
 void object_stop_when(bool (*stopping)(void));
 
-/* Calls request(arg, err), whose retries outlast any outage while a job follows an object store, unless the thread
- * has set its own time limit for retries. */
+/* Calls request(arg, err), and sets how long its failed requests are retried. While a job follows an object store,
+ * they are retried without a time limit, unless the calling thread has set one. */
 enum status object_request(enum status (*request)(void *arg, struct error *err), void *arg, struct error *err) MUST_USE;
 
 #endif

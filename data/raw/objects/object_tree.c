@@ -1,6 +1,6 @@
-/* The children of the top node are the buckets, each named by its address. Requests are made
- * without the lock. So that a slow answer does not undo a newer one, a node ignores requests that
- * began before its `seen_at`. */
+/* Caches what is known of object stores in a tree of folders and objects. The root's children are the buckets, each
+ * named by its address. The tree's lock is not held during requests, so answers may arrive out of order. A node
+ * therefore ignores the answer to a request that began before its `seen_at`. */
 #include "data/raw/objects/object_tree.h"
 
 #include <assert.h>
@@ -106,7 +106,8 @@ static struct object_node *look_up(const char *address, bool *is_settled)
     return node;
 }
 
-/* Makes the node and those above it. With `exists` these are known to be folders. */
+/* Returns the node of an address, creating it and its ancestors if need be. With `exists`, the ancestors are marked
+ * as existing folders. */
 static struct object_node *make_path(const char *address, bool exists)
 {
     struct object_node *node = &top;

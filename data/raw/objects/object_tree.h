@@ -10,7 +10,7 @@
 #include "common/remote/remote.h"
 
 struct object_version {
-    struct remote_info info; /* its tag counts only with `has_tag` */
+    struct remote_info info; /* info.tag is valid only if `has_tag` is set */
     uint32_t rewrites;       /* how often the object was seen overwritten without a change of its size and time */
     bool has_tag;            /* the store was asked for the object's version tag, which may still be 0 */
 };

@@ -69,8 +69,8 @@ void parquet_decoder_drop(struct parquet_connection *c);
 
 /* The memory of the decoder's processes, without the pages of files. It is zeroed if no decoder runs. */
 struct parquet_memory {
-    uint64_t library;    /* bytes of the parent Python process, which those of the connections share */
-    uint64_t connection; /* the most bytes that a connection's process has added */
+    uint64_t library;    /* bytes of the parent Python process, which the connections' processes share */
+    uint64_t connection; /* the most bytes that one connection's process has needed beyond `library` */
     size_t connections;  /* the most connections that were open at once */
 };
 struct parquet_memory parquet_decoder_memory(void);

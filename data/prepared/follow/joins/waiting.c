@@ -1,4 +1,5 @@
-/* The waiting thread sleeps until the event log's folder changes, and tells the joiner's caller that it is idle. */
+/* Waits for the events of a delivery. The thread sleeps until the event log's folder changes, and reports meanwhile
+ * that it is idle. */
 #include "data/prepared/follow/joins/waiting.h"
 
 #include <math.h>

@@ -21,8 +21,8 @@ struct waiting {
 enum status waiting_open(struct waiting *w, struct error *err) MUST_USE;
 void waiting_close(struct waiting *w);
 
-/* Waits for a file that shows the event log's columns. *path is NULL if the timeout has passed and the event log has
- * a `flag` column, which needs no file. */
+/* Waits for the event log's first file, from which its columns can be read. If the join has a `flag` column, it can
+ * do without that file, so the wait ends at the timeout, with *path NULL. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log, const char **path, struct error *err) MUST_USE;
 
 /* Waits until the event log has the events for the delivery, and then chooses and loads their files with
