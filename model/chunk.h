@@ -6,7 +6,7 @@
 #include "model/layers/mix.h"
 #include "model/layers/weights.h"
 
-/* The gradients of the items that a list has in a whole lane. */
+/* The gradients of a list feature's item embeddings, for all examples of a lane. */
 struct item_grads {
     float *v; /* [max_items, dim] */
     size_t max_items;
@@ -44,7 +44,8 @@ struct level_chunk {
  * output, which the caller sets. With 0 rows it makes a view for level_chunk_view(). */
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows, struct level_chunk **out,
                                struct error *err) MUST_USE;
-/* Makes the chunk's products use these packed weights, which may be NULL. Call it at most once. */
+/* Makes the chunk's matrix products use these weights, which are already packed for the kernels. They may be NULL.
+ * Call it at most once. */
 enum status level_chunk_use(struct level_chunk *c, const struct net *net, const struct weights *weights,
                             struct error *err) MUST_USE;
 void level_chunk_destroy(struct level_chunk *c);

@@ -90,7 +90,7 @@ struct resolving {
     struct builder *b;
     struct reader *reader;
     struct origin at;
-    struct name_list names; /* with ranges expanded */
+    struct name_list names; /* the names of the block's inputs, with ranges expanded */
     struct name_match except;
     const struct block **found;
     size_t n_found, capacity;

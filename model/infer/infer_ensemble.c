@@ -57,7 +57,7 @@ void infer_ensemble_forward(const struct infer *f, const struct batch *b, const 
         own.pooled = w->ensemble->pooled;
         w->chunk->weights = member->rounded;
         infer_one_model(member, b, &own, w, w->ensemble->logits[i]);
-        w->see = NULL; /* health statistics cover member 0 only */
+        w->see = NULL; /* the callback for health statistics sees only the ensemble's first member */
     }
     w->see = see;
     ensemble_mean(e, (const float *const *)w->ensemble->logits, b->n_rows, logits);

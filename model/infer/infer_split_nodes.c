@@ -8,11 +8,11 @@ enum { ROLE_BITS = (1 << N_ROLES) - 1, READ_BY_PAIR = 1 << N_ROLES };
 struct sorting {
     struct infer_split *s;
     const struct net *net;
-    uint8_t **columns; /* [n_buffers][width] */
+    uint8_t **columns; /* [n_buffers][width] the flags of each column of activations */
 };
 
-/* Returns whether a node runs for the user, the item or the pair, given the set of these roles that its inputs have.
- * A node without inputs runs once, for the user. */
+/* Returns whether a node is computed once for the user, once for each item, or for each user-item pair. `roles` has
+ * a bit for each of these that one of its inputs is. A node without inputs counts as the user's. */
 static enum infer_role role_of(unsigned roles)
 {
     if (roles == 0 || roles == 1U << ROLE_USER) return ROLE_USER;

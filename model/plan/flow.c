@@ -43,8 +43,9 @@ static void follow_level(struct net *net, const struct net_level *level, uint8_t
     }
 }
 
-/* Marks the gradients that no node writes as ones to clear, since a node reads its result's gradient all the same.
- * An op's outputs after the first are its private memory, and need no gradient unless another node reads them. */
+/* Marks for zeroing the gradient of each output that no later node writes a gradient to, since the node that made
+ * the output still reads that gradient in the backward pass. An op's outputs after the first are its private memory,
+ * and need no gradient unless another node reads them. */
 static void clear_unread(const struct plan *p, uint8_t *const *state)
 {
     for (size_t i = 0; i < p->n_outputs; i++) {
@@ -58,8 +59,8 @@ static void clear_unread(const struct plan *p, uint8_t *const *state)
     }
 }
 
-/* Counts the runs of gradient columns that are cleared before the backward pass, and lists them if `out` is not
- * NULL. */
+/* Counts the stretches of adjacent gradient columns that must be zeroed before the backward pass, and lists them if
+ * `out` is not NULL. */
 static size_t list_cleared(const struct net *net, uint8_t *const *state, struct net_columns *out)
 {
     size_t n = 0;

@@ -216,8 +216,9 @@ static size_t task_of_block(const struct plan *p)
     return has_task ? b->task : NET_NONE;
 }
 
-/* Returns the name of the block that a tensor belongs to. A kind with BLOCK_ALL_TASKS plans the blocks of all tasks
- * at once, so the tensor may belong to another task's block. */
+/* Returns the name of the block that a tensor belongs to. That is usually the block being compiled. But a kind of
+ * block with the flag BLOCK_ALL_TASKS compiles its blocks for all tasks at once, so the tensor may belong to another
+ * task's. */
 static const char *owner_of(const struct plan *p, const char *tensor)
 {
     if (p->block == NULL || p->block->kind == NULL) return NULL;
@@ -261,8 +262,8 @@ struct plan_value plan_stack(struct plan *p, const struct plan_stack *s, struct 
     return add_result(p, node, &(size_t){stack_width(s, n - 1)});
 }
 
-/* Returns a block's value in the form in which a mixture reads an expert: aligned rows that are padded with zeros,
- * as the whole output of a node is. */
+/* Returns a block's value laid out as a mixture of experts needs its experts: in aligned rows that are padded with
+ * zeros. A node's whole output is laid out so already; anything else is copied. */
 static struct plan_piece expert_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = writable_source(p, v);

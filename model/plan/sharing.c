@@ -43,9 +43,9 @@ bool sharing_couples_tasks(const struct graph *g)
 
 /* ---- forks ---- */
 
-/* The nodes that give a gradient to some columns. */
+/* Counts the nodes that read some columns of activations, and so pass a gradient back to them. */
 struct readers {
-    size_t *reads; /* [K] reads by each task */
+    size_t *reads; /* [K] for each task, how often its nodes read the columns */
     size_t n, n_tasks;
     size_t n_stacks, n_mixes; /* the readers that are stacks of dense layers; those that are mixtures in one level */
     size_t mix_level;

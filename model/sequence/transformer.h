@@ -23,8 +23,8 @@ struct transformer_cfg {
     double dropout;
 };
 
-/* Adds a layer whose tensors begin with `name`. It computes only the newest max_len items of its
- * result, each of which attends to all items of the input. */
+/* Adds a transformer layer to the net. Its tensors' names begin with `name`. It computes outputs only for the newest
+ * max_len items, each of which attends to all items of the input. */
 struct sequence_value transformer_plan(struct plan *p, const char *name, const struct transformer_cfg *cfg,
                                        struct sequence_value in, size_t max_len);
 

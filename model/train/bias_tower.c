@@ -1,10 +1,10 @@
-/* The training pass of the bias tower. Its layers are an ordinary level of the net. */
+/* The forward and backward pass of the bias tower. Its layers run like any other level (group of layers) of the net. */
 #include "model/train/bias_tower.h"
 
 #include "common/base/smaller.h"
 #include "model/layers/gather.h"
 
-/* One task's outputs or their gradients: that of row r is v[r * ld]. */
+/* A strided view of one task's outputs or of their gradients: row r has v[r * ld]. */
 struct head_column {
     float *v;
     size_t ld;

@@ -14,8 +14,9 @@ struct dual {
     double v, rest, slope;
 };
 
-/* Larger logits get the prediction and the slope of this one. The squares of a prediction and of its reciprocal then
- * still fit a double, and a badly wrong row keeps its gradient. */
+/* A logit beyond this size is treated as if it had this size, both for the prediction and for its derivative. The
+ * squares of a prediction and of its reciprocal then still fit a double, and a badly wrong row still gets a
+ * gradient. */
 static const double LARGEST_LOGIT = 300;
 static const double LN2 = 0.6931471805599453;
 

@@ -30,7 +30,7 @@ static enum status shape(struct shaping *s)
 
 struct heads {
     size_t n;
-    struct op_matrix w[]; /* [n] */
+    struct op_matrix w[]; /* [n] each head's block of the matrix W */
 };
 
 static struct op_rows head_in(const struct op_run *r, const struct heads *s, size_t h)

@@ -14,7 +14,7 @@
 struct fm_options {
     bool bias;
     const char *vectors; /* prefix of the tensors that embed numeric and one-hot fields; NULL: NAME/vector */
-    size_t dim;          /* filled in: floats of a field's vector */
+    size_t dim;          /* the floats in a field's vector; computed, not configured */
 };
 
 static const struct option rows[] = {
@@ -76,11 +76,11 @@ struct fm_numbers {
 };
 
 struct fm_spec {
-    size_t n, d, K, ld;              /* fields; floats of a vector, without and with padding */
+    size_t n, d, K, ld;              /* fields; floats of a vector; tasks; floats of a vector with padding */
     const struct fm_vector *vectors; /* [n] */
     const struct fm_numbers *numbers;
     size_t n_numbers;
-    size_t h, ld_h; /* weights [d, ld_h]; NET_NONE: all 1 */
+    size_t h, ld_h; /* the weights from pair terms to logits, [d, ld_h]; NET_NONE: all 1 */
     size_t b;       /* biases [K]; NET_NONE: none */
 };
 
@@ -217,7 +217,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     p = trace_step(t, STEP_MUL, p, trace_number(t, 0.5f));
     if (f->h != NET_NONE) {
         z = t->product(t->arg, p, f->d, f->K, f->h, f->ld_h, f->b);
-    } else { /* one task */
+    } else { /* with one task, the logit is the plain sum of the pair terms */
         z = trace_step(t, STEP_ROW_SUM, p, NULL);
         if (f->b != NET_NONE) z = trace_step(t, STEP_ADD, z, t->constant(t->arg, 1, t->params + f->b));
     }

@@ -36,7 +36,10 @@ static void forward(const struct op_run *r)
     }
 }
 
-/* dL/da_i = slope_i (dz_i + carry_{i+1} (dz_{i+1} + carry_{i+2} (...))) */
+/* The backward pass, from the funnel's last step to its first. With a_i the conditional logit of step i, and dz_i
+ * the gradient of its joint logit:
+ *
+ * dL/da_i = slope_i (dz_i + carry_{i+1} (dz_{i+1} + carry_{i+2} (...))) */
 static void backward(const struct op_run *r)
 {
     const struct sizes_cfg *steps = r->op->spec;
@@ -84,8 +87,8 @@ static enum status plan(struct plan *p, const struct block *b)
     struct plan_value *in = plan_take(p, K, sizeof *in);
     if (in == NULL) return plan_status(p);
     for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);
-    /* The term from a task's own embeddings is added before the probabilities are multiplied. Added afterwards, it
-     * could make a step likelier than the one before. */
+    /* The term from a task's own embeddings is added to its conditional logit, before the probabilities are
+     * multiplied. Added to the joint logit, it could make a purchase likelier than the click that it requires. */
     for (const size_t *k = steps->v; k < steps->v + steps->n; k++) in[*k] = plan_add_own_term(p, *k, in[*k]);
     const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
     return plan_give_columns(p, b, plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT, false}));

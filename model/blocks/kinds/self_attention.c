@@ -51,11 +51,11 @@ static enum status shape(struct shaping *s)
 
 /* ---- positions ---- */
 
-static const double POSITION_START = 0.05; /* bounds the positions' initial values */
+static const double POSITION_START = 0.05; /* bounds the initial values of the position embeddings */
 
 struct positions {
     struct sequence is;
-    size_t table; /* [max_len, width] */
+    size_t table; /* the position embeddings, [max_len, width] */
     struct dropout dropout;
 };
 
@@ -88,8 +88,8 @@ static void backward(const struct op_run *r)
     }
 }
 
-/* Estimates the cost of summing the gradients of the first n positions. Most lists are short, so the first positions
- * cost the most. */
+/* Estimates the cost of summing the gradients of the first n position embeddings. Most lists are short, so later
+ * positions occur in fewer examples, and cost less. */
 static uint64_t cost_of_positions(const void *n_rows, size_t n)
 {
     return (*(const size_t *)n_rows + 1) * (uint64_t)(64 * __builtin_sqrt((double)n));
