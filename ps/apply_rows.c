@@ -12,7 +12,7 @@ enum { SLOTS_AHEAD = 12 }; /* keys between the prefetch of a slot and the insert
 struct update {
     struct server *server;
     struct shard *shard;
-    size_t index; /* of the table */
+    size_t index; /* the table's index */
     const struct server_table *info;
     struct table *table;
     uint64_t step; /* the value that updated rows get as their last_step */
@@ -48,7 +48,7 @@ static enum status touch(const struct update *u, struct table *table, size_t n, 
 
 /* ---- finding and making rows ---- */
 
-/* Returns the record of the pull that fetched key i of the keys being updated, or NULL. */
+/* Returns what the server remembers of the pull that fetched key i of the current group of keys, or NULL. */
 static const struct pulled_table *pull_of(const struct update *u, size_t i)
 {
     return u->shard->recalled[u->in.from[i].part];
@@ -127,8 +127,8 @@ static enum status admit(const struct update *u, struct missing *m, uint64_t *se
     return ST_OK;
 }
 
-/* Points initial[k] at the initial weights of new embedding row k: those that its pull returned, or else newly drawn
- * ones. */
+/* Points initial[k] at the initial weights of new embedding row k. These are the values that the server sent when a
+ * worker pulled the key, if it still has them, and are otherwise generated now. */
 static void initial_weights(const struct update *u, const struct missing *m, const float **initial)
 {
     if (!table_starts_at_random(u->table)) {
@@ -228,8 +228,8 @@ static enum status apply_group(struct update *u, struct error *err)
     return ST_OK;
 }
 
-/* Makes `table` the one that is being updated. It got the same keys in this push as table `first`, so the two are
- * updated in turns (a chain, in join.h). */
+/* Switches the update to `table`, whose pushed keys are the same as those of table `first`. Such tables take turns
+ * on each group of keys (a chain, in join.h). */
 static void turn_to(struct update *u, size_t first, size_t table)
 {
     const struct server *s = u->server;

@@ -66,7 +66,7 @@ struct snapshot {
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
     struct row *row;      /* the row that is being handed to put() */
-    uint32_t read[BATCH]; /* row copies that have been saved, and are to be released */
+    uint32_t read[BATCH]; /* the slots of row copies that have been saved, and are to be freed */
     size_t n_read;
 };
 
@@ -297,7 +297,7 @@ static struct row *row_of(const struct snapshot *s, size_t number)
     return block_row(s->blocks, s->stride, number);
 }
 
-/* The row with this key among those that remain of the current bucket. */
+/* Finds the row with this key among the unsaved rows of the current bucket (hash range of keys). */
 static struct keyed_row *find_remaining(const struct snapshot *s, uint64_t key)
 {
     size_t low = s->at, high = s->n_sorted;
