@@ -80,8 +80,8 @@ enum status export_choose_frequent(struct export *e, struct error *err)
     e->frequent = mem_zeroed(e->kinds->n + 1, sizeof *e->frequent);
     e->frequent_count = mem_zeroed(e->kinds->n + 1, sizeof *e->frequent_count);
     if (!e->frequent || !e->frequent_count) return mem_error(err, "tables", e->kinds->n);
-    /* No frequent rows are copied for a delta, which has few of the rows, or for projected bundles and ONNX graphs,
-     * which would not read the copy. */
+    /* The second copy of the most frequent embedding rows is left out of a delta, which has few rows anyway. ONNX
+     * graphs would not read it, and nor would bundles whose rows are multiplied by the first layer in advance. */
     if (e->base || e->spec->project || e->spec->onnx) return ST_OK;
     for (size_t t = 0; t < e->kinds->n; t++)
         if (table_write_is_large(e->shape.type, e->shape.dim[t], e->kept[t])) TRY(choose_rows(e, t, err));

@@ -11,7 +11,7 @@
 
 struct batch_reader {
     struct names all_names;
-    bool *is_vector;   /* [n_wide] the input is a vector, so its numbers are just rounded to float32 */
+    bool *is_vector;   /* [n_wide] whether each input is a vector, whose numbers are read as float32 */
     uint64_t *lacking; /* [n_joins] rows of the caller's data that found no row in each side table */
     char warning[1024];
     struct arena arena;
@@ -275,7 +275,8 @@ static enum status read_rows(struct batch_reader *r, size_t first, size_t n, str
     return values ? put_rows(r, first, n, values, err) : arena_status(r->memory, "values", err);
 }
 
-/* Narrows the rows to the inputs for which some row has a value. */
+/* Drops the inputs that no row of the batch has a value for, so that rows take less room. Fills r->slots, and the
+ * batch's `inputs` and `width`. */
 static enum status pack(struct batch_reader *r, struct error *err)
 {
     size_t *inputs, n = r->names->n_wide;

@@ -15,7 +15,8 @@
 
 /* Maps the file, and sets b->contents and b->watch. */
 enum status damage_watch_open(struct bundle *b, int fd, struct error *err) MUST_USE;
-/* Stops guarding the mapping, for a bundle whose readers will not confirm their results. */
+/* Makes an unreadable page of the bundle's mapped file end the process, instead of reading as zeros. It is for a
+ * bundle whose readers will not check for damage after computing, and so would not notice the zeros. */
 void damage_watch_end(struct bundle *b);
 void damage_watch_close(struct bundle *b);
 /* Returns the bundle's mapped file, or NULL unless it is mapped. */

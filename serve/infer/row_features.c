@@ -117,8 +117,8 @@ static enum status see_feature(struct row_parser *s, size_t i, row_see *see, voi
     return ST_OK;
 }
 
-/* Reads the columns of a row that features need. It leaves out the counters that only named scores read, whose texts
- * cost more than all the rest. */
+/* Reads the columns of a row that features need. It skips the counters that only named scores read, because
+ * formatting their values as texts would take longer than all the rest. */
 static enum status read_for_features(struct row_parser *s, const struct mtps_value *values, struct error *err)
 {
     const struct mtps_model *m = s->model;

@@ -38,8 +38,9 @@ static size_t count_layers(const struct compactor *c)
     return layers;
 }
 
-/* Chooses the longest run of newest layers whose oldest is no larger than the others together. A layer is one part,
- * or the servers' parts of one version. So a large one is rewritten only when as much has been added after it. */
+/* Merges the newest k *layers*, where a layer is one part, or the parts that the servers have written for one
+ * version. k is the largest number for which the oldest of the k layers is no larger than the others together. So a
+ * large layer is rewritten only once as many bytes have been added after it. */
 size_t compactor_plan(const struct chain_part *parts, size_t n)
 {
     size_t inputs = 0;

@@ -128,8 +128,8 @@ struct subtraction {
     const struct listed_rows *rows;
     const struct row_chain *chain;
     struct bundle *files[PARTS_MAX_OF_ROWS]; /* NULL for a part with no keys in the server's hash buckets */
-    struct listed_keys *differences;         /* [n_tables] */
-    uint64_t most; /* the most rows of all tables that may differ before a full version is written */
+    struct listed_keys *differences;         /* [n_tables] the keys whose rows differ from the published ones */
+    uint64_t most; /* if more rows differ, over all tables, a full version is written instead */
     _Atomic uint64_t found;
 };
 

@@ -180,15 +180,15 @@ struct comparing {
     const struct served_comparison *spec;
     struct mtps_model *candidate, *served;
     struct mtps_scorer *scorer; /* scores with the served model; the members below are for that model too */
-    const char **names;         /* [n_inputs] the columns that are kept for the served model */
+    const char **names;         /* [n_inputs] the raw columns to read for the served model's inputs */
     size_t n_kept;              /* the number of columns kept: those in `names`, and the item's for a retrieval task */
     ptrdiff_t *shared;          /* [n_wide] the index of each served input among the candidate model's, or -1 */
-    struct mtps_value *request; /* [n_wide] */
-    float *scores;              /* [n_outputs] */
+    struct mtps_value *request; /* [n_wide] the current row's inputs */
+    float *scores;              /* [n_outputs] the current row's scores */
     size_t *output;             /* [n_tasks of the candidate] the served model's output for each task, if any */
     /* This member and the next are used only with a retrieval task. */
     struct mtps_scorer *recommender; /* recommends with the candidate model */
-    struct mtps_value *user;         /* [n_wide of the candidate] */
+    struct mtps_value *user;         /* [n_wide of the candidate] the row for which it recommends */
     /* The served model's catalogue; set only with `catalogue: table`. */
     const struct item_index *served_items;
     struct mtps_value *new_items; /* [n_new_items] the item ids that the candidate model has and the served one lacks */
@@ -203,8 +203,8 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
         const struct text kept = b->kept[row * c->n_kept + i];
         c->request[i] = (struct mtps_value){kept.s ? MTPS_TEXT : MTPS_MISSING, kept.n, .u.text = kept.s};
         if (c->shared[i] < 0) continue;
-        /* An input that is a list, as in slot data, is copied from the candidate model's row. The raw column that
-         * was kept for the served model has only the list's first value. */
+        /* A list input is taken from the row as it was parsed for the candidate model. The raw column that was read
+         * for the served model has only the first value of a list with several fields, as in slot:value files. */
         const struct mtps_value *own = &b->values[row * b->n_values + (size_t)c->shared[i]];
         if (own->kind == MTPS_LIST) c->request[i] = *own;
     }
@@ -225,9 +225,9 @@ static bool is_listed(struct mtps_scorer *scorer, const struct mtps_query *query
     return false;
 }
 
-/* Whether a model recommends this item to the user in `row`; the item's columns in `row` are cleared first. The item
- * also counts if it is missing from the list only because the model counts it as seen. The two compared models know
- * different seen items, and one may have learnt this very row. */
+/* Whether a model recommends this item to the user in `row`; the item's columns in `row` are cleared first. If the
+ * item is not in the list, a second list that allows seen items is tried. One of the two compared models may have
+ * learnt this very row, and would otherwise drop the item as seen. */
 static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, struct mtps_value *row, struct text item,
                        struct mtps_query query)
 {
@@ -252,8 +252,8 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
         c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
     const struct mtps_query whole = {.top_k = s->metrics.top_k.v[0]};
     struct mtps_query own = whole;
-    /* Items that only the candidate model has are left out of its list. Nobody could choose them before they were
-     * offered, so they would count as mistakes. */
+    /* Items that only the candidate model knows are excluded from its recommendations. They were never offered to
+     * the users in these rows, so recommending them could only count as a miss. */
     if (c->n_new_items && items_find(c->served_items, item) != SET_NONE) {
         own.excluded = c->new_items;
         own.n_excluded = c->n_new_items;
@@ -324,7 +324,7 @@ static enum status match_names(struct comparing *c, struct error *err)
         if (!is_counter && c->spec->has_same_tables) c->shared[i] = find_place(own, name);
         const struct counter_cfg *counter = counter_named(&served->settings->data, name);
         if (counter && counter_is_untimed(counter))
-            c->shared[i] = -1; /* the files cannot give a counter without times */
+            c->shared[i] = -1; /* a counter without times cannot be computed from the files */
     }
     mtps_scorer_set_wide_rows(c->scorer, true);
     for (size_t k = 0; k < own->outputs.n; k++) {
@@ -363,8 +363,9 @@ static enum status find_new_items(struct comparing *c, struct error *err)
     return list_new_items(own, c->served_items, &c->arena, &c->new_items, &c->n_new_items, err);
 }
 
-/* Prepares the comparison of retrieval tasks. In a log of served lists, the served version has chosen the items, so
- * it recalls nearly all of them, however bad it is. Only ranking tasks can be compared on such rows. */
+/* Prepares the comparison of retrieval tasks. These are not compared if the rows are a log of the lists that `mtps
+ * serve` has recommended. The served version chose those items, so it would recall nearly all of them, however bad
+ * it is. */
 static enum status prepare_lists(struct comparing *c, struct error *err)
 {
     const struct settings *s = c->spec->settings;

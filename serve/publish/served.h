@@ -16,7 +16,7 @@ struct served_version {
     uint64_t step;        /* the training step of its model */
     char id[BUNDLE_ID];   /* identifies the version's contents */
     char job[SERVED_JOB]; /* the followed job that has published it, or "" */
-    bool is_exported;     /* `mtps export` wrote it, or it cannot be read at the moment */
+    bool is_exported;     /* `mtps export` wrote the version; also true if it cannot be read */
     double written;       /* when the version was written, in Unix seconds */
 };
 /* Describes the served version of a folder. `number` is the highest there, or 0. */

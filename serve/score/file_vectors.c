@@ -84,8 +84,8 @@ enum status file_vectors_read(const struct mtps_model *m, size_t feature, const 
     *out = (struct file_vectors){.model = m, .feature = feature, .dim = c.cfg->dim};
     enum status st = sent_vectors_mean(m, feature, c.mean, err);
     if (st == ST_OK) st = vector_read(&source, compare_batch, &c, err);
-    /* The files are checked as a whole table only if they have more than half of the bundle's ids. Otherwise they
-     * are taken as corrections of a few vectors. */
+    /* Files with more than half of the bundle's ids are taken for the whole table, and checked as one. Smaller ones
+     * are taken for corrections of a few vectors. */
     const bool is_whole = 2 * (c.counts.same + c.counts.changed) > c.stored->keys.n;
     if (st == ST_OK) st = vector_counts_check(&c.counts, &source, is_whole, err);
     if (st != ST_OK) file_vectors_close(out);

@@ -1,5 +1,5 @@
-/* The items that a model has only from a newer side table than the served model's. The two can be
- * compared on equal terms only without them. */
+/* Finds the items that a model knows and the served model does not, only because it has a newer side table. A fair
+ * comparison of the two must leave them out. */
 #ifndef MTPS_SERVE_SCORE_LIST_NEW_ITEMS_H
 #define MTPS_SERVE_SCORE_LIST_NEW_ITEMS_H
 

@@ -30,7 +30,7 @@ struct row_scoring {
     struct schema_expr where;
     struct expr_scratch *where_scratch;
     struct text *where_inputs;
-    char *where_digits; /* [where.n, COUNTER_DIGITS] for the texts of counters */
+    char *where_digits; /* [where.n, COUNTER_DIGITS] room to print the counters that `where` reads */
     struct feature_scratch *scratch;
     float negative_weight;
     /* The columns to read: those of the schema, of `where`, the kept ones, and the model's inputs. */
@@ -40,7 +40,7 @@ struct row_scoring {
     size_t *keep, *inputs; /* the index in `names` of each kept column and model input; SIZE_MAX: not read */
     size_t *keep_states; /* [n_keep] if a kept column is a counter from the bundle: its schema column; else SIZE_MAX */
     size_t n_values;     /* the number of input values that the model gets for a row */
-    struct file_vectors *newer; /* [n_values] vectors from side files; such an input reads the id column */
+    struct file_vectors *newer; /* [n_values] each input's vectors that are new in the side files, by id */
     struct error bad_vector;    /* why a column of vectors is joined as text instead */
     struct raw_followed followed;
     struct raw *raw;
@@ -49,14 +49,14 @@ struct row_scoring {
     size_t n_shares, filling; /* the number of `shares`, and the one being filled; earlier ones await scoring */
     /* The scorer that parses the rows of all threads, so that its warnings cover all rows. It is that of shares[0]. */
     struct mtps_scorer *reader;
-    struct mtps_value *row;   /* [n_values] */
+    struct mtps_value *row;   /* [n_values] the current row's input values */
     struct mtps_value *items; /* room for the items of the row's lists */
     size_t max_items;
     /* The block of rows that is being filled. */
     struct scored_block block;
     float *scores, *logits, *labels, *weights, *durations, *vectors;
     double *named;
-    size_t n_named; /* the named scores of a row */
+    size_t n_named; /* the number of named scores for each row */
     size_t width;   /* floats of a row's vectors */
     uint64_t *group;
     struct text *kept;
@@ -66,7 +66,7 @@ struct row_scoring {
     const struct row_slice *slice; /* the rows to score; NULL: all rows of the files */
     uint64_t n_dealt;              /* rows met so far in the range to score, including other processes' rows */
     uint64_t n_own, n_own_bad;     /* the rows that this process scores, and its bad ones */
-    uint64_t n_read, *n_matched;   /* the rows that were read, and [n_joins] those with a match */
+    uint64_t n_read, *n_matched;   /* the number of rows read, and [n_joins] of those with a match in each side table */
     struct score_warnings warnings;
 };
 

@@ -13,7 +13,7 @@ struct round {
     struct bucket_cache *cache;
     const struct bucket_reader *reader;
     const struct bucket_index *index;
-    size_t n_tried;   /* the versions of the index that have been tried */
+    size_t n_tried;   /* how many of the listed versions, from the newest on, have been tried */
     bool is_outdated; /* a version has vanished from the store since the listing */
 };
 
@@ -88,7 +88,8 @@ static enum status check_presence(struct round *r, const struct bucket_version *
 }
 
 /* Whether a local version may be kept: the store still has it, or its number is below those of the versions just
- * fetched. Readers take the highest number, so a higher one that the store has dropped would hide them. */
+ * fetched. The version with the highest number is served, so one that the store has deleted must not stay above the
+ * fetched ones. */
 static bool is_not_in_the_way(void *round, uint64_t version)
 {
     const struct round *r = round;

@@ -21,7 +21,7 @@ struct bucket_cache {
 enum status bucket_cache_open(struct bucket_cache *c, const char *address, const char *dir, struct error *err) MUST_USE;
 void bucket_cache_close(struct bucket_cache *c);
 
-/* What the reader of the folder wants. Each function may be NULL. */
+/* What the user of the cached folder wants fetched, with its callbacks. Each callback may be NULL. */
 struct bucket_reader {
     size_t n_versions;   /* how many usable versions to fetch, from the newest on */
     bool wants_erasures; /* also copies the erased ids (erasures.h), for a folder that others may write to */

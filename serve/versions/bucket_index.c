@@ -131,8 +131,9 @@ static int by_number(const void *a, const void *b)
     return order ? order : x->is_onnx - y->is_onnx;
 }
 
-/* Drops the versions that a later start of a job (a generation) has replaced: from the latest start back, the
- * numbers of published versions must fall. Exported versions compete by their numbers alone, as on disk. */
+/* Drops the published versions that a restarted job has replaced. Each start of a job writes into its own subfolder,
+ * a *generation*. A version is dropped if a later generation has one with the same or a lower number. Exported
+ * versions belong to no generation, and are ordered by their numbers alone. */
 static void drop_hidden(struct bucket_index *x)
 {
     size_t n = 0;
@@ -200,7 +201,8 @@ static const char *cut_last_name(char *address)
     return slash + 1;
 }
 
-/* Makes this file the only version. As on disk, its parts lie beside its folder. */
+/* Makes the index list only one version, whose model file is `file`. The version's parts are looked for in the
+ * parent of that file's folder, as on a local disk. */
 static enum status keep_file(struct bucket_index *x, const char *file, struct remote_info info, struct error *err)
 {
     char *folder = arena_strdup(&x->arena, file);

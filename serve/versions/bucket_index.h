@@ -55,7 +55,7 @@ struct bucket_index {
     struct bucket_version *versions; /* newest first; without those that a restarted job has superseded */
     size_t n_versions, capacity;
     uint64_t generation; /* the latest job's subfolder that has any object, as in struct bucket_name; or 0 */
-    uint64_t state;      /* a hash of the listing, apart from the leases that running jobs renew; never 0 */
+    uint64_t state;      /* a hash of the listing, without the jobs' lease files, which change all the time; never 0 */
     bool is_one_version; /* the address names a version, not a folder of them */
     struct arena arena;
 };

@@ -5,9 +5,9 @@
 
 #include "serve/http/protocol/ask.h"
 
-/* Adapts a list input whose rows have one text each. A text stays as it is, and so is split as in a file, unless the
- * model has learnt all of it as one item, as it may have learnt "New York". Such an item becomes a list of one, and
- * a missing value becomes an empty list. */
+/* Adapts a list feature's input when each row has a single text. The text is normally left to be split into items,
+ * as in a file. But if the model knows the whole text as one item, such as "New York", it becomes a list of that
+ * item. A missing value becomes an empty list. */
 enum ask_status cells_wrap_items(struct ask *a, size_t input, struct error *err) MUST_USE;
 
 /* Decodes an input whose rows have one text of JSON each, in place. MLServer writes a column in this way if it has a

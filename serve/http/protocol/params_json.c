@@ -83,9 +83,9 @@ static bool has_prefix(struct text key)
     return key.n >= PREFIX_BYTES && !memcmp(key.s, PREFIX, PREFIX_BYTES);
 }
 
-/* Whether a member of KServe's "parameters" is meant for a named score. That includes a parameter without the prefix
- * "params.", and an object of parameters, so that these are refused. Unknown members are ignored, which would
- * silently spoil such a client's experiment. */
+/* Whether a member of KServe's "parameters" is meant for a named score. Two mistakes count too, so that they can be
+ * refused: a parameter's name without the prefix "params.", and an object "params". Otherwise they would be ignored
+ * like any unknown member, and the client would silently get the default values. */
 bool params_json_owns(const struct ask *a, struct text key)
 {
     const struct mtps_model *m = a->names->model;

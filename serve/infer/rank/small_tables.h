@@ -1,9 +1,9 @@
-/* Embedding tables with few rows, such as those of a category or an age group, multiplied by the
- * first layer when a model is opened. Ranking then adds one projected row for such a feature, where
- * it would otherwise multiply its embedding for each candidate.
+/* Embedding tables with few rows, such as those of a category or an age group, are multiplied by the first layer
+ * when a model is opened. For such a feature, ranking then only adds a precomputed row, instead of multiplying its
+ * embedding for each candidate.
  *
- * This changes the order of sums, so which tables are small must not depend on how a version is
- * stored. It follows from the ids that have a row, in whatever parts or deltas they lie. */
+ * That changes the order of the sums, and so the scores' last bits. Whether a table counts as small therefore
+ * depends only on the ids that have a row, and not on how the version is split into parts or deltas. */
 #ifndef MTPS_SERVE_INFER_RANK_SMALL_TABLES_H
 #define MTPS_SERVE_INFER_RANK_SMALL_TABLES_H
 

@@ -14,7 +14,8 @@
 #define CATALOGUE_COUNTS CATALOGUE_MEMBER "/counts"
 #define CATALOGUE_PLACES CATALOGUE_CHANGED "/places"
 
-/* Fills the catalogue's `cells`, `counts`, `lately` and `erased`, which borrow from the file. */
+/* Points the catalogue's arrays `cells`, `counts`, `lately` (the items' recent popularity) and `erased` into the
+ * bundle's file. */
 enum status catalogue_rows_open(const struct bundle *file, size_t n_cells, struct loaded_catalogue *c,
                                 struct error *err) MUST_USE;
 /* Applies the file's changed rows, if it has any: it replaces the catalogue's arrays by changed copies in the arena. */
