@@ -22,7 +22,7 @@ enum {
     /* A dominant id has at least FEWEST_ROWS rows, and FACTOR times those of an ordinary id. */
     FEWEST_ROWS = 100,
     FACTOR = 5,
-    FREQUENT_ITEMS = 20, /* about as many items as fill a list of recommendations */
+    FREQUENT_ITEMS = 20, /* the top so many items count as popular; they about fill a recommended list */
     MOST_WARNINGS = 5,   /* the most warnings about users in one check */
     LONGEST_SHOWN = 200  /* bytes of an id in a warning */
 };
@@ -32,7 +32,7 @@ static const double ITEM_SHARE = 0.05;
 struct id_counts {
     const char *column; /* or NULL */
     struct text_set ids;
-    uint32_t *rows; /* [ids.n] */
+    uint32_t *rows; /* [ids.n] each id's positive rows in the sample */
     size_t capacity;
     struct key_set reported; /* the hashes of the ids warned about; they outlast the sample */
 };
@@ -47,7 +47,7 @@ struct dominant_ids {
     struct key_set pair_keys;
     struct pair *pairs; /* [pair_keys.n] */
     size_t max_pairs;
-    size_t n_read, n_positive; /* rows of the sample */
+    size_t n_read, n_positive; /* the sampled rows, and the positive ones among them */
 };
 
 enum status dominant_ids_create(const struct settings *s, struct dominant_ids **out, struct error *err)

@@ -16,8 +16,8 @@ struct dominant_ids;
 enum status dominant_ids_create(const struct settings *s, struct dominant_ids **out, struct error *err) MUST_USE;
 void dominant_ids_destroy(struct dominant_ids *d);
 
-/* Reads an even sample of the rows, and warns of dominant ids that have had no warning. Small passes are judged
- * together with those before them. */
+/* Samples rows from all over the data set, and warns once of each user or item that has far more positive rows than
+ * the others. A small pass is judged together with the passes before it. */
 enum status dominant_ids_check(struct dominant_ids *d, const struct dataset *rows, struct error *err) MUST_USE;
 
 #endif

@@ -30,7 +30,7 @@ enum status needed_rows_find(const struct session *s, struct dataset *data, cons
     struct wire_keys *lists;
     struct data_keys *found;
     *keys = NULL;
-    if (vector_tables_exist(s->schema)) return ST_OK; /* all rows are needed, to compare them with the files */
+    if (vector_tables_exist(s->schema)) return ST_OK; /* all rows are compared with the side tables */
     if (all.end * s->schema->n_ids >= ckpt_count_rows(ckpt).rows / LEAST_ROWS_PER_LOOKUP) return ST_OK;
     ARENA_ARRAY(arena, lists, s->tables->n);
     TRY(arena_status(arena, "the ids of the examples", err));

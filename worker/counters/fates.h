@@ -1,4 +1,5 @@
-/* What becomes of a checkpoint's counters under the present configuration. */
+/* Matches a checkpoint's counters with those of the present configuration, to tell which of them continue from their
+ * stored states. */
 #ifndef MTPS_WORKER_COUNTERS_FATES_H
 #define MTPS_WORKER_COUNTERS_FATES_H
 

@@ -29,7 +29,7 @@ struct new_items_search {
     struct new_items_queries of;
     const struct catalogue *catalogue;
     size_t k, n_rankers, n_threads;
-    bool *is_asked; /* [queries] */
+    bool *is_asked; /* [queries] the user is known, and has a new item to find */
     size_t *asked, n_asked;
     struct ranker rankers[N_RANKERS];
     struct search_thread *threads;

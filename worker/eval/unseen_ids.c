@@ -72,8 +72,8 @@ static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
     uint64_t keys[GROUP];
     float firsts[GROUP];
     for (size_t i = 0; i < ids->n_distinct; i++) {
-        /* Only the first initial weight is generated for each key, in groups. It is enough to tell nearly every
-         * trained embedding row from its initial one. */
+        /* For GROUP keys at a time, generates just the first weight of each key's initial embedding. Comparing that
+         * one weight is enough to recognise nearly every trained row. */
         if (i % GROUP == 0) {
             const size_t n = smaller(GROUP, ids->n_distinct - i);
             for (size_t k = 0; k < n; k++) keys[k] = b->tables[t].keys[ids->row[i + k]];
@@ -124,7 +124,8 @@ void unseen_warn(const struct unseen *u, const char *what)
     const struct schema *schema = u->session->schema;
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct unseen_count *c = &u->counts[i];
-        /* New ids are normal. Fewer than one known id in a hundred makes the feature useless. */
+        /* Some unknown ids are normal, so this warns only if fewer than 1 % are known, which makes the feature
+         * useless. */
         uint64_t one_percent = (c->total + 99) / 100;
         if (c->total < MIN_IDS || c->known >= one_percent) continue;
         if (vector_table_is_read_by(schema, &schema->features[i]))

@@ -103,10 +103,10 @@ enum status early_tables_apply(struct follow_run *f, struct early_tables early, 
     return arena_status(arena, "side tables to publish", err);
 }
 
-/* Whether a side table that was published ahead of training should still be published. It should while the newest
- * learnt pass has the very files that it replaced: such a pass was prepared before the change, and must not bring
- * the old files back. Any other files are ones that a pass has seen since, or that a rollback has returned to, and
- * they take precedence. */
+/* Whether a side table that was published ahead of training should still be published. It should as long as the
+ * newest learnt pass was joined with the very files that this table replaced. Such a pass was prepared before the
+ * change, and must not bring the old files back. If that pass has any other files, because they changed again or
+ * after a rollback, those are published instead. */
 static bool still_holds(const struct follow_run *f, const struct early_table *table, const struct join_cfg *join)
 {
     const struct side_version *learnt = learnt_version(f, join);
@@ -154,10 +154,10 @@ static enum status open_watch(struct follow_run *f, struct early_tables early, s
     return ST_OK;
 }
 
-/* Returns the version of a side table against which changes of its files are detected and validated. It has the
- * state of the files that the newest pass has seen, so those are never published ahead of training: that pass may
- * have been set aside or rolled back because of them. It has the rows of the larger of that pass's table and the
- * served one, to detect a truncated table. */
+/* Returns the version of a side table with which its present files are compared. Its `state`, which detects a
+ * change, is that of the files that the newest pass has seen. So those files are never published ahead of training,
+ * as they may be why that pass was set aside or rolled back. Its number of rows, which detects a truncated table, is
+ * the larger of that pass's and the served version's. */
 static struct side_version baseline_of(const struct follow_run *f, const struct join_cfg *join,
                                        const struct side_version *served)
 {

@@ -1,14 +1,14 @@
-/* Side tables that are published before any pass has been joined with them.
+/* Lets a followed job publish a changed side table at once, before any pass has been joined with it.
  *
- * A model's side tables are those of its newest learnt pass. An *early table* takes the
- * place of one of these in the published versions, until a learnt pass has seen other
- * files of that table. Training never reads it, so it changes no bit of the model.
+ * A published version normally has the side tables of the newest learnt pass. An *early table* replaces one of
+ * these, until a learnt pass has seen other files of that table. Training never reads an early table, so it changes
+ * no bit of the model.
  *
- * The record of each version names its early tables, and nothing else remembers them.
- * Their copies are in RUN_DIR/early, apart from the joiner's, whose thread may make and
- * delete copies at any moment. Only the files that the learnt table has too are not copied again.
+ * Only the journal's record of each version says which early tables it has. Their files are copied to RUN_DIR/early,
+ * and not among the copies made for training, which another thread may create and delete at any moment. Files that
+ * the learnt table has too are not copied again.
  *
- * All this is for a leader that publishes. */
+ * Only a leader that publishes calls these functions. */
 #ifndef MTPS_WORKER_FOLLOW_EARLY_TABLES_H
 #define MTPS_WORKER_FOLLOW_EARLY_TABLES_H
 

@@ -6,8 +6,8 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The pass that is being processed. The members up to `aside` are equal on all workers. Each has its own `data`, and
- * the rest is set only at the leader. */
+/* The pass that is being processed. The members up to `aside` are equal on all workers. Each worker has its own
+ * `data`, and the other members are set only at the leader. */
 struct follow_pass {
     uint64_t number;
     double time;            /* the time of the pass's journal record, in Unix seconds */
@@ -46,7 +46,7 @@ struct follow_run {
     const struct run_spec *spec;
     const struct settings *settings;
     struct verdicts *verdicts;
-    struct renewal *renewal;    /* renews the calibration; or NULL */
+    struct renewal *renewal;    /* the state of refitting the calibration during the job; or NULL */
     struct train_run run;       /* run.state has the step */
     uint32_t asked;             /* requests (wire_flags) from any rank that are still to be served */
     uint64_t passes;            /* the passes since the last checkpoint */
@@ -60,7 +60,7 @@ struct follow_run {
     struct held_vectors *vectors; /* which side table files the servers' tables of vectors hold; or NULL */
     struct buffer pass_bytes;     /* the current pass's file in memory, which the session borrows; or empty */
     struct versions {
-        uint64_t pass;             /* the stage's newest pass that was trained on, or 0 */
+        uint64_t pass;             /* the last pass trained on since this stage (stage.h) began, or 0 */
         uint64_t tried;            /* the version that this stage has last tried to publish, or 0 */
         bool has_failed;           /* the newest version could not be written */
         bool is_last_try;          /* the job is finishing */

@@ -174,8 +174,9 @@ static enum status refuse(const struct follow_run *f, const struct request *requ
     return request_answer(f->spec->run_dir, request->name, why, err);
 }
 
-/* Serves a request to erase ids. The stage ends with a checkpoint, and the next one erases the ids from that
- * (start.h). So nothing that was made with them stays in memory, and the next version is a full one. */
+/* Serves a request to erase ids. The workers write a checkpoint and end the current stage of training. The next
+ * stage reloads that checkpoint without the ids (start.h). So nothing derived from them stays in memory, and the
+ * next published version is a full one. */
 static enum status serve_forget(struct follow_run *f, const struct request *request, struct order *out,
                                 struct error *err)
 {

@@ -7,8 +7,8 @@
 #include "common/base/order.h"
 #include "common/base/smaller.h"
 
-/* Other items have become popular if fewer than this share of the expected pairs of rows with the same item are
- * left. */
+/* Two samples of rows have different popular items if pairs of rows with the same item, one from each sample, are
+ * fewer than this share of what equal popularity would give. */
 static const double LEAST_KEPT = 0.6;
 
 void demand_add(struct demand *d, uint64_t item)

@@ -1,6 +1,7 @@
-/* Which items were in demand in the rows that were learnt last. A retrieval model finds what it has
- * learnt, so its recall says nothing against a pass whose users want other items. Items that are
- * attached to the wrong users leave the demand as it is.
+/* The items of the most recently learnt rows, by which the guard notices that other items have become popular. A
+ * retrieval model recommends what it has learnt, so a low recall on such a pass does not show that the pass is
+ * broken. A fault that attaches items to the wrong users differs from that: it leaves the items' popularity
+ * unchanged.
  *
  * It is plain data, and a zeroed struct has no rows. */
 #ifndef MTPS_WORKER_GUARD_DEMAND_H

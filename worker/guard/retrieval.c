@@ -1,5 +1,5 @@
-/* Measures the recall of a pass (retrieval.h). Each user costs a product with the whole catalogue, so a pass gives
- * only a sample of them. */
+/* Measures the recall on a pass (retrieval.h). Each user's vector must be multiplied with the whole catalogue, so
+ * only a sample of the pass's users is measured. */
 #include "worker/guard/retrieval.h"
 
 #include <assert.h>
@@ -9,7 +9,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/retrieval/catalogue.h"
 
-enum { MOST_ROWS = 4096 }; /* positive rows of the sampled users, on average */
+enum { MOST_ROWS = 4096 }; /* users are sampled so that they have about so many positive rows at most */
 
 void retrieval_check_close(struct retrieval_check *c)
 {

@@ -15,7 +15,7 @@
 /* The recalls of a retrieval task before and after a pass. A zeroed struct is ready. Only the leader has the recalls
  * of single users. */
 struct retrieval_check {
-    struct metric_result *metrics; /* [retrieval tasks] measured before the pass is learnt */
+    struct metric_result *metrics; /* [retrieval tasks] their metrics, measured before the pass is learnt */
     struct user_recalls before, after;
     struct key_set unused_items; /* hashes of the items that had no rows before the pass */
 };
@@ -28,8 +28,8 @@ enum status retrieval_check_before(struct retrieval_check *c, const struct score
 enum status retrieval_check_after(struct retrieval_check *c, const struct scorer_spec *spec,
                                   struct error *err) MUST_USE;
 
-/* The mean recall before the pass, whose precision is that of `n` users. Only known users count,
- * since a wave of new ones says nothing against a pass. */
+/* Returns the mean recall before the pass was learnt, and in `n` the number of users behind it. Only users whom the
+ * model knows count, because many new users would lower the recall of a sound pass. */
 struct point retrieval_check_point(const struct retrieval_check *c);
 void retrieval_check_evidence(const struct retrieval_check *c, struct task_evidence *out);
 

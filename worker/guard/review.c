@@ -79,8 +79,8 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
     progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights, b->durations,
                     factors ? factors->of_task : NULL);
     pass_groups_add(&g->groups, g->spec.session, b, logits);
-    /* The *late* scores are those that the second half of a pass gives its rows before learning
- * them. With dropout there are none, since it makes them worse than they are in serving. */
+    /* Keeps the logits that training computes for sampled rows in the second half of a pass, just before it learns
+     * them (the *late* scores). With dropout none are kept, since it makes them worse than they are in serving. */
     if (2 * step < n_steps || has_dropout(g->spec.session)) return;
     for (size_t i = 0; i < b->n_rows; i++) {
         if (!sample_has(g->shift, b->row[i])) continue;
@@ -114,8 +114,9 @@ static struct standing standing_of(const struct contest_record *c, const char *t
     return s;
 }
 
-/* Forgets how well the earlier model fitted its passes. A model that was harmed or hot-started may go on at a lower
- * level, so the old level is no standard for the next passes, even if models are not checked. */
+/* Forgets a task's usual ranking quality and recall, against which the guard judges new passes. After a hot start or
+ * damage, the model may stay worse than it was, and sound passes would then look broken. This is needed even if the
+ * guard checks only passes, and not models. */
 static void forget_earlier_model(struct guard *g, size_t task)
 {
     uint64_t subject = profile_task_subject(&g->settings->tasks[task]);
@@ -123,9 +124,9 @@ static void forget_earlier_model(struct guard *g, size_t task)
     baseline_forget(&g->baseline, RULE_RECALL, subject);
 }
 
-/* Collects the evidence about task k. The scores from the pass's second half come from the unaveraged weights, so
- * they are compared with the unaveraged weights before the pass. Against the running mean, the noise that averaging
- * removes would count as harm in every pass. */
+/* Collects what shows whether the pass has harmed task k. The scores that training gave in the pass's second half
+ * come from the raw weights. So they are compared with the raw weights before the pass, and not with the running
+ * mean of train.average_weights. That mean is less noisy, so every pass would seem to do harm. */
 static void collect_evidence(struct guard *g, size_t k, struct task_evidence *e)
 {
     const struct model_task *task = model_task(g->spec.session->model, k);
@@ -170,8 +171,8 @@ static void review_task(struct guard *g, size_t k, const struct contest_record *
         snprintf(first, VERDICT_TEXT, "%s", contest->why);
 }
 
-/* The leader scores the sample of the pass again and judges each task. The first model that passes counts as served
- * from then on. */
+/* At the leader: scores the pass's sampled rows again, now that they are learnt, and judges whether each task is fit
+ * to be served. Once a model has been found fit, the guard assumes that the job has a served one. */
 static enum status review_model(struct guard *g, const struct contest_record *contest, struct error *err)
 {
     assert(is_leader(g));

@@ -4,10 +4,10 @@
 
 #include "data/prepared/learnt/record.h"
 
-/* Returns the tasks (learnt_task_bit()) of which a tensor does not change during the run's first `n_rows` rows. A
- * task without a tensor of its own counts if all tensors are frozen. Rows are chosen before the model is built, so
- * the tensors' names come from the checkpoint, which may be NULL. If `then` has its settings, the patterns of `s`
- * are matched with the new names of renamed tasks. */
+/* Returns the tasks, as bits of learnt_task_bit(), that have a tensor which stays frozen during the run's first
+ * `n_rows` rows. A task without a tensor of its own is included if all tensors are frozen. The model is not built
+ * yet, so the tensors' names come from the checkpoint, which may be NULL. If `then` gives the checkpoint's settings,
+ * the names of renamed tasks are updated before the patterns of `s` are matched. */
 uint64_t frozen_tasks(const struct settings *s, const struct settings *then, const struct ckpt *ckpt, uint64_t n_rows);
 
 #endif

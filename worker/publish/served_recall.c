@@ -33,8 +33,8 @@ static enum status read_settings(const char *path, const char *home, struct sett
     return st == ST_OK ? present_paths_anchor(*out, home, err) : st;
 }
 
-/* Refuses test rows in the training files unless the run itself has held them out. A bundle can leave out only
- * those. */
+/* Refuses test rows that lie in the training files, unless they are the run's own data.eval. A bundle can leave only
+ * those out of what it has counted. */
 static enum status check_held_out(const struct source_cfg *eval, const struct data_cfg *trained, struct error *err)
 {
     size_t n_common = 0;
@@ -71,8 +71,8 @@ static bool lacks_served(const struct metric_result *m)
 }
 
 /* Whether users may return to the same items often enough for the recall on such repeats to be worth measuring. The
- * evaluation has counted the repeats only if its lists leave out all of a user's seen items. Otherwise their share
- * is unknown, and the answer is yes. */
+ * evaluation counts repeats only if it filters all seen items out of its lists. Otherwise their share is unknown,
+ * and the answer is yes. */
 static bool may_repeat(const struct settings *s, const struct metric_result *results)
 {
     const struct metric_retrieval *r = &results[s->n_ranking_tasks].retrieval;

@@ -12,9 +12,9 @@
  * the leader of a job that will not ask them for rows again. */
 enum status served_recall_make_room(const struct session *session, struct client *client, struct error *err) MUST_USE;
 
-/* Fills in the metrics of the recommendations as served, where the results lack them, and those of items that users
- * take again. If that is not possible, it warns and leaves them out. The leader calls it after evaluate() of
- * session->eval. */
+/* Adds two kinds of metrics to the results: those of the lists that `mtps serve` would recommend, unless the results
+ * have them, and the recall on items that a user returns to. If that is not possible, it warns and leaves them out.
+ * The leader calls it after evaluate() of session->eval. */
 void served_recall_measure(const struct session *session, const char *ckpt, struct metric_result *results);
 
 /* Fails with ST_USAGE if the counters in a bundle of the checkpoint would include the rows of data.eval. */

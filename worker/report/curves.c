@@ -68,10 +68,10 @@ static double pass_of(const json_t *line)
     return json_number_value(json_object_get(line, "pass"));
 }
 
-/* Whether the line of a pass shows that the job went back to before an earlier line, by a restart
- * or a rollback. A learnt pass raises the step, so it undoes all lines with its step or a later
- * one. A pass that is set aside has the step of the pass before it, so at that step it undoes
- * only passes that were set aside too and are not older. */
+/* Whether a pass's line in metrics.jsonl makes an earlier line obsolete, because a restart or a rollback has taken
+ * the job back. It does if the earlier line has a later step. At the same step, a learnt pass always does, because
+ * learning advances the step. A set-aside pass takes no step, so at the same step it replaces only set-aside passes
+ * with the same or a higher number. */
 static bool undoes(const json_t *line, const json_t *earlier)
 {
     if (step_of(earlier) != step_of(line)) return step_of(earlier) > step_of(line);

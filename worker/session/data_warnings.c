@@ -81,7 +81,8 @@ static void warn_funnel(const struct fit *fit, const struct settings *settings)
     }
 }
 
-/* Whether a task's mean label is more than noise. Otherwise the ratio of two means says little. */
+/* Whether a task's mean label is clearly above 0, beyond sampling noise. Otherwise the ratio of its weighted to its
+ * unweighted mean says little. */
 static bool has_steady_mean(const struct task_cfg *t, const struct weighted_labels *l)
 {
     enum { MIN_POSITIVES = 10 };

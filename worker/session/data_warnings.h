@@ -24,9 +24,9 @@ void warn_outliers(const struct fit *fit, const struct schema *schema);
 /* Reports evaluated rows whose data.group is missing. results has n_scores entries. */
 void warn_ungrouped(const struct settings *s, const struct metric_result *results, const char *what);
 
-/* Reports tasks whose row_weight goes with the label. Training, metrics and calibration all use the
- * weight, so no figure shows that the scores miss the rows' own rate. A training needs no such call,
- * because warn_labels() has checked its own rows. */
+/* Warns of tasks whose row_weight correlates with the label, which biases their scores away from the unweighted rate
+ * of positives. No metric shows that bias, since metrics and calibration use the weight too. A training needs no
+ * such call, because warn_labels() has checked its rows. */
 void warn_class_weights(const struct settings *s, const struct metric_result *results, const char *what);
 
 /* Says how to get a GAUC, if the configuration has a user but no group. */

@@ -45,9 +45,9 @@ uint64_t shape_history_first_epoch(const struct session *s)
     return p.epoch_step == s->shape_step ? p.epoch_step : p.end_step;
 }
 
-/* Returns the step at which so many epochs of n rows end. It goes through the run's batch settings in order, and
- * stops at those under which that end was reached. So a later change of the batch size cannot give a finished run
- * more steps. */
+/* Returns the step at which so many epochs of n rows end. A resume may have changed the batch size, so it goes
+ * through the run's batch settings in order, and ignores those that began after that end. So a later change of the
+ * batch size cannot give a finished run more steps. */
 uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
 {
     uint64_t end = 0;

@@ -157,8 +157,8 @@ static enum status open_stream(struct merging *m, size_t worker, struct error *e
     return ST_OK;
 }
 
-/* Allocates the merged arrays, large enough even if the workers share no key. The pages that stay unused take no
- * memory. */
+/* Allocates the arrays for the merged keys and embedding rows, large enough even if the workers share no key. Memory
+ * pages that are never written cost nothing. */
 static enum status make_arrays(struct merging *m, struct error *err)
 {
     struct stale_state *state = m->state;

@@ -43,7 +43,8 @@ void stale_state_forget(struct ckpt *ckpt);
 
 /* Merges the stale embedding rows of all workers into the leader's `state`, which then owns them. Collective. */
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
-/* Merges the stale embedding rows of all workers into every worker's `state`, which then owns them. Collective. */
+/* Like stale_state_gather(), but every worker gets the merged embedding rows of all workers, and its `state` then
+ * owns them. Collective. */
 enum status stale_state_share(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
 
 /* Copies the rows of these keys into out[n, dim]. `step` counts from the checkpoint. A

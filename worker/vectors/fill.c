@@ -24,8 +24,8 @@ struct filling {
     size_t table, dim; /* the table's index in the model, and its width */
     bool puts, removes_unlisted;
     struct vector_counts counts;
-    struct wire_keys *pulls; /* [tables->n] */
-    float **pulled;          /* [tables->n] */
+    struct wire_keys *pulls; /* [tables->n] the keys to pull from the servers; only those of `table` are set */
+    float **pulled;          /* [tables->n] where the pulled rows go */
     float *stored, *mean;
     uint64_t *listed; /* the keys of all ids that the side table's files have had so far */
     size_t n_listed, max_listed;
@@ -209,8 +209,9 @@ static enum status add_newer(const struct session *s, struct client *client, str
     return ST_OK;
 }
 
-/* Warns of each vector column that the run cannot read. A column of the scored files hides a
- * side table's column of the same name. Returns whether that explains all these columns. */
+/* Warns of each column of vectors that the run cannot read from a side table. Either no side table has it any more,
+ * or the scored files have a column of the same name, which takes precedence. Returns whether the latter is the
+ * reason for all such columns. */
 static bool warn_of_hidden(const struct schema *schema)
 {
     bool some_hidden = false, some_gone = false;

@@ -8,7 +8,7 @@
 
 struct hot_freeze {
     uint64_t learners; /* only the tables and tensors of these tasks train (learnt_task_bit()); 0: all do */
-    uint64_t untaught; /* old tasks that the rows would harm, not just repeat; 0 if there are none */
+    uint64_t untaught; /* a bit for each old task that training on the new rows would harm */
     const char *reason;
 };
 

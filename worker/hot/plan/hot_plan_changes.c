@@ -64,7 +64,7 @@ static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *
         if (buckets || c->then->features[j].cfg->bucketize) continue;
         if (declared || is_new || !schema_other_source(c->now, feature, c->then, j)) return true;
     }
-    return !known; /* a table that no known feature has read was imported */
+    return !known; /* true if no old feature read the table, which means that it was imported */
 }
 
 /* Whether the embedding rows that the table `t` would load from the checkpoint are still valid for a feature that
@@ -192,8 +192,9 @@ static bool is_output(const struct planning *pl, const struct hot_target *t)
     return pl->now.graph.blocks[t->block->index].output_of != BLOCK_NONE && hot_is_last_layer(&pl->now, t->name);
 }
 
-/* Applies a task's change to one of its tensors. A restarted output layer has weights of 0, so the task starts at
- * its base rate whatever the loaded layers below it compute. */
+/* Adapts one of a task's tensors to a change of that task, such as another label. An output layer that is
+ * reinitialised gets weights of 0, so the task starts by predicting its base rate, whatever the loaded layers below
+ * it compute. */
 static void change_task(struct planning *pl, struct hot_target *t, size_t task)
 {
     const struct hot_task *k = &pl->changes->tasks[task];
@@ -234,8 +235,9 @@ static bool had_shared_layers(const struct planning *pl)
     return false;
 }
 
-/* Restarts a tensor that was fitted to a task's large labels. Shared layers grow to the size of those, and their
- * outputs then switch off the units of the other towers, which never recover. */
+/* Reinitialises a tensor because the old model had a task with very large labels. The outputs of the shared layers
+ * have grown to the size of those labels. They would push the units of the other tasks' towers into the inactive
+ * range, from which these never recover. */
 static void restart_dominated(struct planning *pl, struct hot_target *t)
 {
     for (size_t i = 0; i < pl->h->include.n; i++)
@@ -249,8 +251,9 @@ static void restart_dominated(struct planning *pl, struct hot_target *t)
     t->zero = false;
 }
 
-/* Applies the changed meanings of features and tasks to all dense tensors. Layers that never saw one of the new
- * model's inputs have learned nothing of use, and their units may be inactive for every example. */
+/* Adapts all dense tensors to the features and tasks whose meaning has changed. If every feature has changed or was
+ * constant, the layers are reinitialised: they have learnt nothing of use, and their units may be inactive for every
+ * example. */
 void hot_change_tensors(struct planning *pl)
 {
     if (!pl->changes) return;
@@ -295,7 +298,7 @@ static enum status link_readers(struct planning *pl)
     return ST_OK;
 }
 
-enum { MOST_SINGLE_NOTES = 23 }; /* the most notes that hot_note_once() can add to a plan */
+enum { MOST_SINGLE_NOTES = 23 }; /* the most distinct notes that hot_note_once() adds to a hot start's report */
 
 enum status hot_begin_changes(struct planning *pl)
 {

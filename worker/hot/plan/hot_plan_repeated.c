@@ -98,8 +98,8 @@ void hot_note_repeated(struct planning *pl)
         if (was_perturbed(pl, h->perturb[i].name)) warn_repeated(pl, "hot_start.perturb", h->perturb[i].name);
 }
 
-/* Ignores hot_start.new_task.only_new if it is left over from the checkpoint's run and no parameter is new. It
- * trains only the new parameters for some steps, so nothing at all would learn in them. */
+/* Ignores hot_start.new_task.only_new if the checkpoint's run had it too and no parameter is new. That setting
+ * freezes all but the new parameters for the first steps, so these steps would train nothing. */
 void hot_drop_spent_wait(struct planning *pl)
 {
     struct hot_plan *p = pl->p;
