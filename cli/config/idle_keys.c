@@ -66,8 +66,8 @@ enum status idle_keys_warn(struct settings *s, bool retrains, struct error *err)
     return rules_find_skipped(s, warn_if_typed, &(struct warning){s, err}, err);
 }
 
-/* The keys of `mtps retrain` are never logged as ineffective here, because any training may be a part of that
- * command. */
+/* Keys that only `mtps retrain` reads are not logged as ineffective, because that command may be running this
+ * training. */
 enum status idle_keys_log(const struct settings *s, struct error *err)
 {
     struct arena a = {0};

@@ -1,12 +1,12 @@
-/* Records what the rules on steps and on hot starts have chosen (common/config/decisions.h). Those
- * rules are also asked about runs that never happen, so they record nothing themselves. For the leader. */
+/* Records a run's batch settings and its hot start's plan among its decisions (common/config/decisions.h). The code
+ * that chooses them records nothing itself, because it is also called for runs that never happen. For the leader. */
 #ifndef MTPS_CLI_JOB_DECIDE_RECORD_H
 #define MTPS_CLI_JOB_DECIDE_RECORD_H
 
 #include "worker/hot/hot_start.h"
 
-/* Records the batch settings as decisions. `taken` says why those that the file leaves open were taken from an
- * earlier training, and is NULL if they were chosen anew. */
+/* Records the batch settings among the run's decisions. If those that the configuration leaves open were inherited
+ * from an earlier training, `taken` gives the reason. It is NULL if they were chosen anew. */
 void decide_record_shape(const struct settings *s, const char *taken);
 /* Replaces the recorded reason for the batch size with `obstacle`, the setting that prevents a smaller batch. */
 void decide_record_obstacle(const struct settings *s, const char *obstacle);

@@ -19,8 +19,8 @@ static bool has_suffix(const char *path, const char *suffix)
     return !*at || (*at == '.' && strlen(at) <= strlen(".zst"));
 }
 
-/* Reads the first line of the source's first file. `out` stays empty unless the file can be read twice. Its reader
- * reports any trouble later. */
+/* Reads the first line of the source's first file. `out` stays empty for anything but a regular file, since a pipe
+ * could not be read again. Errors are ignored here, and reported when the rows are read. */
 static void read_first_line(const struct source_cfg *source, char out[LINE_BYTES])
 {
     const char *path = source->files.v[0];
@@ -53,8 +53,8 @@ void input_format_adapt(struct source_cfg *source)
     if (!is_delimited && source->format != SOURCE_JSONL) return;
     const char *path = source->files.v[0];
     read_first_line(source, line);
-    /* Only a header line tells the format. Without a header, or above one, the first line of a CSV file may hold
-     * JSON too. */
+    /* A first line that looks like JSON suggests JSON Lines only where a CSV header is expected. Any other line of a
+     * CSV file may well begin with a cell of JSON. */
     bool is_header = source->header && !source->skip_lines;
     bool is_named_json = has_suffix(path, ".jsonl") || has_suffix(path, ".ndjson");
     bool begins_object = *line == '{' && line[1 + strspn(line + 1, " ")] == '"';

@@ -10,9 +10,10 @@
 enum status kept_erasures_take(const struct settings *s, const char *folder, struct ckpt *source, struct carried *run,
                                struct error *err) MUST_USE;
 
-/* Copies the erased ids of a folder of versions into the run directory of a followed job, before its first pass. The
- * job reads only that copy, so that each restart and replay begins alike, even if the folder has gained ids since.
- * Ids without a time of erasure are left out, since the job could not tell which of their rows predate it. */
+/* Copies the list of ids that `mtps forget` has erased from a folder of versions into the run directory of a
+ * followed job, before its first pass. The job reads only that copy, so each restart and replay begins alike, even
+ * if more ids were erased since. Ids without a time of erasure are left out, since the job could not tell which of
+ * their rows came before it. */
 enum status kept_erasures_copy(const char *folder, const char *run_dir, struct error *err) MUST_USE;
 
 #endif

@@ -308,7 +308,8 @@ bool run_files_lack_recorded(const struct run_files *f)
 
 static bool is_written_later(const struct run_files *f, const struct run_file *file)
 {
-    /* A moved file may be a copy, whose new modification time says nothing. */
+    /* The modification time of a moved file is ignored, because copying it to its new place may have renewed that
+     * time. */
     if (former_path(&f->former, file->source, file->path) != file->path) return false;
     return file->origin != FILE_UNRECORDED && file->state.modified_ns > f->written_ns;
 }

@@ -17,9 +17,9 @@ struct run_file {
     struct source_guard state;
     size_t n_behind; /* the files that follow this one in its source */
     enum file_origin origin;
-    /* Whether the file may have arrived after the run began. That is so if it was found through a folder or a
-     * wildcard that the checkpoint's configuration has too, perhaps under another directory, and is not named by
-     * itself. */
+    /* Whether the file may have arrived after the run began. That is so if a folder or a wildcard has matched it,
+     * and the checkpoint's configuration has the same pattern, perhaps under another directory. It is false for a
+     * file that the configuration names literally. */
     bool may_be_new;
     bool is_left_out; /* the caller's mark for a file to leave out */
 };

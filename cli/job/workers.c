@@ -101,7 +101,8 @@ enum status workers_run(const struct workers_spec *spec, int *code, struct error
     command[n++] = mpirun.self;
     command[n++] = train;
     command[n++] = is_rank;
-    /* The configuration may name the hosts of a cluster, but these servers can only run on this host. */
+    /* Clears cluster.servers_on, which may name the hosts of a cluster, because --workers runs all servers on this
+     * host. */
     if (servers.names_hosts) command[n++] = any_host;
     for (int i = 1; i < spec->typed.argc; i++) command[n++] = escape(spec->typed.argv[i], &arena);
     command[n] = NULL;

@@ -352,8 +352,9 @@ static void conclude(struct attempt *a, const struct job_status *s, const char *
     }
     if (a->st == ST_OK) return;
     const char *reason = (failed || stopped) && *s->message ? s->message : last_error;
-    /* After a lost peer, prefers the error that the job has printed. status.json may come from the host that was cut
-     * off, which blames the others there, whereas its printed error cannot reach us. */
+    /* If ranks have lost contact, the error that the job has printed is preferred to that in status.json. The host
+     * that was cut off may have written that file, and blames the other hosts in it. Its printed error cannot reach
+     * this process, so the printed one comes from a sound host. */
     if (a->st == ST_PEER && *last_error) reason = last_error;
     a->message_printed = *reason || a->st == ST_BUSY;
     /* Prefers the job's own message even for ST_BUSY, since what another job holds may be the mirror or the folder
@@ -458,8 +459,8 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     }
     end_relayed(&relays, true);
     if (watch) rank_watch_poll(watch);
-    /* Takes the exit code that the ranks have reported. If mpirun hangs, a success counts only if their output has
-     * arrived, since mpirun may still hold it. */
+    /* Prefers the exit code that the ranks have reported to that of mpirun. If mpirun hangs, their success counts
+     * only if their output has arrived, since it may be stuck in mpirun. */
     const bool is_told = watch && (watch->code > 0 || (watch->code == 0 && (!hangs || relays.out.heard_at)));
     *code = is_told ? watch->code : hangs ? ATTEMPT_HUNG : mpirun_exit_code(mpirun, end.code);
     warn_of_memory(mpirun, *code, relays.errors.error);

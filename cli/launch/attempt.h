@@ -34,7 +34,7 @@ struct attempt {
     int code;                     /* mpirun's exit code, or 128 + signal */
     uint64_t step;                /* the last training step; 0 if there was none */
     uint64_t checkpoint;          /* step of the newest checkpoint */
-    uint64_t earlier_checkpoints; /* the newest checkpoint steps of `pretrain` and data.holdout, added up */
+    uint64_t earlier_checkpoints; /* sum of the last saved steps of pretraining and data.holdout's training */
     bool trained;                 /* some training has made a step, be it the pretraining or data.holdout's first */
     double seconds, idle_s;       /* the attempt's time in all, and waiting for a followed log's files */
     char message[600];            /* why the attempt ended */
@@ -58,9 +58,9 @@ enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
 /* Runs any command on ranks of this host, once, and passes the signals of attempt_signals() on to them. *code is
  * mpirun's exit code, or 128 + signal.
  *
- * `watch` is NULL unless the ranks report to it (rank_watch.h). Their own exit code then takes precedence, and an
- * mpirun that outlives them is killed. The code is ATTEMPT_HUNG if they have reported none before that, or if their
- * output has not arrived. ST_IO if their output could not be written. */
+ * `watch` is NULL unless the ranks report their own exit code to it (rank_watch.h). That code then takes precedence,
+ * and an mpirun that outlives the ranks is killed. In that case *code is ATTEMPT_HUNG if the ranks have reported no
+ * code, or if their output has not arrived. ST_IO if their output could not be written. */
 enum { ATTEMPT_HUNG = -1 };
 enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
                               int *code, struct error *err) MUST_USE;

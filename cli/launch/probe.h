@@ -20,7 +20,8 @@ struct probe_spec {
     double limit_s;            /* how long a host may take to answer */
     /* The seconds for which the hosts that were reachable before are awaited, and tried again if they fail. */
     double retry_s;
-    /* A flag that ends the probes once it is true. It is set for probes beside a running job, which log nothing. */
+    /* A flag that ends the probes once it is true. Only probes that run in the background of a job have one, and
+     * they log nothing. Otherwise it is NULL. */
     const atomic_bool *ends;
 };
 

@@ -23,7 +23,7 @@
 #include "worker/report/decisions_file.h"
 
 enum {
-    COUNTERS = 3 * sizeof(uint64_t), /* bytes of a row's key, last step and count */
+    COUNTERS = 3 * sizeof(uint64_t), /* bytes of an embedding row's key, last step and count */
     /* A snapshot for a checkpoint takes SNAPSHOT_ROW bytes for each embedding row. It also copies the rows that
      * training changes meanwhile, up to 1 / SNAPSHOT_DIVISOR of the tables (ps/table/snapshot.h). */
     SNAPSHOT_ROW = 5,

@@ -11,7 +11,7 @@
 struct estimate_table {
     const char *name; /* owned by the session, or by the resumed checkpoint */
     size_t dim;
-    uint64_t rows;   /* loaded and new rows, capped by eviction */
+    uint64_t rows;   /* embedding rows, loaded or new, as far as eviction keeps them */
     uint64_t memory; /* bytes at the servers */
     uint64_t file;   /* bytes in a checkpoint */
 };
@@ -33,8 +33,8 @@ struct estimate {
     struct table_bytes bytes;
     struct table_bytes full_bytes; /* the tables' bytes at train.table_memory; zeroed without that key */
     uint64_t file;                 /* bytes of a checkpoint, without its stale parameters */
-    /* Two parts of a checkpoint's `file`, in bytes: the counters' states; and the catalogue, the histories and the
-     * record of learnt rows. */
+    /* Two parts of a checkpoint's size (`file`), in bytes. `counters` is for the counters' states. `remembered` is
+     * for the catalogue, the histories and the record of which rows were learnt. */
     uint64_t counters, remembered;
     /* The leader's bytes in a hot start: for the old model's dense parameters, and for finding which of the data's
      * ids the old model knows. */

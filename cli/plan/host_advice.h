@@ -11,7 +11,7 @@
 
 struct host_advice_spec {
     size_t given;
-    size_t fastest;  /* how many hosts still speed the job up; at most `given` */
+    size_t fastest;  /* the number of hosts beyond which the job gets no faster; at most `given` */
     uint64_t memory; /* bytes of a host */
     /* Gives the bytes that the fullest of so many hosts needs. */
     enum status (*need)(void *arg, size_t hosts, uint64_t *bytes, struct error *err);

@@ -8,9 +8,9 @@
 #include "common/base/log.h"
 #include "common/base/os/memory_use.h"
 
-/* The memory need, in bytes, above which the next notice is logged: the one that the last notice has named. It
- * starts at three quarters of the smallest limit that `mtps plan` advises, which leaves room for the program's code
- * and small buffers. */
+/* The memory need, in bytes, that the last notice has named. Another notice is logged only for a greater need. It
+ * starts at three quarters of the smallest memory limit that `mtps plan` advises; the other quarter is for the
+ * program's code and small buffers. */
 static _Atomic uint64_t said_bytes = (uint64_t)PEAK_MEMORY_HOST_MARGIN / 4 * 3;
 
 static void say(uint64_t bytes, const char *what, const char *path, const char *remark)

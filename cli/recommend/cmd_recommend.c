@@ -188,8 +188,8 @@ static enum status open_model(struct args *a, char **path, struct settings **set
 
 /* ---- the lists ---- */
 
-/* Chooses the columns that identify a row in the output, unless some were named. Without data.user, a user is known
- * by the inputs of the user's side. */
+/* Chooses the input columns that are copied to the output to identify each row, unless the command names some. That
+ * is the item's id for similar items, and otherwise data.user, or without it the inputs of the user's tower. */
 static enum status choose_kept(struct args *a, struct error *err)
 {
     const struct mtps_model *m = a->file.model;

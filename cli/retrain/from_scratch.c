@@ -16,10 +16,11 @@ static const double MOST_MISSING = 0.05;
 
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 {
-    /* After a refusal, trains from scratch only in every third retraining: in the 2nd, 5th, 8th, ... since the last
-     * publication if the hot start repeats learnt rows, and otherwise in the 4th, 7th, 10th, ... (That second
-     * training counts as a run too, hence the 4.) It waits because one broken day may spoil two retrainings: first
-     * as the test, and then as training rows. */
+    /* After a hot start's model was refused for publishing, only every third retraining trains a second time, from
+     * scratch. Counted from the last publication, these are the 2nd, 5th, 8th, ... if the hot start repeats learnt
+     * rows, and otherwise the 4th, 7th, 10th, ... The modulus is 4 because the second training counts as a run too.
+     * The wait lets one day of broken data pass, which may spoil two retrainings: as test rows, and then as training
+     * rows. */
     const bool is_time = f->is_refused ? f->n_unpublished % 4 == (f->repeats_some ? 2 : 0)
                                        : f->repeats_most && f->files.reading == READ_ALL_FROM_ZERO;
     if (!f->n_unpublished || f->follows_scratch || !is_time) return SCRATCH_IS_NEEDLESS;
@@ -32,7 +33,7 @@ struct found_rows {
     double n_unknown;                 /* rows from the period that the model was trained on, which it has not learnt */
     double n_inserted;                /* unlearnt rows that come before a learnt row in the files, and so shift it */
     uint64_t labelled_tasks;          /* a learnt_task_bit() for each task with labels */
-    double first_learnt, first_found; /* the times of the first learnt and first found row, or NaN */
+    double first_learnt, first_found; /* time of the earliest learnt row; of the earliest still in the files */
 };
 
 struct search {
@@ -40,7 +41,7 @@ struct search {
     struct fingerprinter *fingerprinter;
     const struct learnt_sample_head *head;
     struct key_set learnt, found;
-    double n_new, n_inserted; /* sampled rows that are not learnt, and those of them before a learnt row */
+    double n_new, n_inserted; /* counts of sampled unlearnt rows: all; those before a learnt row */
     struct found_rows *out;
 };
 
@@ -102,9 +103,9 @@ static enum status find_rows(const struct session *session, bool only_trained, s
     return st;
 }
 
-/* Whether the checkpoint's samples of the learnt rows can show that the files still give all of them. They cannot if
- * they are incomplete, or if the filter `where` has changed, since rows that it no longer selects would be lost
- * although they are in the files. */
+/* Whether the checkpoint's samples of its learnt rows suffice to check that a training from scratch would get all
+ * these rows again. They do not if they are incomplete. Nor do they if the filter `where` has changed, since it may
+ * now drop rows that are still in the files. */
 static bool can_tell(const struct learnt *l, const char *where)
 {
     for (size_t i = 0; where && i < l->n_splits; i++)
@@ -156,8 +157,9 @@ static enum status survey_labels(const struct session *s, bool have_moved, struc
     return st;
 }
 
-/* Checks whether the files still hold the learnt rows, by comparing the prepared rows with the checkpoint's samples
- * of those. Files that the run does not read are learnt and unchanged. */
+/* Sets f->holds_rows: whether the files still hold the rows that the model has learnt. It looks for the checkpoint's
+ * samples of those rows in the prepared data. If the run reads only new files, the old ones are known to be
+ * unchanged, and only the labels are checked. */
 static enum status survey_rows(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -166,9 +168,9 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     if (!f->holds_rows) return ST_OK;
     if (f->files.reading == READ_NEW_FILES) return survey_labels(s, false, f, err);
     TRY(find_rows(s, false, &rows, err));
-    /* Missing rows are acceptable if they were corrected, and not deleted. A corrected row reappears as an unlearnt
-     * one, so about as many of those must exist; the factor 2 allows for sampling noise. After a refused retraining,
-     * a few deleted rows are accepted too. */
+    /* A learnt row that is missing from the files is acceptable if it was corrected, and not deleted. A corrected
+     * row shows up as one that was never learnt, so there must be about as many of those as missing ones. The factor
+     * 2 allows for sampling noise. Once a hot start was refused, a few deleted rows are accepted too. */
     const double n_missing = rows.n_learnt - rows.n_found;
     f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt && (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
                     !(rows.first_found > rows.first_learnt);
@@ -179,8 +181,8 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
 }
 
 /* Sets f->repeats_some and f->repeats_most, by how many of the old model's learnt rows the hot start trains on
- * again. If the model has changed, skipped old rows count as repeated too, since it would fit them best from
- * scratch. */
+ * again. If the model's configuration has changed, old rows that the hot start skips may count as repeated too,
+ * because the changed model would fit them best from scratch. */
 static enum status find_repeats(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");

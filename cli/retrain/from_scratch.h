@@ -15,10 +15,10 @@
 #include "worker/session/session.h"
 
 struct scratch_facts {
-    /* The number of runs after the one that the hot start begins from, the current one included; 0 if training from
-     * scratch is not allowed. */
+    /* The number of runs since the one that the hot start begins from, including the current run. It is 0 if
+     * training from scratch is not allowed. */
     uint64_t n_unpublished;
-    bool follows_scratch; /* the previous run trained from scratch and was refused */
+    bool follows_scratch; /* the previous run trained from scratch, and its model was not published */
     bool is_refused;      /* the current hot start was refused; else it has not trained yet */
 
     struct file_decision files;

@@ -78,8 +78,8 @@ bool run_note_find_place(const char *run, const struct settings *s, char out[PAT
         runs_path(out, folder, stored);
     else
         memcpy(out, stored, PATH_MAX);
-    /* A relative path is usable only if the run's working folder is known. From another folder, it may lead to
-     * another job's versions. */
+    /* A relative path of the versions is usable only if the folder in which the run was started is known. Resolved
+     * from another folder, it might lead to another job's versions. */
     return has_folder || !is_relative;
 }
 

@@ -17,8 +17,9 @@ bool run_note_begins_with(const char *dir, const char *name, const char *text);
  * spelling. */
 bool run_note_names_place(const char *run, const char *note, const char *place);
 
-/* Finds where a run with these settings has published, by `mtps retrain` or by --publish. False if it has not, if that
- * cannot be told, or if the run is a copy. */
+/* run_note_find_place() gives the folder or address to which a run with these settings has published its versions,
+ * by `mtps retrain` or by --publish. False if it has published none, if that cannot be told, or if the run directory
+ * is a copy. */
 struct settings;
 bool run_note_find_place(const char *run, const struct settings *s, char out[PATH_MAX]);
 

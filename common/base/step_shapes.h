@@ -31,7 +31,7 @@ struct step_shapes {
 /* Whether two batch settings are equal, apart from `first_step` and `sweeps`. */
 bool step_shapes_equal(const struct step_shape *a, const struct step_shape *b);
 const struct step_shape *step_shapes_at(const struct step_shapes *s, uint64_t step);
-/* Returns the step since which the batch size, lanes and shuffle window have been as they are now. */
+/* Returns the step at which the batch size, the lanes or the shuffle window last changed; 0 if they never have. */
 uint64_t step_shapes_last_cut(const struct step_shapes *s);
 
 /* Returns the number of data rows in the steps [first, end), assuming that all their batches are full. */
@@ -50,7 +50,7 @@ struct epoch_part {
 };
 struct epoch_part step_shapes_part(const struct step_shapes *s, uint64_t n, uint64_t step);
 
-/* Returns the rows of the epoch that are still to be learnt when `step` begins, which is one of the steps of `p`. */
+/* Returns how many rows of the epoch are left when `step` begins. The step must lie within `p`. */
 static inline uint64_t epoch_part_left(const struct epoch_part *p, uint64_t step)
 {
     return p->rows - (step - p->first_step) * p->cut.batch_size;

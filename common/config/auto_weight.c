@@ -12,7 +12,7 @@ bool auto_weight_is_set(const struct settings *s, size_t task)
     return weight && weight->kind == NODE_SCALAR && !strcmp(weight->text, "auto");
 }
 
-/* Auto never applies beside retrieval, which has weights of its own. */
+/* `weight: auto` has no effect in a model with retrieval, which has its own rules for the tasks' weights. */
 bool auto_weight_applies(const struct settings *s, size_t task)
 {
     return s->n_tasks > 1 && !s->retrieve && auto_weight_is_set(s, task);

@@ -11,9 +11,9 @@ bool auto_weight_is_set(const struct settings *s, size_t task);
  * 1. */
 bool auto_weight_applies(const struct settings *s, size_t task);
 
-/* Keeps a resumed run's task weights from changing. If its stored settings `run` have `weight: 1` or `standardize:
- * true` where `s` has `auto`, `s` gets the run's value. *kept becomes a text that lists those of these keys for
- * which `auto` could have given another model, or NULL. That text belongs to `s`, and `kept` may be NULL. */
+/* Keeps a resumed run's task weights from changing. Where `s` has `auto` but the run's stored settings `run` have
+ * `weight: 1` or `standardize: true`, `s` gets the stored value. *kept lists the replaced keys for which `auto`
+ * could have given another model, or is NULL. That text belongs to `s`. `kept` itself may be NULL. */
 enum status auto_weight_keep(struct settings *s, const struct settings *run, const char **kept,
                              struct error *err) MUST_USE;
 /* Like auto_weight_keep(), given the text of the run's stored configuration. */

@@ -42,9 +42,9 @@ bool counter_lists_own_items(const struct settings *s, const struct counter_cfg 
 /* Returns the longest of the configuration's own list counters of the user's items, such as a click history. NULL if
  * there is none, or if mtps has added no counter of seen items to the settings. */
 const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
-/* Whether `c` is left out of the hashes that must match for a run to resume. That holds for the added counter of
- * seen items if the settings have another list of the user's items. Older models used that list instead and had no
- * added counter, and they must still resume. */
+/* Whether counter `c` is left out of the hashes of settings that must match for a run to resume. That holds for the
+ * counter of seen items that mtps adds, if the configuration has its own list of the user's items. Runs of older
+ * releases used that list and had no added counter, so hashing it would keep them from resuming. */
 bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
 /* Makes an older model, which stores no seen items, use its longest list counter of the user's items instead. */
 void seen_use_longest_list(struct settings *s);

@@ -71,10 +71,11 @@ static const char *obstacle_of_hot_start(const struct settings *s, uint64_t rows
     if (!h->from && !s->pretrain.given) return NULL;
     for (size_t i = 0; i < h->n_freeze; i++)
         if (h->freeze[i].until < steps) return "hot_start.freeze would cover fewer rows";
-    if (n->only_new >= steps) return NULL; /* later phases, `ramp` and `open`, never begin */
+    if (n->only_new >= steps) return NULL; /* the run ends before hot_start.new_task.ramp and .open begin */
     if (n->only_new) return "hot_start.new_task.only_new would cover fewer rows";
-    /* The ramp of a new task's loss weight prevents a smaller batch only if it was meant to last the whole run, and
-     * would now end within it. One that ends within the run at both batch sizes is only a warm-up. */
+    /* hot_start.new_task.ramp raises a new task's loss weight over a number of steps. It rules out the smaller batch
+     * only if it lasts the whole run with the usual batch, but would end early with the smaller one. A ramp that
+     * ends early with both is a mere warm-up, whose length matters little. */
     if (n->ramp >= usual_steps && n->ramp < steps) return "hot_start.new_task.ramp would cover fewer rows";
     if (config_given(s, "hot_start.new_task.open") && n->open >= usual_steps && n->open < steps)
         return "hot_start.new_task.open would cover fewer rows";

@@ -61,7 +61,8 @@ static void put_line(FILE *file, json_t *record)
 
 void step_profile_write(struct step_profile *p, uint64_t step)
 {
-    /* Writes nothing if no phase was timed, as when a benchmark has taken over the timing of the threads. */
+    /* Writes nothing if no phase of the step was timed. That happens when a benchmark collects the threads' times
+     * itself. */
     if (!p || !p->account.n_phases) return;
     threads_measure(p->threads, NULL);
     const struct transport_costs c = p->net ? transport_take_costs(p->net) : (struct transport_costs){0};

@@ -132,7 +132,8 @@ static const char *cause_at(const char *path)
     return unfinished_run_cause(run, newest_step(checkpoints));
 }
 
-/* Gives the words by which the user names this checkpoint of the run `given`. For an address, they are no local path. */
+/* Returns the path by which the user can name this checkpoint of the run `given`. If `given` is an address in object
+ * storage, the result is the checkpoint's address there, and not its local path. */
 static const char *name_checkpoint(const char *given, const char *checkpoint, char out[PATH_MAX])
 {
     if (!address_is(given)) return checkpoint;

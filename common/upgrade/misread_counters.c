@@ -68,8 +68,9 @@ static bool same_files(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* Whether the prepared training rows kept the counter's value as text. They did if the test or validation rows were
- * split off the same files by a condition on the counter, or if the metrics of a named score read it. */
+/* Whether the old release stored the counter's value as text with its prepared training rows. It did if a condition
+ * on the counter split the test or validation rows off the training files, or if a named score read the counter and
+ * was measured within data.group. */
 static bool was_kept(const struct settings *trained, const char *counter)
 {
     const struct data_cfg *d = &trained->data;

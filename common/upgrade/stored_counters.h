@@ -4,8 +4,9 @@
 
 #include "common/upgrade/release.h"
 
-/* Whether this build's defaults were `publish.with_counters: false` and `data.eval_counters: separate`. If it has
- * stored those values, they are then taken for defaults and not for the user's choice, and today's defaults apply. */
+/* Whether `build` is from a release whose defaults were `publish.with_counters: false` and `data.eval_counters:
+ * separate`. These values in its stored configuration are then not taken for the user's choice, and today's defaults
+ * replace them. */
 static inline bool stored_counters_were_opt_in(const char *build)
 {
     return release_is_before(build, 15);

@@ -165,7 +165,8 @@ static bool note_changed(struct overlap *o, size_t era, const struct counter_row
 {
     if (row->lacks_outcome) return false;
     struct overlap_marked_row *m = find_marked_row(&o->pending[era], row->key, row->fingerprint);
-    /* A row after the stored event cannot be that event's row: in a large group, fingerprints agree by chance. */
+    /* The row is no match if it is later than the stored event, or earlier than the time span that is delivered
+     * again. Its fingerprint then agrees only by chance, as happens in a large group. */
     if (!m || row->event.time > m->known || row->event.time < o->again.from) return false;
     if (isnan(row->event.known) && m->version == fingerprint_version(row->fingerprint)) return false;
     m->n_changed++;
@@ -216,9 +217,9 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
     g->has_last_folded = true;
 }
 
-/* Whether an earlier run may have counted a row of this time and then dropped the state of its group. A followed
- * job, whose snapshots have no times.origin, may drop any group. A finished run drops only the groups of counters
- * that expire, and only if their events lie before times.folded. */
+/* Whether an earlier run may have counted a row of this time, and then dropped its group's state. A followed job may
+ * drop any group; its snapshots are those whose times.origin is NaN. A finished run drops a group only if the
+ * counter has a gap, window or half-life, and the group's events lie before times.folded. */
 static bool may_be_forgotten(const struct overlap *o, double time)
 {
     const struct snapshot_times *t = &overlap_newest(o)->times;
@@ -280,10 +281,10 @@ static bool are_few_old(const struct overlap_evidence *all, double share)
     return (double)all->n_old_rows <= share * (double)all->n_rows;
 }
 
-/* Whether rows that begin exactly when the earlier run's rows ended are new, and not repeats. A log is often cut
- * into files within one second or date, so rows on both sides of the cut have the same time. A second delivery would
- * repeat all stored events of that time, so the rows are new if they repeat fewer. If those events are only in the
- * totals, the rows are new if few of them have that time. */
+/* Whether rows that begin at the very time at which the earlier run's rows ended are new, and not a second delivery.
+ * Both are plausible, since a log is often cut into files within one second or date. A second delivery would repeat
+ * all stored events of that time, so the rows are new if they repeat fewer. If those events are only summed up and
+ * cannot be matched, the rows are new if few of them have that time. */
 static bool continue_latest_time(const struct overlap *o, const struct overlap_evidence *all)
 {
     const struct counter_snapshot *s = overlap_newest(o);
@@ -299,10 +300,12 @@ static bool are_old_rows_sparse(const struct overlap_evidence *all, double secon
     return are_few_old(all, MOST_AT_CUT) && old_rate < LATE_RATE * new_rate;
 }
 
-/* The test uses the time of the last event in each group's stored totals. Files that are read again contain that
- * event, so most groups have a row of exactly that time. A late arrival has it only by chance. The exception is the
- * time at which the earlier files ended, since a busy group has rows of that time on both sides of the cut. Those
- * matches are ignored if the old rows are as sparse as late arrivals. */
+/* The rows are repeats if most groups have a row at exactly the time of the last event in their stored totals. Files
+ * that are read again contain that event, while a late row has that time only by chance.
+ *
+ * The time at which the earlier files ended is an exception, since a busy group has rows of that time in both the
+ * old and the new files. Matches at that time are ignored if the rows from already counted times are as sparse as
+ * late rows would be. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all, double first)
 {
     assert(!o->are_new && all->n_last_folded <= all->n_folded_groups);

@@ -24,9 +24,9 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 
 struct overlap_group {
     struct text states[OVERLAP_ERAS];      /* no state, then the group's state in each stored snapshot, if any */
-    const uint64_t *marks[OVERLAP_ERAS];   /* the row fingerprints of each state's pending events, or NULL */
-    double last_events;                    /* events of the last time in the stored totals, not yet matched by a row */
-    bool has_folded_rows, has_last_folded; /* the group is in the evidence's n_folded_groups, n_last_folded */
+    const uint64_t *marks[OVERLAP_ERAS];   /* for each state, the fingerprints of its unsummed rows, or NULL */
+    double last_events;                    /* the latest events in the stored totals that no row has matched yet */
+    bool has_folded_rows, has_last_folded; /* whether overlap_evidence has counted this group yet */
 };
 
 /* Statistics on how the rows read now (overlap_note()) overlap with a counter's newest stored states.
@@ -35,26 +35,26 @@ struct overlap_evidence {
     uint64_t n_rows;
     uint64_t n_old_rows;      /* rows that are no later than the last row that earlier runs have counted */
     uint64_t n_repeated;      /* rows that repeat one of the latest events, which are stored one by one */
-    uint64_t n_folded_groups; /* groups with a row that is so old that their stored totals may include it */
+    uint64_t n_folded_groups; /* groups with a row so old that their stored totals may include it */
     uint64_t n_last_folded;   /* groups with a row at exactly the time of the last event in their stored totals */
-    uint64_t n_last_at_cut;   /* those of n_last_folded where that time is also the end of the earlier run's rows */
+    uint64_t n_last_at_cut;   /* groups of n_last_folded whose row has the earlier run's last time */
     double seconds_ahead;     /* from the latest row in the stored states to the latest row read now */
 };
 
-/* An index of the latest events that one stored snapshot keeps one by one, for matching rows against them. It covers
- * only the groups of the rows given to overlap_note(). */
+/* An index of the latest events in a stored snapshot of counter states: those that are stored one by one, and not
+ * yet summed up. New rows are matched against them. It covers only the groups of the rows given to overlap_note(). */
 struct overlap_pending {
     struct key_set identities;
     uint32_t *unrepeated; /* [identities.n] how many stored events of each identity no row has matched yet */
     size_t capacity;
-    /* The rows behind the stored pending events, by their group and fingerprint_identity(). It is used only if rows
-     * with changed labels replace their events. */
+    /* The rows that gave these stored events, keyed by their group and a fingerprint without their labels
+     * (fingerprint_identity()). It is used only if a row that comes again with other labels replaces its old event. */
     struct key_set rows;
     struct overlap_marked_row {
         double known;
         uint32_t version;
         uint32_t n_changed; /* how many rows read now are this stored row with other labels */
-    } * marked;             /* [rows.n] */
+    } * marked;             /* [rows.n] what is known of each row in `rows` */
     size_t max_marked;
 };
 
@@ -78,7 +78,7 @@ struct overlap {
     struct buffer *replaced; /* NULL, or receives the stored events that rows with changed labels replace */
 
     struct key_set keys;
-    struct overlap_group *groups; /* [keys.n] */
+    struct overlap_group *groups; /* [keys.n] the stored states of the group with each key */
     size_t max_groups;
     struct overlap_pending pending[OVERLAP_ERAS];
     struct overlap_evidence evidence;
@@ -107,8 +107,8 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, 
  * named by its *era*: e for the state in snapshot e - 1, and 0 for an empty state. The two may differ, because an
  * event can become known long after its row. */
 struct overlap_eras {
-    size_t of_value, of_event; /* OVERLAP_NO_ERA if the row needs no value, or gives no event */
-    bool is_surplus;           /* the event is new: all stored ones of its time have been matched by other rows */
+    size_t of_value, of_event; /* for the row's value, and its event; OVERLAP_NO_ERA: it has none */
+    bool is_surplus;           /* the event is new: other rows have matched all stored events of its time */
 };
 /* Chooses the stored state that gives a row its counter value, and the one to which its event is added. Call it once
  * for each row of the group, because it counts the rows that match stored events. */

@@ -12,14 +12,14 @@
 
 enum {
     FEW_VALUES = 30,  /* a feature's statistics are unreliable if they rest on fewer values */
-    MORE_VALUES = 10, /* unreliable statistics are replaced given so many times as many values */
+    MORE_VALUES = 10, /* unreliable statistics are refitted if the new data has 10 times the values */
     /* A feature has drifted if its scale, such as its standard deviation, grows or shrinks by this factor, or if its
      * center moves by so many scales. */
     MOVED_SCALES = 10,
-    MOVED_RANGES = 100, /* the limit of drift for a min-max range; wider, since one outlier decides it */
+    MOVED_RANGES = 100, /* like MOVED_SCALES, for `minmax`, whose range one outlier can decide */
     MOVED_BUCKETS = 4,  /* a feature has drifted if each old bucket spans so many new ones, on average */
-    SPAN_REACH = 2,     /* a per-run constant's old range still serves up to so many widths outside it */
-    FEW_EXTREMES = 10   /* a standard deviation is due to outliers if fewer values account for it */
+    SPAN_REACH = 2,     /* widen_span() keeps a range for a value up to so many widths outside it */
+    FEW_EXTREMES = 10   /* a deviation that fewer values account for is blamed on outliers */
 };
 
 static enum status no_memory(struct error *err)
@@ -53,17 +53,18 @@ static const char *poor_values(const struct fit_observed *old, const struct fit_
 
 /* ---- one value for each run ---- */
 
-/* Whether a number was constant in each earlier run of incremental training, and is so again, as a day's discount
- * is. Its statistics then come from a *span*: the lowest and highest constant so far, which are stored as if they
- * were its only two values. */
+/* Whether a number was constant within each earlier run of incremental training, and is so again, like a discount
+ * that changes daily. Its statistics are then fitted to the lowest and the highest of these constants, which are
+ * stored as if they were its only two values. */
 static bool continues_span(const struct fit_observed *old, const struct fit_observed *now)
 {
     return now->count > 0 && now->low == now->high && old->count > 0 && (old->count == 2 || old->low == old->high);
 }
 
-/* Handles a number that is constant within each run. If the new constant is far outside the range of the earlier
- * ones, it sets `now` to a range that covers both, and returns the reason for a message. Otherwise it returns NULL.
- * A new range restarts the feature's weights, but is at least three times as wide, so that happens seldom. */
+/* Widens the range of a number that is constant within each run, such as a daily discount. If the new constant lies
+ * far outside the range of the earlier ones, it sets `now` to a range that covers both, and returns the reason for a
+ * message. Otherwise it returns NULL. A new range restarts the feature's weights. That is rare, since the range at
+ * least triples each time. */
 static const char *widen_span(const struct fit_observed *old, struct fit_observed *now)
 {
     const double x = now->low, reach = SPAN_REACH * (old->high - old->low);
@@ -152,9 +153,9 @@ static bool column_is_outdated(const struct fit_pair *p, size_t j)
            today.values >= FEW_EXTREMES;
 }
 
-/* Returns why the old model's scale of the feature's column j is useless, such as "a constant", or NULL. Checkpoints
- * that do not record the values' count and range (`observed`) may have a tiny scale for a constant, from rounding.
- * That counts as a scale of 0. */
+/* Returns why the old model's scaling of the feature's column j is useless, such as "a constant", or NULL. A spread
+ * of 0 shows that the column was constant. So does a spread as tiny as rounding errors, in checkpoints that do not
+ * record the values' count and range. */
 static const char *unfounded_column(const struct fit_pair *p, size_t j)
 {
     const struct fit_column *old = column(p->old, p->old_feature, j);
@@ -270,8 +271,9 @@ static const char *unfounded_buckets(const struct fit_pair *p)
     const char *poor = poor_values(then, values);
     if (poor || values->low == values->high) return poor;
     if (then->count != FIT_COUNT_UNKNOWN) return then->low == then->high ? "a constant" : NULL;
-    /* This checkpoint does not record the old values. If all its boundaries are equal, they were probably constant.
-     * The boundaries are then replaced, unless they still divide the new values and new ones would be all equal too. */
+    /* The checkpoint does not record the range of the old values, but if all its bucket boundaries are equal, the
+     * number was probably constant. They are then replaced, unless they still split the new values in two, and new
+     * boundaries would be all equal too. */
     bool one = old[0] == old[n - 1];
     bool useless = old[0] <= (float)values->low || now[0] != now[n - 1];
     return one && useless ? "a constant" : NULL;
@@ -341,7 +343,8 @@ struct levels {
     size_t n;
 };
 
-/* Returns the levels of a one-hot feature. One without values has one level that no example has. */
+/* Returns the levels of a one-hot feature. A feature that had no values stores a single dummy level, which is left
+ * out here. */
 static struct levels levels_of(const struct fit *f, size_t feature)
 {
     size_t k = feature_of(f, feature)->place;
@@ -449,8 +452,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task)
 {
     now->label_scales[task] = old->label_scales[old_task];
-    /* If the new labels are missing or all equal, the size of the loss cannot be measured. So the task keeps the old
-     * model's cap on its loss weight. */
+    /* The cap on a task's loss weight comes from the spread of its labels. If the new labels are missing or all
+     * equal, they have none, so the task keeps the old model's cap. */
     if (now->label_facts[task].distance <= 0 && now->schema->settings->tasks[task].standardize)
         now->weight_caps[task] = old->weight_caps[old_task];
 }

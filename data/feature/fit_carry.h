@@ -35,21 +35,21 @@ struct fit_carried {
     const int *inputs;
     /* Why the old model's statistics were useless and are refitted, such as "no values"; or NULL. */
     const char *unfounded;
-    bool informative;   /* an input that is kept from the old model took several values there */
-    bool other_buckets; /* the old embedding rows belong to other ranges of values */
+    bool informative;   /* some input that is kept was not constant in the old model's data */
+    bool other_buckets; /* the boundaries have changed, so the old embedding rows do not fit */
     size_t new_levels;  /* new one-hot levels that get an input */
     size_t full_levels; /* frequent new values that get no input, because of max_levels */
 };
 
-/* Decides which statistics a feature has after a hot start. With `keep`, the old model's replace the new ones unless
- * they are useless (out->unfounded), and new one-hot levels follow the old ones. Without it, the new statistics
- * stay. Call fit_relist() after the last feature. */
+/* Decides which statistics a feature has after a hot start. With `keep`, it gets those of the old model, unless they
+ * are useless (out->unfounded), and new one-hot levels are appended to the old ones. Without `keep`, it has those of
+ * the new data. Call fit_relist() after the last feature. */
 enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *out, struct error *err) MUST_USE;
-/* Gives a task in a hot start the scale of its old output. If the new labels do not vary, it also keeps the old cap
- * on its loss weight (label_rules.h). */
+/* Makes a task in a hot start scale its labels as the old model did, so that its loaded output layer still fits. If
+ * the new labels do not vary, it also keeps the old cap on its loss weight (label_rules.h). */
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task);
-/* For a hot start in which a task's labels have changed their unit, and are `factor` times the old ones. It gives
- * the task the scale of its old output, converted to the new unit. */
+/* Gives a task in a hot start the old model's scaling of its labels, converted to a new unit in which the labels are
+ * `factor` times the old ones. */
 void fit_convert_task(struct fit *now, size_t task, const struct fit *old, size_t old_task, double factor);
 enum status fit_relist(struct fit *f, struct error *err) MUST_USE;
 

@@ -1,6 +1,6 @@
-/* Decides in which columns a list of one value, such as [12.7], is read as that value. It asks the features and
- * expressions that read the column, in turn. Those that are stored in a bundle are asked first, so that a filter
- * which only one command has cannot change the model's inputs. */
+/* Decides in which columns a list of one value, such as [12.7], is read as that value. That follows from the form
+ * that the column's features and expressions need. Those that a bundle stores take precedence, so that a filter
+ * given to just one command cannot change the model's inputs. */
 #include "data/feature/wrapped_values.h"
 
 #include <string.h>
@@ -97,8 +97,8 @@ static unsigned need_of_named_features(const struct source_cfg *source, const ch
         need |= need_of_feature(f, 0);
         is_id = true;
     }
-    /* An id feature can hash either a list's text or its single value. So it decides about the form only if no other
-     * feature needs a particular one. */
+    /* An id feature accepts both forms: it can hash a list's text, or the list's single value. So it decides the
+     * column's form only if no other feature needs a particular one. */
     if (!need && is_id) return source->items.given ? NEEDS_TEXT : NEEDS_VALUE;
     return need == (NEEDS_VALUE | NEEDS_TEXT) ? NEEDS_VALUE : need;
 }

@@ -1,12 +1,12 @@
-/* Some logs *wrap* each value in a list, as converted TFRecords do: [12.7], or [] if it is missing.
- * This decides, from the configuration alone, in which columns a typed list of at most one value
- * stands for that value. Files and requests both ask here, so they agree.
+/* Some logs *wrap* each value in a list, as converted TFRecords do: [12.7], or [] if it is missing. This module
+ * decides, from the configuration alone, in which columns a list of at most one value stands for that value. Files
+ * and requests both ask here, so they agree.
  *
- * A column is unwrapped where a list makes no sense: as a number, a time, the id of a feature that
- * names it, or in a comparison with a plain text. Elsewhere the list's JSON text stays.
+ * A column is unwrapped where a list makes no sense: as a number, a time, the id of a feature that names it, or in a
+ * comparison with a plain text. Elsewhere the list's JSON text stays.
  *
- * A configuration must ask for this, with `data.typed_values: unwrapped`. Other stored models may
- * have hashed the brackets, and other checkpoints count their rows without those that had a list. */
+ * This happens only with `data.typed_values: unwrapped`. A model trained without that setting may have hashed the
+ * brackets into its ids, or skipped rows with lists as bad, so unwrapping would change its inputs. */
 #ifndef MTPS_DATA_FEATURE_WRAPPED_VALUES_H
 #define MTPS_DATA_FEATURE_WRAPPED_VALUES_H
 

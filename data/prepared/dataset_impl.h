@@ -7,8 +7,8 @@
 #include "data/prepared/cache/inputs.h"
 #include "data/prepared/rows/overrides.h"
 
-/* Training shuffles blocks of this many parsed rows, which run across the segments of files. Checkpoints of earlier
- * releases resume in this order. */
+/* Training shuffles the parsed rows in blocks of this size. A block may span several segments or files. Do not
+ * change it: checkpoints of earlier releases rely on it to resume with the same order of rows. */
 enum { BLOCK_ROWS = 4096 };
 
 struct data_segment {
@@ -29,26 +29,26 @@ struct dataset {
     struct parse_report report;
     char digest[DATASET_DIGEST];
     bool was_cached; /* all rows came from the cache: this process has parsed none */
-    /* Whether the data set is not for training, but is read from the training files, whose negative rows are only a
-     * sample (data.negatives.sampled). */
+    /* Whether these are validation or test rows that come from the training files, and those files hold only a
+     * sample of the negative rows (data.negatives.sampled). */
     bool sampled_files;
     size_t n_blocks;
     uint64_t *before;               /* [n_blocks + 1] selected rows before each block of BLOCK_ROWS rows */
     struct row_overrides overrides; /* owned */
-    struct selected_rows *selected; /* NULL if all rows are selected (read/selected_rows.h) */
+    struct selected_rows *selected; /* caches which rows the filter selects; NULL if it selects all */
     struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; a mask without rows ends the array */
     /* For a followed job's pass: the contents of its file of prepared rows. It is empty if the caller has lent those
      * bytes. */
     struct buffer sample;
     struct text left_out; /* the rows of a followed job's pass that `where` rejects (pass_file.h) */
-    /* With data.one_pass: the memory of the sampled segments, and the number of raw bytes that they were parsed
-     * from. */
+    /* With data.one_pass, only a sample of the rows is parsed in advance. `sampled` owns its memory, and
+     * sample_bytes is the number of raw bytes that it was parsed from. */
     struct arena sampled;
     double sample_bytes;
     uint64_t first_step; /* the training step at which a followed job's pass begins */
     /* Reusable memory for holding the rows of a followed job's pass while it is trained on. It is borrowed, or NULL. */
     struct store_spares *spares;
-    struct parsers *counted; /* with data.counters: parsers that have counted this worker's ranges (feed.h) */
+    struct parsers *counted; /* this worker's parsers, with their computed data.counters (feed.h) */
     /* The cache's list of the segments, which is locked while they are in use. */
     char path[PATH_MAX];
     int lock;

@@ -145,8 +145,9 @@ static void lower(const char *text, char out[BOOLEAN_TEXT])
     out[n] = '\0';
 }
 
-/* Adds label values as the files write them, if they have capitals beyond A to Z, surrounding spaces or a final
- * period. The lower() of expressions does not normalize those. */
+/* Adds the files' own spellings of the label values in `all`, such as "Yes.", with the same mark in `yes`. The
+ * label's expression only applies lower(), which leaves capitals beyond A to Z, surrounding spaces and a final
+ * period as they are, so it must list these spellings too. */
 static void add_spellings(struct label_values *all, bool *yes)
 {
     size_t n = all->n;

@@ -87,8 +87,8 @@ static bool is_long_code(struct text cell)
     return cell.n > 64;
 }
 
-/* Whether whole numbers may be a quantised vector. Ids are neither all within a byte, nor negative beyond their
- * padding. */
+/* Whether a list of whole numbers may be a quantised vector, and not a list of ids. It may if they range from 0 to
+ * at most 255, or go below -1, which is the lowest that a list of ids uses as padding. */
 static bool may_be_quantised(const float *v, size_t n)
 {
     float low = 0, high = 0;
@@ -350,7 +350,7 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
  * embedding table. */
 static const char *name_of(struct guess *g, const struct guess_vector *v, const char *list)
 {
-    /* In a ranking draft, a feature can name the vector's column directly (data/feature/vector_tables.h). */
+    /* In a ranking model the feature can simply have the name of the vector's column (data/feature/vector_tables.h). */
     if (!list && !g->retrieval && guess_is_simple_name(v->column)) return v->column;
     size_t number = 1;
     for (const struct guess_vector *before = g->vectors; before != v; before = before->next) number++;

@@ -15,7 +15,7 @@ struct guess_vector {
     size_t width;
     double rows;      /* the side table's rows, estimated */
     double unlisted;  /* the share of a feed's rows whose key the side table lacks */
-    const char *mean; /* the feature that averages the vectors in the latest draft, or NULL */
+    const char *mean; /* the draft's feature that averages these vectors over a history, or NULL */
     struct guess_vector *next;
 };
 
@@ -40,8 +40,9 @@ struct list_cfg guess_vector_names(struct guess *g, const struct guess_column *k
 void guess_vectors_write_features(struct guess *g, struct buffer *b);
 void guess_vectors_write_means(struct guess *g, const struct guess_column *key, const char *list, struct buffer *b);
 void guess_vectors_write_tables(struct guess *g, struct buffer *b);
-/* Appends model.blocks of a ranking draft, which shorten wide vectors: the first layer would take most of
- * the training's time. Returns the block that stands for all features, or NULL if none is needed. */
+/* Appends model.blocks for a ranking model, with blocks that reduce wide vectors to fewer dimensions. Otherwise the
+ * first layer would take most of the training's time. Returns the name of the block that stands for all features, or
+ * NULL if no blocks are needed. */
 const char *guess_vectors_write_blocks(struct guess *g, struct buffer *b);
 void guess_vectors_tell(const struct guess *g);
 /* Whether most items in a feed's side table of vectors never occur in the log: the table has over twice as many

@@ -7,9 +7,9 @@
 /* How much of TorchEasyRec's feature generation has run before the data were written. From
  * INPUT_GENERATED on, a feature of any type is a column under the feature's name. */
 enum input_stage {
-    INPUT_RAW,       /* raw columns: FG_DAG, FG_NORMAL, and all of EasyRec */
-    INPUT_GENERATED, /* FG_BUCKETIZE: values are looked up, crossed and normalized */
-    INPUT_ENCODED    /* FG_NONE: numbers with boundaries are bucket numbers too */
+    INPUT_RAW,       /* raw columns: EasyRec, and TorchEasyRec's modes FG_DAG and FG_NORMAL */
+    INPUT_GENERATED, /* mode FG_BUCKETIZE: lookups, crosses and normalization are done already */
+    INPUT_ENCODED    /* mode FG_NONE: numbers have also been replaced by their buckets */
 };
 
 enum imported_form { IMPORT_IDS, IMPORT_CROSS, IMPORT_BUCKETS, IMPORT_DENSE };
@@ -22,8 +22,8 @@ struct easyrec_feature {
     enum input_stage stage;
     enum imported_form form;
 
-    /* Whether the feature is a sequence with an encoder, is an attention target, and is read by a block of
-     * model.blocks. easyrec_sequences() sets these and the following members. */
+    /* has_encoder: the feature is a sequence that has an encoder. is_target: it is the target of an attention.
+     * is_in_block: a block of model.blocks reads it. easyrec_sequences() sets these and the following members. */
     bool has_encoder, is_target, is_in_block;
     const char *pool;                      /* the YAML of the draft's key `pool`; NULL: as the feature's message says */
     const struct easyrec_feature *partner; /* the attention target whose table a sequence shares */

@@ -18,7 +18,8 @@
 /* A behaviour, such as purchases, needs this many rows to get a retrieval task of its own. */
 enum { FEED_TASK_ROWS = 50 };
 
-/* The norms of the three means of item embeddings that add up to a user's vector. */
+/* The weights of the parts of a user's vector. That vector is the sum of three means of item embeddings, over more
+ * or less of the user's history, and each mean is scaled to the length given here. */
 struct feed_weights {
     double newest, recent, all; /* the means of the last item, the last three, and the history */
 };
@@ -30,7 +31,7 @@ struct feed_plan {
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
     bool keeps_seen;        /* the feed repeats seen items, unless a request forbids that */
-    bool offers_some_again; /* without keeps_seen: an item is still recommended after a view or the like */
+    bool offers_some_again; /* some behaviours, such as a view, do not make an item count as seen */
     const char *seen;       /* a filter for the rows after which the feed leaves their item out; NULL: all rows */
     struct feed_blend blend;
     struct feed_weights weights;
@@ -63,9 +64,9 @@ bool feed_has_content(const struct guess *g);
 void feed_write_content_features(struct guess *g, struct buffer *b);
 void feed_write_popularity(struct guess *g, struct buffer *b);
 void feed_write_content_blocks(struct guess *g, struct buffer *b);
-/* Returns the inputs of the user's or the item's tower: the learnt inputs `of`, and the content vector. Unless that
- * vector is projected, it appends blocks to `b` that sum `of` and concatenate the vector to the sum, with names that
- * begin with `name`. `of` must have room for one more name. */
+/* Returns the inputs of the user's or the item's tower: the learnt inputs `of`, and the items' content vector. If
+ * the model takes that vector without projecting it, this appends blocks to `b` that sum `of` and concatenate the
+ * vector to the sum. Their names begin with `name`. `of` must have room for one more name. */
 struct list_cfg feed_add_content(struct guess *g, enum model_side side, const char *name, struct list_cfg of,
                                  struct buffer *b);
 

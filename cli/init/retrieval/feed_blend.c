@@ -7,9 +7,9 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* The named score's terms for an item's *demand*: its recent rows, counted with several half-lives. Those are
- * multiples of the log's *period*, the time that its newest tenth of rows spans, or about the life of a short-lived
- * item. The default weights are near the middle of those fitted on public logs. */
+/* The terms that add an item's recent popularity (*demand*) to the feed's named score. Each counts the item's rows
+ * with another half-life, given as a multiple of period_of(): usually the time that the newest tenth of the log
+ * spans. The default weights are near the middle of those fitted on public logs. */
 static const struct {
     const char *name;
     double periods, weight;
@@ -19,8 +19,8 @@ static const struct {
                {"demand_longest", 3, 0}};
 static const double OFTEN_PERIODS = 2, LATELY_PERIODS = 1 / 6.0;
 static const double USUAL_OF_MODEL = 0.5, LEAST_LARGE_WEIGHT = 0.3;
-/* If at least this share of items are repeats, counters by user and item are worth having, for requests with
- * keep_seen. */
+/* If users return to their earlier items at least this often, the draft gets counters for each pair of user and
+ * item. They help to rank the seen items that a request with keep_seen allows. */
 static const double LEAST_RETURNS = 0.03;
 
 /* ---- the terms ---- */
@@ -197,9 +197,9 @@ void blend_write_counters(struct guess *g, struct buffer *b)
         if (blend->terms[i].counts != COUNTS_NOTHING) write_counter(g, &blend->terms[i], b);
 }
 
-/* Appends retrieve.candidates: the counters whose items are ranked beside those that the model retrieves. The draft
- * lists only the item counters with a positive weight, and the first. A trial lists all, since their weights are not
- * fitted yet. */
+/* Appends retrieve.candidates: the counters whose items are ranked beside those that the model retrieves. Of the
+ * counters of item popularity, the final draft lists the first, and those with a positive weight in the named score.
+ * A trial lists all, since their weights are not fitted yet. */
 void blend_write_candidates(struct guess *g, struct buffer *b)
 {
     const struct feed_blend *blend = &g->feed->blend;

@@ -98,9 +98,9 @@ static struct guess_plan plan_for_short_lived(struct guess *g)
     return (struct guess_plan){.batch_size = 128, .epochs = guess_number(g, epochs)};
 }
 
-/* Plans the training for long-lived items. A small, ordered log gets 8 epochs instead of the default: it can afford
- * them, and they help if it is sparse. It does not if the feed repeats seen items, since further epochs would only
- * memorise the repeats, which the counters already know. */
+/* Plans the training for long-lived items. A small log whose rows have an order gets 8 epochs, since they are cheap
+ * and help if the log is sparse. A feed that may repeat seen items keeps the default, because further epochs would
+ * only memorise the repeats, which its counters already predict. */
 static struct guess_plan plan_for_lasting(const struct guess_retrieval *r, bool keeps_seen)
 {
     bool is_small = r->order && r->log.rows < 200000 && !keeps_seen;
@@ -124,8 +124,8 @@ enum status feed_plan(struct guess *g, struct error *err)
     g->plan = f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r, f->keeps_seen);
     g->plan.type = "blocks";
     for (size_t i = 0; i < r->item_columns.n; i++) r->item_columns.v[i]->kind = GUESS_ID;
-    /* Trains on the validation rows too, if test rows give the metrics. The recall levels off instead of falling, so
-     * early stopping would gain less than those rows do. */
+    /* If there are test rows, the draft has no validation rows, and so no early stopping. Recall levels off with
+     * more training instead of falling, so it is better to train on those rows. */
     if (g->data.eval.files.n) {
         g->valid_where = NULL;
         g->valid_fraction = 0;

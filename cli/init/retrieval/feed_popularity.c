@@ -18,7 +18,7 @@ struct regression {
     size_t n, width;
     float *z;                                   /* [n, width] each item's content vector */
     double *y;                                  /* [n] the logarithm of 1 + the positive rows */
-    double *w, *residual, *direction, *product; /* [width] */
+    double *w, *residual, *direction, *product; /* [width] the coefficients; scratch of the conjugate gradients */
     struct table_cfg table;                     /* the table of the vector that is being read */
     size_t offset;                              /* where the vector being read begins within the content */
 };
@@ -155,8 +155,9 @@ static void fit(struct regression *s, size_t n)
     }
 }
 
-/* Whether the predicted popularity lowers the held-out items' squared error by over two standard errors. New items
- * have had less time to collect rows, so only the differences among them count. */
+/* Whether the regression predicts the popularity of the held-out items, those from `first` on: it must lower their
+ * squared error by over two standard errors. Predictions and targets are both centred first, because newer items
+ * have had less time to collect rows. */
 static bool predicts(struct regression *s, size_t first)
 {
     const size_t n = s->n - first;

@@ -145,8 +145,8 @@ static double share_for_fitting(const struct guess *g)
     return fmax(share, 1.0 / GUESS_QUANTILES);
 }
 
-/* Holds out the rows for fitting the named score's weights. They become data.eval, not data.valid, because a
- * bundle's counters would include validation rows. */
+/* Holds out the rows on which the named score's weights are fitted. They become data.eval, and not data.valid,
+ * because the trial's bundle would count validation rows in its counters, and so know the answers. */
 static void split_for_fitting(const struct guess *g, struct search *s)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -183,8 +183,8 @@ static void take_weights(struct guess *g, const json_t *fit)
         "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f, with a standard error of %.4f.",
         json_number_value(json_object_get(fit, "users")), json_number_value(json_object_get(recall, "configured")),
         json_number_value(json_object_get(recall, "fitted")), json_number_value(json_object_get(recall, "error")));
-    /* Lets the feed repeat items if they make up two thirds of the trial's recall. Repeats may be rare in the log,
-     * and yet be most of what can be predicted. */
+    /* Lets the feed recommend seen items again if such repeats make up two thirds of the trial's recall. They may be
+     * rare in the log, and yet be most of what a model can predict. */
     bool repeats_decide =
         json_number_value(json_object_get(fit, "repeats")) >= 2 / 3.0 && g->retrieval->log.return_share >= 0.05;
     if (repeats_decide && !g->feed->offers_some_again) feed_allow_repeats(g);
@@ -221,8 +221,8 @@ enum status feed_tune(struct guess *g, struct error *err)
         return ST_OK;
     }
     enum status st = trial_runner_sample(s.runner, user, share, err);
-    /* Short-lived items get no trials of the temperature and of the history's weights, since their model learns
-     * those scales in its embedding tables. */
+    /* Trials choose the softmax temperature and the weights of a history's newest items, but not for short-lived
+     * items. There, each history has an embedding table of its own, which learns the right scale. */
     if (st == ST_OK && !g->feed->is_short_lived) st = choose_model(g, &s, err);
     if (st == ST_OK && g->feed->blend.n) st = fit_blend(g, &s, err);
     trial_runner_close(s.runner);

@@ -286,7 +286,8 @@ static bool is_vw_head(struct text head)
     return n <= 4 && (n != 1 || !touches);
 }
 
-/* The namespaces that occur. Only the first ones are counted: a file with more is a table. */
+/* The Vowpal Wabbit namespaces in the inspected lines. Only the first MAX_NAMESPACES are counted, since a file with
+ * more is really a table whose cells are separated by bars. */
 enum { MAX_NAMESPACES = 256 };
 struct vw_namespaces {
     struct text_set names;
@@ -390,8 +391,8 @@ static bool is_aliccp(const struct first_lines *l, size_t *plain)
 /* ---- choosing the format ---- */
 
 /* Sets source->columns to names for the n unnamed values that begin each line: those of --columns, or fixed1, fixed2
- * and so on. With `usual`, the format has its own names for them, which stay unless --columns is given or a label
- * refers to fixed1. */
+ * and so on. `usual` says that the format has default names for these values. Those are kept unless --columns is
+ * given, or a label mentions fixed1. */
 static enum status name_plain(struct guess *g, struct source_cfg *source, size_t n, bool usual,
                               const struct guess_request *q, const char *path, struct error *err)
 {

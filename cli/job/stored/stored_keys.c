@@ -36,8 +36,8 @@ static void anchor_source(const struct anchor *a, const char *key, const struct 
 {
     if (!key) return;
     anchor_list(a, key, "files", &source->files, present_paths_pattern);
-    /* A data command that another user has stored keeps its paths. Rewriting it here would make it count as given by
-     * this user, and so as trusted. */
+    /* The paths in data.command are not rewritten if another user has stored that command. A rewritten command would
+     * count as typed by the current user, and so would be trusted. */
     if (!foreign_command_is(source)) anchor_list(a, key, "command", &source->command, present_paths_word);
 }
 

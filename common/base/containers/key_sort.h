@@ -79,8 +79,9 @@ ALWAYS_INLINE struct key_sort_bins key_sort_choose_bins(struct key_sort_type t, 
         if (key < low) low = key;
         if (key > high) high = key;
     }
-    /* Wants two bins for each item, so that an insertion sort can finish. With too many items for that, each bin
-     * must be sorted recursively, so it takes fewer bins, each large enough to repay that call. */
+    /* The number of bins: two for each item, so that an insertion sort can finish the work. With too many items for
+     * that, each bin needs a recursive call anyway. Then fewer bins are used, so that each has enough items to be
+     * worth that call. */
     const size_t wanted = n >> KEY_SORT_MOST_BITS < 2 ? 2 * n : n >> (KEY_SORT_MOST_BITS - 1);
     const int range_bits = 64 - __builtin_clzll((high - low) | 1);
     int bits = KEY_SORT_LEAST_BITS;

@@ -176,7 +176,7 @@ enum status fork_server_begin(struct fork_server *s, const char *const *argv, co
     }
     s->is_busy = !request.failed && full_write(s->socket, request.text, request.n, FULL_IO_NEXT) == request.n;
     buffer_close(&request);
-    if (!s->is_busy) fork_server_stop(s); /* the command counts as failed */
+    if (!s->is_busy) fork_server_stop(s); /* sending failed, so the command counts as failed */
     return ST_OK;
 }
 

@@ -1,4 +1,5 @@
-/* The check of tables with the key `vectors`. It follows check_features(). */
+/* Validates the settings of embedding tables whose rows come from a side table (tables.NAME.vectors). It runs after
+ * check_features(). */
 #ifndef MTPS_CONFIG_CHECK_CHECK_VECTORS_H
 #define MTPS_CONFIG_CHECK_CHECK_VECTORS_H
 

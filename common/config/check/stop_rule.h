@@ -17,7 +17,7 @@ struct stop_rule {
     const char *task, *metric;
 };
 
-/* The metric by which a ranking task stops a hot start. */
+/* The metric that early stopping watches in a hot start, for a binary task or for a regression. */
 const char *stop_rule_metric(bool is_binary);
 
 /* Whether the task or metric that the user wrote in train.early_stop did not suit the tasks, and has been replaced.

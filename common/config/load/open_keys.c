@@ -411,9 +411,9 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
     return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
 }
 
-/* Appends the feature NAME_as_number, which reads the column of feature `name` as a quantity, to `list` if `source`
- * has it. `source` maps names to features, either the checkpoint's or those inferred from the data, whichever gave
- * `name` its kind. */
+/* Appends the feature NAME_as_number to `list`, if `source` has such a feature. It reads the column of the feature
+ * `name` a second time, as a quantity. `source` maps names to features: those of the checkpoint or those inferred
+ * from the data, whichever has decided the kind of `name`. */
 static enum status add_number(const struct filling *f, const char *name, const struct node *source,
                               const struct node *taken, struct node *list)
 {
@@ -469,8 +469,9 @@ static enum status fill_losses(const struct filling *f, struct node *tasks)
         const char *name = tasks->keys[k]->text, *old = earlier_task_name(f->s->tree->written, f->earlier, name);
         const struct node *from = child(child(f->earlier, "tasks"), old),
                           *found = child(child(f->found, "tasks"), name);
-        /* The task inherits the loss of the checkpoint's task if both have the same label. If hot_start.rename makes
-         * it replace that task, the label may differ, provided that both are binary or both are not. */
+        /* A task inherits the loss of its counterpart in the checkpoint if both have the same label. If
+         * hot_start.rename makes them counterparts, the labels may differ, provided that both are binary or neither
+         * is. */
         const bool is_same_task = (from && !node_get(tasks, old) && !differ_in_kind(from, found)) ||
                                   node_equal(node_get(task, "label"), child(from, "label"));
         if (!is_same_task || child(from, "retrieve")) from = found;

@@ -61,7 +61,9 @@ enum status open_keys_note_message(struct settings *s, const char *task, const c
 /* Records that the test rows are to be chosen by a hash of some columns, so that rows with the same values fall on
  * the same side of the split. `values` lists those columns, as the arguments of concat(). */
 enum status open_keys_note_hash(struct settings *s, const char *values, struct error *err) MUST_USE;
-/* Notes that the newest rows are the test rows. `time` and `list`, which may be NULL, are the arguments of newest(). */
+/* Records that the test rows are to be the newest rows. `time` is the expression for a row's time. `list` identifies
+ * rows that must stay on one side of the split, such as a request, and may be NULL. Both become arguments of
+ * newest(). */
 enum status open_keys_note_newest(struct settings *s, const char *time, const char *list, struct error *err) MUST_USE;
 
 /* Logs the messages that open_keys_note_message() has stored about the losses inferred from the data. In a hot start

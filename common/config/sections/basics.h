@@ -29,7 +29,7 @@ struct values_cfg {
     enum date_order dates;
     bool hex_ids;          /* 12e4 is an id of its own, not 120000 */
     bool typed;            /* in formats with types, like Parquet, equal numbers or times are the same id */
-    bool matches_spelling; /* values match as text: `missing: -1` misses -1.0, and the id 17,0 is not 17 */
+    bool matches_spelling; /* values are compared as text, so `missing: -1` does not match -1.0 */
 };
 
 /* An expression or other text that is parsed later: errors point into it. */

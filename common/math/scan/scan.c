@@ -34,8 +34,8 @@ struct scan_index {
     size_t n_groups, n_blocks;
     const int8_t *shared; /* the first n_shared blocks of int8 vectors, which another index owns */
     size_t n_shared;
-    int8_t *blocks; /* the blocks of int8 vectors that this index owns; their items follow those of `shared` */
-    float *centre;  /* [dim] subtracted from each vector before it is rounded to int8 */
+    int8_t *blocks;              /* the int8 vectors of the items after those in `shared`; owned */
+    float *centre;               /* [dim] subtracted from each vector before it is rounded to int8 */
     _Atomic float longest_codes; /* the largest Euclidean length of an item's int8 codes */
     /* The largest magnitudes of an element of an item's vector minus `centre`, of an element of `centre`, and of a
      * bias. */
@@ -358,7 +358,7 @@ struct scanning {
     struct scan_test test;
     const struct scan_kernel *kernel;
     struct scan_hit to_beat; /* a lower bound on the k-th best hit so far; its score begins at -INFINITY */
-    double offset;           /* add this to the kernel's bound to get a true upper bound of an item's score */
+    double offset;           /* the kernel's result plus this is an upper bound of an item's score */
     /* The items that may be among the best by their int8 score bounds, and await their exact score in f32. They are
      * scored only after the next blocks are tested, which gives the prefetch of their vectors time to finish. */
     uint32_t waiting[TILE];
@@ -468,7 +468,7 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
 /* Estimates, from a sample, a value that about `wanted` of the n score bounds in w->bounds exceed. */
 static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
 {
-    enum { SAMPLED_ABOVE = 16 }; /* about so many samples above the guess make it good enough */
+    enum { SAMPLED_ABOVE = 16 }; /* about so many sampled bounds should exceed the estimate */
     const size_t stride = smaller(n / HEAD_SAMPLE, MOST_STRIDE) + wanted / SAMPLED_ABOVE + 1;
     const size_t n_keys = n / stride, rank = wanted / stride + 2;
     if (rank > n_keys) return -INFINITY;

@@ -190,8 +190,8 @@ static bool try_link(const struct ckpt_attachment *a, char earlier[2][CKPT_PATH]
 
 /* ---- spares ---- */
 
-/* Tests whether the file can be hard-linked by making a link and removing it again, since nothing else tells. That
- * link is not kept: the checkpoint makes its own later, when it knows better which file to link. */
+/* A copy is needed in advance only if the file cannot be hard-linked, which only an attempt can tell. The trial link
+ * is removed again, because the checkpoint decides later which file to link. */
 bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a)
 {
     char name[NAME_BYTES], earlier[2][CKPT_PATH], trial[CKPT_PATH];

@@ -12,7 +12,7 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-enum { CKPT_LINKED_BYTES = 16 << 20 }; /* counters' files with fewer bytes in all are copied, never hard-linked */
+enum { CKPT_LINKED_BYTES = 16 << 20 }; /* counter files are hard-linked only from this total size on */
 
 struct ckpt_attachment {
     uint64_t id, bytes;

@@ -24,7 +24,7 @@ struct mirror_index {
     const char *run;           /* a random id of the run, which stays the same across restarts */
     const char *config;        /* the configuration of the job that wrote the index */
     struct mirror_files files; /* the run's files, sorted; all are in the store */
-    bool unfinished;           /* the checkpoints end short of where the run was asked to stop */
+    bool unfinished;           /* the newest checkpoint is from before the run's last requested step */
 };
 
 /* Whether this is the empty index that --fresh leaves after moving the run away (retire.h). Any job may then begin a

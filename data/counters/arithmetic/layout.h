@@ -67,10 +67,10 @@ static inline double counter_step_length(const struct counter_cfg *cfg)
     return cfg->window / COUNTER_WINDOW_STEPS;
 }
 
-/* Whether a counter is a count without a window or half-life. A row must not see the events of its own time, which
- * usually requires storing those one by one. Such a count instead keeps in `sum` the value that the rows of its
- * latest time got, so its state stays small even if many rows have one time. With `gives: age`, `sum` is the time of
- * the first event since the last gap. */
+/* Whether a counter is a count without a window or half-life, which uses `sum` in a special way. A row must not see
+ * the events of its own time, so other counters store the latest events one by one. Such a count instead stores in
+ * `sum` the value that the rows of its latest time got. Its state so stays small even if many rows have one time.
+ * With `gives: age`, `sum` is the time of the first event since the last gap. */
 static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 {
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;

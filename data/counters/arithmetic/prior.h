@@ -46,7 +46,7 @@ void counter_first_events_merge(struct counter_first_events *f, struct text stat
 /* Adds the events in a prior's state to `f`, without counting those twice that `f` has already. For a time that both
  * have, it keeps whichever has more events. */
 void counter_first_events_unite(struct counter_first_events *f, struct text state);
-/* Drops the events of the rows from this time on. */
+/* Removes the gathered events whose rows have this time or a later one. */
 void counter_first_events_cut(struct counter_first_events *f, double time);
 /* Appends the state of the prior, which is empty if there are no events. */
 enum status counter_first_events_save(struct counter_first_events *f, struct buffer *out, struct error *err) MUST_USE;

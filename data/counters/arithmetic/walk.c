@@ -84,7 +84,8 @@ static double step_of(const struct counter_cfg *cfg, double time)
     return floor(time / counter_step_length(cfg));
 }
 
-/* Returns the index of the oldest bucket that is still within the window of a row whose time lies in this step. */
+/* Returns the index of the oldest bucket of events that a row still sees in the counter's window. `step` is the
+ * row's time, counted in units of window / COUNTER_WINDOW_STEPS. */
 static size_t first_in_window(const struct counter_walk *w, double step)
 {
     size_t i = 0;
@@ -131,8 +132,8 @@ static double decay(struct counter_walk *w, double seconds)
     return w->decay = counter_decay(w->cfg, seconds);
 }
 
-/* Returns the factor by which the half-life has shrunk the group's totals by this time. It is 0 if the group starts
- * anew, as after a gap. */
+/* Returns the factor by which the group's totals decay from their last event until `time`. It is 0 if the group is
+ * reset by then, as after a pause longer than `gap`. */
 static double kept_at(struct counter_walk *w, double time)
 {
     return starts_anew(w, time) ? 0 : decay(w, time - w->last);

@@ -40,8 +40,8 @@ struct earlier_rows {
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
     bool has_stand_in;
-    bool must_be_later;            /* the training files are replaced by stored states, so all rows must be later */
-    struct counter_copies *copies; /* finds rows that repeat those of `sources`; NULL: repeats count too */
+    bool must_be_later;            /* stored states replace the training files, so new rows must be later */
+    struct counter_copies *copies; /* finds rows that `sources` have too; NULL: these count twice */
 };
 
 /* Lets counting continue from the states that were stored after the training files, instead of reading those files
@@ -124,10 +124,10 @@ static void add_objection(void *own, void *any)
     *(bool *)any |= *(const bool *)own;
 }
 
-/* Takes on the request in data.counter_past (`keeper`) to store the states after the training files, so that it
- * needs no pass of its own. That is done only if such a pass would give the same states. So this counting must cover
- * the same files, with no file listed under two names. It must also have just the same counters, because any other
- * counter could reject further rows as bad. Collective. */
+/* Lets this counting also store the counters' states after the training files, if data.counter_past (`keeper`) asks
+ * for them. That saves reading the files again, but must give the same states. So this counting must cover the same
+ * files, with none listed under two names. It must also have exactly the same counters, because a further counter
+ * could reject more rows as bad. Collective. */
 static enum status find_keeper(const struct finished_counts_spec *spec, struct file_counting *g, struct error *err)
 {
     struct counter_keeper *k = spec->data->counter_past ? spec->data->counter_past->keeper : NULL;
@@ -183,8 +183,8 @@ static enum status compute_values(struct file_counting *g, const struct finished
         .sources = earlier->sources, .n = earlier->n, .counted = a, .whole_files = works_alone(a)};
     struct counter_copies *copies = earlier->copies;
     if (copies && copies->are_possible) history.copies = copies;
-    /* If the counters continue from earlier files or states, the rows may lack their labels, as rows that are only
-     * scored do. Counters of labels then have just the earlier events. */
+    /* If the counters continue from earlier files or stored states, the rows may lack labels, as rows that are only
+     * scored do. A counter of a label then counts only the events from those earlier files or states. */
     const bool is_continued = earlier->n || earlier->has_stand_in;
     const struct counter_scan_spec scan = {.source = spec->source,
                                            .assignment = a,
@@ -231,8 +231,8 @@ static enum status try_after(const struct earlier_rows *earlier, const struct fi
     return st;
 }
 
-/* Computes the counters of rows that continue from the files or stored states in `earlier`. If `earlier` has stored
- * states in place of the training files, and those would not give exact values, it leaves *out as it is. */
+/* Computes the counter values of rows that come after the files or stored states in `earlier`. It leaves *out unset
+ * if `earlier` has stored states in place of the training files, and these would not give exact values. */
 static enum status create_after(struct earlier_rows earlier, const struct finished_counts_spec *spec,
                                 const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                                 struct error *err)
@@ -302,10 +302,10 @@ enum status finished_counts_get(const struct finished_counts *c, struct finished
 
 /* ---- final states ---- */
 
-/* If a few events have times far ahead of all others, as from a wrong clock, returns the time at which the log
- * really ends; otherwise NaN. The stored states' events are considered too, since an earlier run may have counted
- * such a row from a file that is gone. But they must not make this run's own rows look wrong, which may just be few
- * and follow a pause. In that case only the run's own rows are considered. */
+/* If a few events lie far after all others, as from a wrong clock, returns the time at which the log really ends;
+ * otherwise NaN. It also looks at the events in the stored states, since an earlier run may have counted such a row
+ * from a file that is gone. But this run's rows may be few and follow a pause, and would then look wrong beside the
+ * stored ones. So if the result would cut off any of them, it is computed from this run's rows alone. */
 static double find_usual_end(struct file_counting *g, bool is_past_own)
 {
     struct counter_timeline all = {0};
@@ -373,8 +373,8 @@ enum status finished_counts_final_states(const struct finished_counts_states *sp
     if (!spec->n) return ST_OK;
     for (size_t i = 0; i < files.n; i++) files.sources[i] = spec->sources[i];
     struct earlier_rows stored = files;
-    /* Starts from the states stored after the training files only if all rows count. Those states include every row,
-     * so they are of no use if `where` or `before` leaves some out. */
+    /* The states that were stored after the training files save reading those files. But they include every row, so
+     * they cannot be used if `where` or `before` leaves some rows out. */
     if (!spec->where && (!spec->before || isinf(*spec->before)))
         TRY(use_stand_in(spec->data, spec->which, spec->n, spec->team, &stored, err));
     TRY(states_after(&stored, spec, times, &is_done, err));

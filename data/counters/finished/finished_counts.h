@@ -60,7 +60,7 @@ struct finished_counts_states {
     const struct team *team; /* the processes that count together; NULL: one process */
     size_t threads;          /* threads of this process; 0: all cores that it may use */
     double *usual_end;    /* gets the log's end if a few times lie far beyond it, else NaN; or NULL in all processes */
-    bool past_is_own;     /* the stored states come from this run's own files, and count as its rows for usual_end */
+    bool past_is_own;     /* for usual_end, the stored states' events count as this run's rows */
     const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg *where; /* selects the rows of the first source that count; or NULL */
     /* Either `take` or `keeper` gets the final counter states. `keeper` stores them in files. `take` is called for

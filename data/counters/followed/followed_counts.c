@@ -158,8 +158,8 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 {
     size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
-    /* A fingerprint is stored even if it is 0. Rows have none when a job resumes without the stored states of its
-     * hot start, and their records must have the same size as before. */
+    /* The row's fingerprint is stored even if it has none (0), so that its record always has the same size. A job
+     * that resumes without the counter states of its hot start computes no fingerprints, although it did before. */
     counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 
@@ -202,9 +202,10 @@ static enum status learn_prior(struct counting x, struct counter_first_events *f
     return is_same ? ST_OK : counting_put(x, key, ROLE_OWN, (struct text){out->text, out->n}, err);
 }
 
-/* Counts a set of rows in one layer of group states (parts.h). In the top layer, that of the current delivery, the
- * rows only get their values. In the others, their events are added to the states. A state that was kept aside after
- * a jump in time (wrong_times.c) gets the events too, so that nothing is missing if the group returns to it. */
+/* Runs one counter over a set of rows, in one layer of group states (parts.h). In the layer of the current delivery,
+ * it only computes the rows' values. In the other layers, it adds the rows' events to the states. After a jump in
+ * time, a group may also have its state from before the jump (wrong_times.c). That gets the events too, in case the
+ * group goes back to it. */
 static enum status run_set(struct followed_counts *c, struct counting x, const struct divided_set *d, struct text prior,
                            double horizon, struct error *err)
 {
@@ -300,7 +301,7 @@ enum status followed_counts_begin(struct followed_counts *c, const struct buffer
     if (!c->ended_bytes) clear_layer(c, &c->ended);
     if (changes.n > c->ended_bytes) {
         const struct text more = {changes.s + c->ended_bytes, changes.n - c->ended_bytes};
-        c->ended_bytes = 0; /* if this fails, the next call rebuilds c->ended from the start */
+        c->ended_bytes = 0; /* so that after a failure, the next call rebuilds c->ended */
         TRY(count_changes(c, &c->ended, more, err));
         c->ended_bytes = changes.n;
     }

@@ -82,8 +82,8 @@ struct text datum_notation(struct shortest x, char *buf)
     return text_until(buf, put_integer(at, magnitude > 0 ? '+' : 0, magnitude, 2));
 }
 
-/* Prints a float. Files hold the shortest digits of a float beyond 2^53, which differ from the integer that it
- * equals. */
+/* Prints a float, and a whole one as an integer. With data.typed_values, one beyond 2^53 is printed from its
+ * shortest decimal digits, and not as the exact integer, because a text file would hold those digits. */
 static struct text real_text(const struct values_cfg *cfg, const struct datum *d, char *buf)
 {
     const struct shortest x = shortest_of(d->f, d->kind == DATUM_REAL ? sizeof(double) : sizeof(float));

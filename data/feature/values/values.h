@@ -182,7 +182,8 @@ enum values_result values_number(const struct values_cfg *cfg, struct text t, st
 bool values_duration(struct text t, double *seconds);
 /* Parses a time into seconds since 1970-01-01 00:00 UTC. The default zone is UTC. */
 enum values_result values_time(const struct values_cfg *cfg, struct text t, double *seconds);
-/* The smallest number that is taken for a time, in seconds since 1970. A smaller one is more likely a position. */
+/* The smallest number that is taken for a time, in seconds since 1970. A smaller one is more likely a position in a
+ * sequence. */
 #define VALUES_EARLIEST_TIME 1e8
 /* Reads a number as a time: as the digits of a date (20260105, 20260105211000), or by
  * its magnitude as seconds, milliseconds, microseconds or nanoseconds. */

@@ -17,7 +17,8 @@ struct named_file {
     const char *path; /* "" if the segment has no such file */
 };
 
-/* The first of the input files that all segments depend on. With counters, these include all files of the source. */
+/* Returns the index in in->files from which on every cached segment depends on the files. If counters read earlier
+ * rows, that is 0, since a row's counters may depend on any file of the source. */
 static size_t first_shared_file(const struct inputs *in)
 {
     return counters_read_earlier_rows(&in->spec->schema->settings->data) ? 0 : in->n_files;
@@ -28,10 +29,10 @@ static const char *first_pattern(const struct source_cfg *source)
     return source->files.n ? source->files.v[0] : "";
 }
 
-/* Gives the i-th path that a cached segment's warnings may name, or returns false after the last. The order is: its
- * own raw file, the files that all segments depend on, each join's file pattern, and the source's. Each comes with a
- * `role`, a number that identifies it even after it has moved (inputs.h). For the own file and the patterns, those
- * count down from UINT64_MAX. */
+/* Gives the i-th path that a cached segment's warnings may name, or returns false after the last. The order is: the
+ * segment's own raw file, the files that all segments depend on, each join's file pattern, and the source's pattern.
+ * Each path has a `role`, a number that identifies it even after the file has moved (inputs.h). The own file and the
+ * patterns have no such number there, so they get numbers from UINT64_MAX downwards. */
 static bool nth_file(const struct segment_files *files, size_t i, struct named_file *out)
 {
     const struct inputs *in = files->in;

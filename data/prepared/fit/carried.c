@@ -42,8 +42,8 @@ static bool skips_rows_until(const struct carried *c, double until)
     return !isnan(until) && !(c->is_followed && isinf(until));
 }
 
-/* The fingerprint of an erased id in a column whose name may be quoted. An erasure names its column without the
- * backquotes that a counter may have. */
+/* Returns the fingerprint of an erased id, whose hash is `part`, in the column `quoted`. It first removes any
+ * backquotes from the column's name, because a counter's expression may have them, but an erasure does not. */
 static uint64_t unquoted_fingerprint(const char *quoted, uint64_t part)
 {
     char name[4096];

@@ -23,13 +23,13 @@ struct carried {
     struct state_files files;     /* the files that hold the counters' states of `before` and `after` */
     struct erased_ids erased;
     struct text counted; /* the files that counters have read (worker/counters/counted_files.h), or empty */
-    bool is_recounted;   /* this run reads all files again that the inherited states have counted */
+    bool is_recounted;   /* the counters start from zero, as this run reads all earlier files again */
     bool is_followed;
-    /* Whether later runs may read further rows that erased ids had before `mtps forget`. In a log without times, a
-     * run lists such rows once, and takes all others for new. This run must not do that yet, since its list would be
-     * incomplete. */
+    /* Whether later runs may read further rows that erased ids had before `mtps forget`. In a log without times, one
+     * run lists all rows of the erased ids, and any row that is not in this list counts as new. If this flag is set,
+     * that list is not made yet, since it would be incomplete. */
     bool awaits_old_rows;
-    struct counter_past past;      /* counters' view of the inherited states (`before`) and erased ids */
+    struct counter_past past;      /* the inherited states and the erased ids, as the counters read them */
     struct counter_keeper keeper;  /* receives the counters' final states while the training files are counted */
     struct state_watcher watcher;  /* hashes the file of counter states that this process writes */
     struct sha256_stream *written; /* the hash of the file of counter states that is being written, or NULL */
@@ -53,8 +53,9 @@ enum status carried_set_counted(struct carried *c, struct text list, bool starts
 /* Returns a checkpoint's list of the files that counters have read. The checkpoint's state must have been read. */
 struct text carried_stored_counted(struct ckpt *ckpt);
 
-/* Marks the run as a followed job. In a log with times, such a job skips the rows that an erased id had up to its
- * erasure. In a log without times it skips none, because every row that it has not read yet is new. */
+/* Marks the run as a followed job, which changes how it treats the rows of erased ids. In a log with times, it skips
+ * those up to the time of the erasure. In a log without times it skips none, because any row that it has not read
+ * yet came after the erasure. */
 void carried_follow(struct carried *c);
 /* The erased ids of the run that these settings belong to, or NULL if there are none. */
 const struct erased_ids *carried_erased(const struct data_cfg *data);
@@ -63,7 +64,8 @@ const struct erased_ids *carried_erased(const struct data_cfg *data);
  * files again (data/counters/arithmetic/past.h). */
 enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, bool are_files_gone,
                              struct error *err) MUST_USE;
-/* Opens a writer of counter states whose file has no name. Close it into c->files. */
+/* Opens a writer that puts counter states into an unnamed temporary file. When closing it, add that file to
+ * c->files. */
 enum status carried_open_writer(const struct carried *c, struct state_writer *out, struct error *err) MUST_USE;
 /* Closes the files of counter states that neither c->before nor c->after needs. */
 void carried_trim_files(struct carried *c);

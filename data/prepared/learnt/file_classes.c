@@ -54,8 +54,8 @@ static enum status find_by_name(struct file_index *x, const char *path, uint64_t
     return ST_OK;
 }
 
-/* Looks a file up in the stored list by the hashes of its first bytes. Of a large object in a store, the list has
- * only that hash and the size. */
+/* Looks a file up in the stored list by the hashes of its first bytes, and finds how it relates to each match. For a
+ * large file in object storage, the list has no hash of the rest, so only the sizes are compared. */
 static enum status find_by_head(struct file_index *x, const char *path, uint64_t bytes, uint64_t stamp,
                                 struct error *err)
 {

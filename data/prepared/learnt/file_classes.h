@@ -11,7 +11,7 @@
 /* How one of today's files relates to a file in a stored list. A later value is a closer relation. */
 enum file_relation {
     FILE_UNKNOWN,
-    FILE_EDITED, /* the file has only the listed file's beginning, or its name */
+    FILE_EDITED, /* the file shares only its beginning or its name with the listed one */
     FILE_GROWN,  /* the file begins with the listed file's whole text, perhaps compressed */
     FILE_SAME
 };

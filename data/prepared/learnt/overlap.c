@@ -24,7 +24,7 @@ struct marks {
 
 struct search {
     struct dataset *data;
-    uint64_t least_rows; /* unlearnt rows that must remain; 0: no learnt rows are left out */
+    uint64_t least_rows; /* learnt rows are left out only if so many others remain; 0: never */
     uint64_t new_tasks;
     /* Whether to search only by the list of learnt files, or only by the samples of fingerprints. Either search also
      * covers the rows that the data set does not select. */
@@ -143,7 +143,8 @@ static enum status open_wider(struct search *s, struct error *err)
         s->wider->overrides = s->data->overrides; /* borrowed from s->data */
         return s->data->overrides.hash || s->data->overrides.tested ? dataset_select(s->wider, err) : ST_OK;
     }
-    /* The files have changed between the two openings, so their rows do not correspond, and the second is dropped. */
+    /* The files have changed since the data set was first opened, so the rows of s->wider do not correspond to its
+     * rows, and s->wider is dropped. */
     dataset_close(s->wider);
     s->wider = NULL;
     return ST_OK;
@@ -208,7 +209,8 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     struct filter *f = m->filters[span->split];
     bool lacks_numbers = span->is_guess && !f->by.expr;
     f->fraction = lacks_numbers ? 0 : s->splits->splits[span->split].valid_fraction;
-    /* A filter that selects all rows returns f->rows without filling it, so it is filled with all rows beforehand. */
+    /* filter_page() does not fill f->rows if the filter selects all rows, so that list is filled with all rows
+     * first. */
     for (uint32_t row = 0; row < PAGE_ROWS; row++) f->rows[row] = row;
     enum status st = filter_page(f, rows->page, span->number + in_file, &chosen, err);
     m->is_uncertain |= st != ST_OK;
@@ -404,8 +406,8 @@ static enum status make_bits(const struct dataset *d, const struct marks *v, siz
     return ST_OK;
 }
 
-/* Whether this test data is the training files without any `where`, while training has one. It then includes the
- * training rows without the user having asked for that. */
+/* Whether this test data is the training files without any `where`, while data.train has one. The test rows then
+ * include the training rows, although the user has not asked for that. */
 static bool surrounds_training(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

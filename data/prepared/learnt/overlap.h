@@ -16,10 +16,12 @@ struct learnt_overlap {
     bool is_uncertain; /* the model may have learnt other rows too */
 };
 
-/* Finds the rows of a data set that the model has learnt. Collective, and only the leader needs `l`. With
- * `leaves_out`, the data set then stops selecting those rows, and must have no open scan. They stay if too few
- * others would remain. They also stay if the model's own run has learnt any, since the user then means to measure
- * training rows, unless the test data is just the unfiltered log from which data.train.where has chosen. */
+/* Finds the rows of a data set that the model has learnt. Collective; only the leader needs `l`.
+ *
+ * With `leaves_out`, the data set then stops selecting those rows, and must have no open scan. There are two
+ * exceptions. The rows stay if too few others would remain. They also stay if the model's own run has learnt any of
+ * them, since the user then means to measure training rows. The second exception does not apply if the test data is
+ * just the training files without data.train.where. */
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
@@ -39,9 +41,9 @@ enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uin
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 
-/* For resuming a hot start that an earlier release began, whose checkpoint has no checksums of rows (slots.h). It
- * leaves out the rows that that release left out: the learnt training rows, except in files that have a label of an
- * added task. */
+/* Leaves out the rows that an earlier release skipped in a hot start: the learnt training rows, except in files that
+ * have a label of an added task. It is for resuming such a hot start, whose checkpoint has no checksums of rows
+ * (slots.h). */
 enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
                                      struct error *err) MUST_USE;
 

@@ -1,9 +1,9 @@
-/* The feed of data.one_pass, which parses the raw files while training runs.
+/* Provides the batches for data.one_pass, which parses the raw files while training runs.
  *
- * Ranges take turns, in shuffled order unless data.shuffle is false. A pass takes the next
- * ranges until they are expected to hold its rows. A range that is too large for that, such as
- * a compressed file, stays open and gives some rows to each pass. These choices depend on the
- * files and the position alone, never on who parses or how fast. */
+ * The files are divided into byte ranges, which are read in shuffled order unless data.shuffle is false. They are
+ * parsed in *passes*: each takes the next ranges until they are expected to hold the rows that it wants. A range
+ * that is too large for one pass, such as a compressed file, stays open and gives some rows to each. These choices
+ * depend only on the files and the position in them, never on who parses or how fast. */
 #include <math.h>
 #include <pthread.h>
 
@@ -210,7 +210,7 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n, s
         if (to && slice.n) TRY(add_rows(to, &slice, err));
         o->n_accepted += page->n_rows;
         o->n_selected += slice.n;
-        pthread_mutex_lock(&f->lock); /* shows other ranks that this one is at work */
+        pthread_mutex_lock(&f->lock); /* for the progress report, a sign of life to other ranks */
         if (spec->progress) spec->progress(spec->arg, ++f->n_parsed, 0, 0, "reading");
         pthread_mutex_unlock(&f->lock);
     }
@@ -313,7 +313,8 @@ static void log_bad_rows(struct one_pass *f, bool is_last)
                  (unsigned long long)(b->n_bad + b->n_good));
 }
 
-/* Keeps the unfinished ranges open for the next pass, and moves the position past this one. */
+/* Moves the reading position past the pass `done`. The file ranges that it has not read to their end stay open for
+ * the next pass. */
 static void advance(struct one_pass *f, const struct pass *done)
 {
     struct pass_position *next = &f->next;
@@ -399,8 +400,8 @@ static enum status fill(struct one_pass *f, struct error *err)
     struct rng r = rng_make(f->spec.seed, RNG_BLOCK_ORDER, 0);
     for (size_t i = 0; i < n; i++) f->order[i] = (uint32_t)i;
     if (f->shuffle) rng_permutation(&r, (uint32_t)n, f->order);
-    /* Passes are planned from the bytes and rows of the data set's sample. A resumed run takes these from its
-     * checkpoint, so that it plans the same passes. */
+    /* The size of each pass is estimated from the bytes and rows in a sample of the data. A resumed run takes these
+     * numbers from its checkpoint, so that it plans the same passes. */
     bool has_sizes = from->sample_bytes && from->sample_selected && from->sample_selected <= from->sample_rows;
     if (!has_sizes) {
         f->next.sample_bytes = (uint64_t)fmax(d->sample_bytes, 1);

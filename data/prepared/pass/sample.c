@@ -21,7 +21,7 @@ enum {
     N_STRETCHES = 64,
     EXPECTED_BYTES = 1 << 20, /* bytes that are prefetched of each range */
     MOST_ROUNDS = 4,          /* of sampling; more follow only if no row has been selected yet */
-    PARSED_PER_ROW = 8        /* the most rows parsed for each row that is wanted */
+    PARSED_PER_ROW = 8        /* limits the parsing of a range to so many times its quota of rows */
 };
 
 /* The header of a segment of sampled rows. The blocks of d->sampled are sequences of these, each followed by its
@@ -242,7 +242,7 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
     }
     if (team_self(d->spec.team)) return ST_OK;
     if (d->overrides.ranges || d->overrides.erased)
-        return ST_OK; /* a second sampling: the first has logged the notes and set the digest */
+        return ST_OK; /* the rows were sampled before, which logged the notes and set the digest */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
     return digest_set(d, err);
 }

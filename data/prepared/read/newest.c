@@ -48,8 +48,8 @@ enum { MARKED_TASKS = 64 };
 
 struct collection {
     struct text_cfg text;
-    /* Collects the value of one row in so many. With 0, it collects every row's value, but skips one that equals the
-     * previous row's. */
+    /* The sampling rate: the value of one row in so many is collected. With 0, every row's value is, unless it
+     * equals that of the previous row. */
     uint64_t one_in;
     struct buffer values; /* an array of struct row_value */
 };
@@ -159,8 +159,8 @@ static double find_limit(struct sorted times, double share)
     return limit;
 }
 
-/* Moves the split's time limit later if nearly all of a task's labels are newer than it, as for a task whose label
- * was added lately. The limit then divides that task's labels in half, so that the task has both training and test
+/* Moves the cutoff of a split by time later if nearly all of a task's labels are newer than it, as for a label that
+ * was added lately. The cutoff then divides that task's labels in half, so that the task has both training and test
  * rows. */
 static enum status leave_labels_to_learn(struct resolver *r, struct sorted times, double share, double *limit,
                                          struct error *err)
@@ -186,9 +186,10 @@ static enum status leave_labels_to_learn(struct resolver *r, struct sorted times
     return ST_OK;
 }
 
-/* Finds the lists of rows, such as requests, that lie on both sides of the time limit, and appends a condition that
- * puts them on the older side. To find them, it sorts a number for each row: twice its list's key, plus 1 if the row
- * is newer. A divided list then has two consecutive numbers. */
+/* Finds the lists of rows, such as requests, that the cutoff of a split by time divides, and appends a condition
+ * that puts them wholly on the older side. To find them, it sorts one number for each row: twice its list's key,
+ * plus 1 if the row is newer than the cutoff. A divided list then shows as an even number followed by the next odd
+ * one. */
 static enum status keep_lists_whole(struct resolver *r, struct text list, const char *is_newer, struct buffer *out,
                                     struct error *err)
 {
@@ -200,8 +201,8 @@ static enum status keep_lists_whole(struct resolver *r, struct text list, const 
     for (size_t i = 1; i < sides.n; i++)
         if (sides.v[i].value == sides.v[i - 1].value + 1 && fmod(sides.v[i].value, 2) == 1)
             sides.v[n++].value = sides.v[i - 1].value / 2;
-    /* The lists stay divided if they are too many to name, or if moving them to the older side would leave no newer
-     * row. */
+    /* The lists stay divided by the cutoff if there are too many to name in the condition, or if moving them to the
+     * older side would leave the newer side empty. */
     const bool are_torn = n > MOST_NAMED_LISTS || (n && n == n_newer);
     if (are_torn && !team_self(r->spec.team) && r->where == &r->settings->data.eval.where)
         log_line(LOG_WARN, "data",
@@ -225,8 +226,9 @@ static enum status read_share(const struct resolver *r, struct text t, double *o
     return error_hint(err, ST_USAGE, "newest(time, 0.1) chooses the newest tenth");
 }
 
-/* Appends a condition that chooses this share of the rows by a hash of the LIST argument of newest(), or else of the
- * row's first columns. Validation uses another hash than testing. */
+/* Appends a condition that chooses this share of the rows pseudo-randomly, in place of the newest ones. It hashes
+ * the third argument of newest(), such as a request's id, or else the row's first columns. Validation and testing
+ * use different hashes. */
 static void put_by_chance(const struct resolver *r, const struct expr_call *call, double share, struct buffer *out)
 {
     enum { MOST_COLUMNS = 8 };
@@ -304,9 +306,9 @@ static enum status resolve(struct resolver *r, struct text_cfg *where, struct er
     return st;
 }
 
-/* Rewrites data.train.where so that it passes the rows on both sides of its time limit, among which that limit is to
- * be found. The calls of newest() stay in the text, in a branch that is never taken, so that the prepared rows still
- * keep the columns that they read. */
+/* Rewrites data.train.where so that it selects both the older and the newer rows, since the cutoff of newest() must
+ * be found among all of them. The calls of newest() stay in the text, in a branch that is never taken, so that the
+ * prepared rows still keep the columns that these calls read. */
 static enum status widen_training_rows(struct resolver *r, struct error *err)
 {
     struct text_cfg *where = &r->settings->data.train.where;
@@ -340,8 +342,9 @@ static enum status resolve_all(struct resolver *r, struct error *err)
     struct data_cfg *data = &r->settings->data;
     TRY(widen_training_rows(r, err));
     TRY(open_rows(r, err));
-    /* The order matters. r->rows holds the rows that data.train.where selects, so resolving that changes them. The
-     * test data's limit is found before that, and that of data.valid.where after it. */
+    /* The order matters, because cutoffs are found among r->rows, the rows that data.train.where selects. The test
+     * data's cutoff is found while these still include the newest rows. That of data.valid.where is found after
+     * data.train.where has left them out. */
     TRY(resolve(r, &data->eval.where, err));
     TRY(resolve(r, &data->valid.source.where, err));
     TRY(resolve(r, &data->train.where, err));
@@ -363,7 +366,7 @@ enum status newest_resolve(const struct dataset_spec *spec, bool again, struct e
     if (!again && spec->source != &data->train && !has_call(s, &spec->source->where, false)) return ST_OK;
     struct resolver r = {.settings = s, .spec = *spec};
     r.spec.source = &data->train;
-    r.spec.use = USE_EVAL; /* USE_EVAL leaves out neither validation rows nor negatives */
+    r.spec.use = USE_EVAL; /* so the validation rows and all negative rows are read too */
     r.spec.keep = (struct keep_request){0};
     r.spec.one_pass = data->one_pass;
     r.spec.force = false;

@@ -9,9 +9,9 @@
 
 #include "data/prepared/dataset.h"
 
-/* Collective. Replaces the calls of newest() in the settings of the spec's schema (common/config/check/splits.h).
- * The limits come from data.train, whatever the spec's source and use. What a checkpoint has resolved stays, unless
- * `again`. */
+/* Replaces each call of newest() in the settings of the spec's schema by a comparison with a cutoff time
+ * (common/config/check/splits.h). The cutoffs are computed from data.train, whatever source the spec names. Those
+ * that come from a checkpoint stay, unless `again` is set. Collective. */
 enum status newest_resolve(const struct dataset_spec *spec, bool again, struct error *err) MUST_USE;
 
 #endif

@@ -77,8 +77,8 @@ enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *r
     return ST_OK;
 }
 
-/* Ends a replayed pass whose prepared rows are reused, and not parsed again. Its side tables are still copied from
- * the replayed run, if that has them: the pass does not need them, but published versions do. */
+/* Ends a replayed pass without parsing it, because its prepared rows are reused. It still copies the pass's side
+ * table files from the replayed run, if that has them, since published versions need them. */
 enum status joiner_skip(struct joiner *j, struct error *err)
 {
     if (!j) return ST_OK;
@@ -126,9 +126,9 @@ static bool has_raw_files(const struct pass_record *record)
     return true;
 }
 
-/* Finds whether a pass's stored note file (join_state.h), and so its prepared rows, may be reused. The note has a
- * hash of the counts from which the rows got their counter values. After a rollback, those counts include dropped
- * passes, so the hash differs from the present one. Such a pass is parsed again, unless its raw files are gone. */
+/* Sets *fits if a replayed pass's prepared rows may be reused. Its note file (join_state.h) has a hash of the
+ * counter states from which these rows got their values. That must equal the present hash, which it does not if a
+ * rollback has dropped earlier passes. The pass is then parsed again, unless its raw files are gone. */
 static enum status check_note(struct joiner *j, uint64_t pass, bool *fits, struct error *err)
 {
     uint64_t then, now;
@@ -146,8 +146,8 @@ enum status joiner_replay(struct joiner *j, const struct pass_record *record, bo
     if (!j) return ST_OK;
     TRY(catch_up(j, pass, err));
     j->record = record;
-    /* A pass that was set aside and is accepted later has applied its changes of side tables and event files
-     * already, so they are skipped. */
+    /* A pass that the guard has set aside and later accepted comes a second time. Its changes of side tables and
+     * event files were applied the first time, so they are skipped now. */
     if (pass <= ledger_pass(j->ledger)) j->next_change = SIZE_MAX;
     return pass_note_is_needed(j->cfg) ? check_note(j, pass, has_note, err) : ST_OK;
 }

@@ -37,7 +37,7 @@ struct row_scan {
     struct raw *raw;
     struct bad_rows ignored;
     struct raw_ranges ranges;
-    struct scanned_range *results; /* [ranges.n] */
+    struct scanned_range *results; /* [ranges.n] what was read from each byte range of the file */
 };
 
 static bool is_computed(const struct raw_columns *columns, const char *counter)
