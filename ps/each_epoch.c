@@ -103,8 +103,9 @@ static enum status empty(struct shard *h, size_t table, struct error *err)
     return table_evict_all(h->tables[table], err);
 }
 
-/* Makes the shard's tables forget the last epoch. This comes with the first step of an epoch, skipped or not, so
- * that evaluations and checkpoints between two epochs have the learnt rows. */
+/* Resets the shard's tables that have evict.each_epoch, if this step begins an epoch. That is done with the new
+ * epoch's first step, even a skipped one, and not at the old epoch's end. So evaluations and checkpoints between two
+ * epochs still see the learnt rows. */
 enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err)
 {
     if (s->step == 0 || s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;

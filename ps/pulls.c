@@ -55,8 +55,8 @@ static void take_keys(struct pulled_table *pulled, size_t n_tables, struct table
     }
 }
 
-/* Lays out the arrays of a pull and copies its keys. *drawn: space for the initial weights of
- * all its keys. */
+/* Allocates the arrays that record a pull, and copies its keys into them. *drawn gets space for the random initial
+ * weights of all its keys. */
 static enum status begin_pull(struct pull *pull, size_t n_tables, struct table *const *tables,
                               const struct pull_request *requests, float **drawn, struct error *err)
 {

@@ -19,7 +19,7 @@ struct pulled_table {
     const float **initial;
     uint64_t moves;    /* table_moves() at the pull; `rows` is valid while that stays the same */
     size_t earlier;    /* the nearest earlier table with the same keys in this pull; else its own index */
-    uint32_t *numbers; /* [n] or NULL; row numbers, as in struct table_search */
+    uint32_t *numbers; /* [n] each key's row number, for reuse by tables with the same keys; or NULL */
     bool has_numbers;
 };
 

@@ -64,8 +64,8 @@ static void count_skipped(struct train_run *r)
     r->state.skipped = skipped;
     if (!r->skipped_in_row || r->skipped_in_row > LOOP_DIVERGED) return;
     const struct skip_cause now = skip_cause_find(r->trainer, r->spec->session->model);
-    /* A cause that was found for an earlier skipped step is kept if none is found now. The examples that show it may
-     * have gone to other workers in this step. */
+    /* If this worker finds no cause for skipping this step, it keeps the cause that it found earlier in this series
+     * of skipped steps. The faulty examples may have gone to other workers this time. */
     if (now.task || r->skipped_in_row == 1) r->skip_cause = now;
     if (leads(r))
         notice(NOTICE_STEP_SKIPPED, "step %llu skipped: %s", (unsigned long long)r->state.step,
@@ -76,7 +76,8 @@ static void count_skipped(struct train_run *r)
 static enum status take_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
-    /* A request in a step's flags may come back only some steps later. Until then it is not made again. */
+    /* A request, such as for a checkpoint, is sent in a step's flags, and may take some steps to come back from the
+     * servers. r->asked keeps it from being sent again meanwhile. */
     uint32_t due = due_by_time(r) & ~r->asked;
     *flags = signals_take() | due;
     r->asked |= due;
@@ -176,9 +177,10 @@ static enum status begin_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Returns the cap on the count of updates in the dense weights' running mean. The averaged weights lag by a tenth of
- * it. It is proportional to an epoch, so the lag stays about one retraining's data, however many hot starts follow
- * each other. A followed job gets a minimum, because its epoch is one pass, which may be too short to average over. */
+/* Returns the cap on the number of updates that the running mean of the dense weights counts. The averaged weights
+ * lag behind by a tenth of that number. The cap is proportional to an epoch, so the lag stays near one retraining's
+ * data, however many hot starts follow each other. A followed job gets a minimum, because its epoch is one pass,
+ * which may be too short to average over. */
 static uint64_t mean_limit(const struct session *s)
 {
     enum { EPOCHS = 12, LEAST_WHEN_FOLLOWING = 100 };

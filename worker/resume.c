@@ -150,9 +150,9 @@ static enum status read_facts(const struct settings *then, const struct settings
                  "checkpoint was trained with %s",
                  precision_name(now), precision_name(then));
     mem_free(idle);
-    /* A finished run keeps its stored settings if the new ones would change nothing. The first training of
-     * data.holdout takes the new ones all the same, because its config.yaml must say which settings its test metrics
-     * were requested for. */
+    /* A finished run keeps its stored settings if the new ones would not change its model. The first training of
+     * data.holdout takes the new ones all the same, because its config.yaml must show the settings for which its
+     * test metrics are reported. */
     out->keeps_settings = out->is_finished && (state.step > last || n_idle) && !now->split_by;
     return ST_OK;
 }
@@ -208,8 +208,8 @@ static enum status keep_hot_start(const struct settings *then, struct settings *
     /* The comparison of settings treats an absent hot_start.relearn as false, but the two behave differently, so its
      * presence is compared too. */
     const bool differs = n || wanted->has_relearn != had->has_relearn;
-    /* A resume ignores a changed hot_start, and warns of that. Merely leaving hot_start out asks for nothing else,
-     * so it gets no warning. */
+    /* A resume ignores a changed `hot_start`, and warns of that. There is no warning if the section is merely left
+     * out. */
     if (differs && wanted->given && !now->split_by) warn_of_hot_start(had, wanted, diff, n);
     mem_free(diff);
     return differs ? restore_hot_start(now, config, err) : ST_OK;
@@ -254,7 +254,8 @@ enum status resume_check_settings(struct settings *now, const char *path, struct
     if (st == ST_OK && n_diff) st = hint_at_change(then, now, refuse_differences(path, diff, n_diff, err), err);
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
-    /* A finished run checks the source of its hot start later, with its other inputs. */
+    /* A finished run is not checked here for a changed source of its hot start. That happens later, with its other
+     * inputs. */
     if (st == ST_OK && !out->is_finished) warn_of_changed_link(then, now);
     if (st == ST_OK) st = keep_hot_start(then, now, ckpt_meta(ckpt)->config, err);
     mem_free(diff);
@@ -282,8 +283,8 @@ static enum status replace(const struct resume_spec *spec, const char *path, str
     struct ckpt **ckpt = spec->ckpt, *damaged = *ckpt;
     TRY(ckpt_open(path, false, ckpt, err));
     enum status st = saver_check_fallback(damaged, *ckpt, err);
-    /* The job was set up with the batch settings of the damaged checkpoint. So an older checkpoint can replace it
-     * only if it is not from before their last change. */
+    /* The job has been set up with the batch settings of the damaged checkpoint. So an older checkpoint can replace
+     * it only if those settings have not changed in between. */
     if (st == ST_OK && ckpt_meta(*ckpt)->step < spec->session->shape_step) {
         error_set(err, ST_MISMATCH,
                   "checkpoint %s is damaged, and the older %s cannot replace it: "
@@ -341,8 +342,8 @@ enum status resume_plan_hot(const struct resume_spec *spec, struct error *err)
 {
     struct hot_start *hot = spec->hot;
     TRY(hot_start_plan(hot, spec->session, err));
-    /* A run that hot-starts from its own checkpoint continues its step numbers. One number is skipped, so that the
-     * next checkpoint has a name of its own. */
+    /* A followed job that hot-starts from its own checkpoint continues its step numbers. It skips one, because
+     * checkpoints are named by their step, and the next must not get the old one's name. */
     if (spec->from_journal) hot->plan->first_step = ckpt_meta(hot->ckpt)->step + 1;
     return session_after_model(spec->session, NULL, hot->plan, err);
 }
@@ -384,7 +385,8 @@ enum status resume_load(const struct resume_spec *spec, struct train_state *star
     }
     TRY(st);
     if (*spec->ckpt) {
-        /* The leader may have taken an older checkpoint than the one that all have opened. */
+        /* If the checkpoint was damaged, the leader has loaded an older one. The other workers then open that one
+         * too. */
         char path[PATH_MAX] = "";
         snprintf(path, sizeof path, "%s", ckpt_path(*spec->ckpt));
         TRY(crew_tell(spec->crew, path, sizeof path, "the initial state", err));

@@ -13,10 +13,10 @@ enum resume_mode { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
  * checkpoints are damaged, that is an error, so that no run starts afresh over somebody's work. */
 enum status resume_find(const char *run_dir, enum resume_mode mode, char **path, struct error *err) MUST_USE;
 
-/* How a checkpoint stands to the settings that resume it. */
+/* What resume_check_settings() finds out about a checkpoint and the settings that resume it. */
 struct resume_facts {
     struct run_shape shape; /* the checkpoint's batch settings */
-    bool is_finished;       /* the settings leave the run no step to take */
+    bool is_finished;       /* under these settings, the checkpoint is at or past the last step */
     bool keeps_settings;    /* the run is finished, so it keeps its stored settings in place of the changed ones */
 };
 /* Checks that the checkpoint can be resumed with the settings `now`. ST_MISMATCH lists each difference that forbids
@@ -38,10 +38,11 @@ struct resume_spec {
     const struct crew *crew;
     struct ckpt **ckpt; /* the checkpoint, which is open on every worker */
     struct hot_start *hot;
-    /* The checkpoint is a followed job's own, and has a position in its journal. Any other checkpoint is replaced by
-     * an older one if it turns out to be damaged while it is loaded. */
+    /* Whether the checkpoint is a followed job's own, with a position in its journal. Such a checkpoint is never
+     * replaced by an older one if it proves damaged while it is loaded, as any other is. */
     bool from_journal;
-    /* If the leader cannot read the source of a hot start, all workers get that failure. */
+    /* Whether all workers get the error, and not only the leader, if a hot start's checkpoint is damaged. The caller
+     * can then try another one. */
     bool shares_damage;
 };
 

@@ -1,5 +1,5 @@
-/* Validation, early stopping and calibration of a run. The trainer settles before any
- * rows are scored, so the scores are those of the model after a whole step. */
+/* Validation, early stopping and calibration of a run. Before any rows are scored, the trainer waits for its updates
+ * in flight, so the scores are those of the model after a whole step. */
 #include "worker/validation.h"
 
 #include <assert.h>
@@ -180,8 +180,9 @@ enum status validation_measure(struct train_run *r, struct dataset *data, const 
     return st;
 }
 
-/* Reports a point of the test curve. Most of a model's progress comes early, so the steps are powers of two. With
- * data.one_pass it is not known yet which test rows the run will have learnt. */
+/* Evaluates the model for the test curve. Most of a model's progress comes early, so that happens at steps that are
+ * powers of two. With data.one_pass there is no curve, since it is not known yet which test rows the run will have
+ * learnt. */
 enum status validation_trace(struct train_run *r, struct error *err)
 {
     enum { FIRST_SHARE = 16 };
@@ -212,8 +213,8 @@ static void keep_valid(struct train_run *r, uint64_t step)
     r->valid_step = step;
 }
 
-/* Explains why the value that early stopping watches has not moved, if hot_start.new_task.only_new lasts for the
- * whole run. */
+/* Warns that early stopping watches a task that cannot improve, because hot_start.new_task.only_new freezes it for
+ * the whole run. */
 static void warn_of_frozen_watch(struct train_run *r, const struct settings *s)
 {
     if (!leads(r) || !freezes_old_tasks(r) || r->said_frozen) return;

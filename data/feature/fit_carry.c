@@ -12,7 +12,7 @@
 
 enum {
     FEW_VALUES = 30,  /* a feature's statistics are unreliable if they rest on fewer values */
-    MORE_VALUES = 10, /* unreliable statistics are refitted if the new data has 10 times the values */
+    MORE_VALUES = 10, /* unreliable statistics are refitted on so many times more new values */
     /* A feature has drifted if its scale, such as its standard deviation, grows or shrinks by this factor, or if its
      * center moves by so many scales. */
     MOVED_SCALES = 10,
@@ -452,8 +452,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task)
 {
     now->label_scales[task] = old->label_scales[old_task];
-    /* The cap on a task's loss weight comes from the spread of its labels. If the new labels are missing or all
-     * equal, they have none, so the task keeps the old model's cap. */
+    /* The cap on a task's loss weight follows from the size of its loss. That cannot be measured if the new labels
+     * are missing or all equal, so the task then keeps the old model's cap. */
     if (now->label_facts[task].distance <= 0 && now->schema->settings->tasks[task].standardize)
         now->weight_caps[task] = old->weight_caps[old_task];
 }

@@ -8,7 +8,7 @@
 struct param_counts {
     size_t *of_block; /* [graph.n_blocks] */
     size_t total;     /* parameters of all blocks of one ensemble member */
-    bool is_open;     /* the counts are lower bounds, with one level for each one_hot feature */
+    bool is_open;     /* lower bounds only: each one_hot feature was assumed to have one level */
 };
 
 /* Counts the dense parameters of each block of g, the graph of the specification. The result is in the arena. */

@@ -38,7 +38,7 @@ struct reader {
     const char *what; /* for messages: "block 'gate' (mlp)" */
     size_t task;
     const struct list_cfg *except; /* the names to leave out; may be NULL */
-    bool depends_on_task;          /* a result: the same names could mean other blocks for another task */
+    bool depends_on_task;          /* set if the input names could mean other blocks for another task */
 };
 
 /* Describes the features in `spec` in the form that the presets of model.type need to write their blocks. Defined in

@@ -39,7 +39,7 @@ struct graph_spec {
 enum feature_use {
     USE_VALUE = 1,        /* a block reads the feature's embedding, levels or numbers */
     USE_WIDE_WEIGHTS = 2, /* a wide block reads the feature's linear weights, from the table wide/NAME */
-    USE_OWN_WEIGHTS = 4,  /* a linear block takes the feature's table as weights; excludes USE_VALUE for an id */
+    USE_OWN_WEIGHTS = 4,  /* a linear block uses its table as weights; an id then lacks USE_VALUE */
 };
 
 struct graph_task {
@@ -100,7 +100,8 @@ void graph_mark_sources(const struct graph *g, bool *reached);
 /* Whether the task's logit is a product along the funnel, so that its own blocks give a
  * conditional probability. */
 bool graph_is_conditional(const struct graph *g, size_t task);
-/* Sets is_term[g->n_blocks] for the blocks that reach an output through sums, products and activations alone. */
+/* Marks in is_term[g->n_blocks] the blocks that are terms of a task's output: only sums, products and activations
+ * lie between them and that output. */
 void graph_mark_terms(const struct graph *g, bool *is_term);
 /* Whether the user's blocks assume that the task's output is in the label's own unit, such as seconds. They do if
  * they add a feature to it, bound it with an activation, or use another task's output. Such an output must not be

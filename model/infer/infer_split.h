@@ -32,7 +32,7 @@ struct infer_split_spec {
     /* [n_inputs] Whether each input belongs to the user, the item or the pair. A list that attention pools has its
      * target's role, or else ROLE_PAIR. */
     const enum infer_role *role;
-    const bool *projected; /* [n_inputs] the input's embedding rows come multiplied by the first layer's weights */
+    const bool *projected; /* [n_inputs] whether its embeddings are premultiplied by the first layer */
     bool many_users;       /* a call may have many users, so the weights of the user's inputs are worth packing */
 };
 

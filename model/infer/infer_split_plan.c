@@ -72,10 +72,10 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p, struct 
 
 /* ---- the whole ---- */
 
-/* Whether the user's or the item's partial result holds sums of the first layer. The user's does whenever that layer
- * is finished for each pair, since it carries the bias. The item's does only if the layer also has an input of the
- * item. Its layout then does not depend on the roles of the other inputs, so cached items stay valid when those
- * change. */
+/* Whether the user's or the item's reusable partial result includes partial sums of the first layer. That can be so
+ * only if this layer must be finished for each pair of user and item. The user's result then always does, since it
+ * carries the bias. The item's does only if the layer has an input of the item. So the item's layout does not depend
+ * on the roles of the other inputs, and cached items stay valid when those change. */
 static bool holds_sums(const struct infer_split *s, enum infer_role role)
 {
     const struct role_plan *p = &s->roles[role];

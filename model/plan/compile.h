@@ -21,7 +21,7 @@ enum status compile_side(struct model *m, enum model_side side, struct error *er
 
 /* A *piece* of a value: columns [col, col + width) of a feature or of a node's output. */
 struct plan_piece {
-    size_t input;  /* the feature, or NET_NONE for columns of a node's output, which is what nodes read */
+    size_t input;  /* the feature's index; NET_NONE for a node's output, which is all that nodes read */
     size_t output; /* an index into plan.outputs */
     size_t col, width;
     bool stops; /* no gradient goes back through these columns */
@@ -53,14 +53,14 @@ struct plan_node {
 
     /* The members for a stack of dense layers. */
     struct plan_stack stack;
-    struct plan_value source; /* the input of the dense layers; its fields name the first one's tensors */
+    struct plan_value source; /* the dense layers' input; its fields give the first layer's tensors their names */
     enum unit_role role;
     bool reads_x;  /* the node's first dense layer is fused into the model's first layer */
     bool is_logit; /* the node's output is, unchanged, the logit of task `logit` */
     size_t logit;
     size_t unit; /* the node's index in net.units; NET_NONE until it is placed */
 
-    /* The members for an op. */
+    /* The members for a node that is an op: one operation, such as a product, with code of its own. */
     const struct op_kind *kind;
     const void *spec;
     const char *text;
@@ -89,7 +89,7 @@ struct plan {
     size_t vectors[N_SIDES];   /* the user's and the item's vector in `outputs`, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
-    } * retrieval; /* [net.n_retrieval] each retrieval task's columns, before they are placed */
+    } * retrieval; /* [net.n_retrieval] the columns of each retrieval task's outputs */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
@@ -131,7 +131,8 @@ struct plan_piece node_piece(const struct plan *p, const struct plan_node *node,
 void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece);
 /* Adds a node that copies n runs of columns side by side, and returns its output. */
 struct plan_piece node_join(struct plan *p, struct plan_piece *pieces, size_t n);
-/* Returns a block's value as one run of columns. A node that gathers or copies them is added if needed. */
+/* Returns a block's value as consecutive columns that a node can read. If the value is not in that form yet, a node
+ * is added that gathers or copies its columns. */
 struct plan_piece node_source(struct plan *p, struct plan_value v);
 
 /* ---- values.c ---- */
@@ -141,8 +142,8 @@ struct plan_value value_of_piece(struct plan *p, struct plan_piece piece, const 
 
 /* ---- own_term.c ---- */
 
-/* Returns the term that a task's own embeddings add to its logit. It is empty if there are none, and from the second
- * call on. */
+/* Returns the term that a task's own embeddings add to its logit, or an empty value if it has none. Later calls
+ * return an empty value too, so the term is added only once. */
 struct plan_value own_term_take(struct plan *p, size_t task);
 
 /* ---- the passes ---- */
@@ -153,9 +154,10 @@ void outputs_add_side(struct plan *p, enum model_side side);
 void outputs_add_bias_tower(struct plan *p);
 
 void sharing_find_tasks(struct plan *p);
-/* Prepares for balancing the tasks' gradients. Where several tasks read one value, it adds a *fork*: a node that
- * copies the value for each task, so that their gradients arrive apart. No fork is needed if the readers are fused
- * first layers or the mixtures of one level, which keep them apart themselves. */
+/* Keeps the tasks' gradients apart, so that they can be balanced. Where several tasks read one value, it adds a
+ * *fork*: a node that copies the value for each task, so that each copy gets one task's gradient. No fork is needed
+ * if the readers are first layers that are fused into one matrix, or the mixtures of experts of one level, since
+ * these keep the gradients apart themselves. */
 void sharing_add_forks(struct plan *p);
 /* Marks where the gradients of several tasks meet (`meeting` in the net), and tells whether they do anywhere. */
 bool sharing_mark_meetings(struct plan *p);

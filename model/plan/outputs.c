@@ -41,8 +41,9 @@ static bool can_be_logit(const struct plan *p, struct plan_piece piece)
     return node->sort == NODE_OP && !is_added_to;
 }
 
-/* Whether the logits of two towers will be neighbouring columns. Deep towers write into one buffer, and so do single
- * layers that follow each other in one fused matrix. */
+/* Whether the logits of two tasks' towers will be neighbouring columns in memory. They will if both towers have
+ * several layers, since those write into one buffer. Two towers of one layer qualify if they are consecutive nodes
+ * with the same input, and so are fused into one matrix. */
 static bool are_side_by_side(const struct plan_node *a, const struct plan_node *b)
 {
     if (stack_n_layers(&a->stack) > 1) return stack_n_layers(&b->stack) > 1;

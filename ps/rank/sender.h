@@ -17,7 +17,7 @@ struct sender {
     uint64_t bytes; /* traffic so far, in both directions */
     struct wire_room room;
     uint64_t step;         /* the step of the reply in `pieces` */
-    unsigned char *packed; /* the reply in its send buffer, if wire_pack_early() packs it; else NULL */
+    unsigned char *packed; /* the reply in its send buffer, if it was packed ahead (wire_pack_early()) */
     struct wire_pieces pieces;
 };
 

@@ -27,7 +27,7 @@ struct index_slot {
 
 /* One hash table of the index. */
 struct index_part {
-    struct index_slot *slots; /* followed by SLOT_WINDOW - 1 slots that stay free */
+    struct index_slot *slots; /* has SLOT_WINDOW - 1 free slots of padding, which a search may read */
     uint32_t n_slots, n_rows;
 };
 
@@ -37,31 +37,31 @@ struct table {
     size_t n_values; /* floats that a row's weights and optimiser state take */
     size_t stride;   /* bytes of a row */
     unsigned char **blocks;
-    struct index_part *parts; /* the hash index: one part for all buckets, or one for each */
+    struct index_part *parts; /* the index: one hash table, or one for each bucket (hash range of keys) */
     size_t n_parts;
     struct range buckets;
     uint64_t moves;            /* changes whenever pointers to rows become invalid (table_moves()) */
     struct snapshot *snapshot; /* the snapshot that is being saved, or NULL */
     bool bf16;
     bool limited; /* the table is limited by max_rows or by a budget of bytes */
-    bool over;    /* eviction is due: some bucket may exceed its part of max_rows */
+    bool over;    /* eviction is due: a hash range of keys may exceed its share of max_rows */
     float initial_state;
     uint64_t max_rows;
     size_t n_rows, most_rows; /* the current number and its peak */
-    uint64_t history;         /* a checksum of all changes that decide which row has which number */
+    uint64_t history;         /* hash of all insertions and removals; equal ones mean equal row numbers */
 
     size_t n_blocks, max_blocks;
-    struct heap *heap; /* the heap that has the table's blocks and slots */
+    struct heap *heap; /* the allocator of the rows' blocks and the index's slots */
     struct init_cfg init;
     struct rng rng;
     uint64_t rounding;
     char *name;
 
-    struct table *copies; /* the rows as they were before training (table_attach_copies()), or NULL */
+    struct table *copies; /* copies of rows from before their first update, to restore them; or NULL */
     bool holds_copies;
 
     struct spill spill;
-    uint32_t *removed; /* rows removed during the snapshot */
+    uint32_t *removed; /* numbers of the rows removed during a snapshot; their gaps are filled later */
     size_t n_removed, max_removed;
     struct removals removals;
     struct changed_keys changes;

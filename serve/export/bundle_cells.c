@@ -11,7 +11,7 @@ struct readers {
     const struct schema_column *columns; /* all columns of the schema */
     size_t first;                        /* the first of `columns` with the column's name, or SIZE_MAX */
     const struct source_cfg *source;
-    bool is_plain; /* something reads the column with the side table's own `missing` setting */
+    bool is_plain; /* some reader uses the side table's `missing` setting, not its own */
 };
 
 static bool is_missing_for_all(const struct readers *r, const char *text)
@@ -27,7 +27,7 @@ static bool is_missing_for_all(const struct readers *r, const char *text)
 }
 
 /* Returns a text that all features and expressions which read a column take for missing, or NULL if there is none.
- * Such a text is in the `missing` of every feature that has one, so it is enough to try one of these lists. */
+ * Such a text must be in all their `missing` lists, so it is enough to try the texts of one list. */
 static const char *stand_in_of(const struct readers *r)
 {
     const struct list_cfg *markers = &r->source->missing;

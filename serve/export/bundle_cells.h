@@ -1,17 +1,17 @@
-/* Reads a side table as a bundle stores it. A bundle's cell is always a text, and the library decides
- * which texts are missing. So a cell that has no text, such as a null of JSON or Parquet, gets one
- * that all its readers take for missing. That is the empty text, unless some `missing` lacks it and
- * there is another. */
+/* Reads a side table in the form in which a bundle stores it. Every cell of a bundle is a text, so a null of JSON or
+ * Parquet needs a text that all features and expressions which read its column take for missing. That is the empty
+ * text, unless some `missing` setting lacks it and another text suits them all. */
 #ifndef MTPS_SERVE_EXPORT_BUNDLE_CELLS_H
 #define MTPS_SERVE_EXPORT_BUNDLE_CELLS_H
 
 #include "data/feature/schema.h"
 #include "data/raw/join/raw_join.h"
 
-/* Reads a side table like raw_join_create(), but replaces each null cell by a text that all its readers take for
- * missing. The spec's own `missing` and `stand_ins` are ignored. A column is read with a feature's `missing`
- * setting, with the side table's, or both; is_plain[spec.n] marks those for which the side table's is used. NULL
- * marks all. */
+/* Reads a side table like raw_join_create(), but replaces each null cell by a text that all readers of its column
+ * take for missing. The spec's own `missing` and `stand_ins` are ignored.
+ *
+ * A feature may have a `missing` setting of its own, while other readers use that of the side table.
+ * is_plain[spec.n] marks the columns that have a reader of the second kind; NULL marks all. */
 enum status bundle_cells_read(const struct schema *schema, struct raw_join_spec spec, const bool *is_plain,
                               struct bad_rows *bad, struct raw_join **out, struct error *err) MUST_USE;
 

@@ -25,7 +25,7 @@ struct side_contents {
 
 /* A copy of the catalogue, as serve/infer/recommend/loaded_catalogue.h describes it. */
 struct catalogue_contents {
-    size_t n, n_columns; /* 0 columns: there is no catalogue */
+    size_t n, n_columns; /* the items and their columns; no columns means no catalogue */
     uint32_t *counts;    /* [n] the number of each item's rows */
     float *lately;       /* [n] each item's recent popularity; NULL if the checkpoint has none */
     uint64_t *offsets;   /* [n * n_columns + 1] where each cell begins in `bytes` */
@@ -38,8 +38,8 @@ struct catalogue_contents {
 };
 
 struct contents {
-    const char *head; /* members of the header as JSON, without braces */
-    bool shares;      /* it is not self-contained: a part that versions share, or it needs other files */
+    const char *head; /* members of the bundle's JSON header, without the braces */
+    bool shares;      /* the file is a part that versions share, or refers to such parts */
     struct dense_arrays dense;
     const struct side_contents *sides; /* [n_sides] */
     size_t n_sides;

@@ -1,5 +1,5 @@
-/* Lets all workers of a training pack the states of counters for the version that their leader publishes. Each packs its
- * own range of the groups, so the bundle is the same as from one process. */
+/* Lets all workers of a training help to compute and encode (pack) the counters' states for the version that the
+ * leader publishes. Each takes its own range of the groups, and the bundle is the same as from one process. */
 #ifndef MTPS_SERVE_EXPORT_PACKING_TEAM_H
 #define MTPS_SERVE_EXPORT_PACKING_TEAM_H
 
@@ -8,7 +8,7 @@
 struct packing_team {
     const struct team *team;     /* the processes that share the packing; NULL: one process */
     size_t threads;              /* this worker's threads, as in struct raw_assignment */
-    const struct data_cfg *data; /* it names the same files at all workers */
+    const struct data_cfg *data; /* the data settings, which name the same files at all workers */
     const char *run_dir;         /* the run directory, which all workers share */
 };
 

@@ -55,7 +55,8 @@ void skew_sampler_close(struct skew_sampler *s)
 
 /* ---- requests ---- */
 
-/* How a feature depends on a recommended item. If it does so in two ways, the later one in this list counts. */
+/* How a feature depends on the recommended item: not at all, through one of its columns, or through a counter. If
+ * both apply, the counter decides. */
 enum item_use { NOT_OF_ITEM, OF_ITEM_COLUMN, OF_ITEM_COUNTER };
 
 static enum item_use more_of(enum item_use a, enum item_use b)
@@ -82,10 +83,10 @@ static enum item_use use_of_feature(const struct mtps_model *m, size_t feature)
     return use;
 }
 
-/* Clears the sampled statistics of the features that depend on recommended items, since they would give false
- * alarms. The model has chosen these items, so they may well be newer or more expensive than those in training, and
- * the user has not had them yet. Only the share of missing values is kept, which shows a column that the items lack;
- * for counters not even that. */
+/* Clears the sampled statistics of the features that depend on recommended items, since they would look like skew.
+ * The model has chosen these items, so they may well be newer or more expensive than those in training, and the user
+ * has not had them yet. The share of missing values is kept, because it reveals a column that the items lack. For a
+ * feature that reads a counter, that is cleared too. */
 static void forget_items(struct skew_sampler *s)
 {
     for (size_t i = 0; i < s->model->schema->n_features; i++) {

@@ -12,7 +12,7 @@ struct deferred_features {
     const struct mtps_model *model;
     struct row_part whole;        /* all selected features and columns, for a row of which nothing is deferred */
     struct row_part early;        /* the features and columns that are still parsed row by row */
-    struct row_part groups, rest; /* `early`, split into the columns of the deferred counters' `of` and the rest */
+    struct row_part groups, rest; /* two halves of `early`: what the deferred counters group by, and the rest */
     uint64_t *parts;              /* the current row's values of the counters' `of` */
     struct feature_column **features;
     size_t n_features;

@@ -4,7 +4,8 @@
 
 #include "serve/infer/loaded.h"
 
-/* Whether the feature splits this input into items, and has embeddings for their texts. */
+/* Whether the feature is a list that splits the text of this input into items, and looks up an embedding for each
+ * item's text. */
 bool learnt_items_exist(const struct mtps_model *m, size_t feature, const char *input);
 /* Whether a feature with learnt_items_exist() has an embedding row for all of text[n] as one item, which may have a
  * weight. The text is normalized in place. */

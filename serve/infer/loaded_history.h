@@ -28,8 +28,8 @@ struct loaded_counter {
     bool is_feature;     /* the counter is a feature of the model, or the input of one */
     bool reads_event_log;
     double wait; /* the shortest `wait` for late events, among the event logs that the counter reads */
-    /* Whether nothing in a request changes the counter's value, as long as the row's time (by the model's first time
-     * expression) is later than the latest row of the counter's group. */
+    /* Whether the counter's value is the same in all requests, provided that a request's time is later than the
+     * latest counted row of the group. That time is the one from the model's first time expression. */
     bool is_steady;
 };
 

@@ -78,7 +78,8 @@ static enum status open_tables(struct mtps_model *m, bool check, struct error *e
 }
 
 /* Whether the feature's embedding rows can be multiplied by the first layer in advance. They cannot in a model with
- * a wide part: such a feature is looked up only once, so its wide weights would not be found. */
+ * a wide part. Scoring looks such a feature up only once, for its multiplied row, and would so miss its wide
+ * weights. */
 bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer, size_t feature)
 {
     return kinds->deep[feature] && !model_tables_have_wide(kinds) && infer_projects(infer, kinds->deep_input[feature]);

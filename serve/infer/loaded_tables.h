@@ -15,7 +15,7 @@ struct loaded_tables {
     /* [n_features] For a feature whose rows are stored multiplied by the first layer, a lookup that reads and checks
      * those rows instead of the plain ones. */
     struct lookup *of_projected;
-    const float **missing; /* [n_features] a missing value's initial embedding, multiplied by the first layer */
+    const float **missing; /* [n_features] a missing id's initial embedding, times the first layer */
     uint64_t missing_key;
     /* Whether the bundle is from an older release that kept weights so close to 0 that they slow down arithmetic
      * (common/math/tiny.h). Its embedding rows that were multiplied by the first layer then have such values too, so

@@ -26,9 +26,10 @@ struct packed_family {
     struct text groups;
     const uint64_t *directory; /* [2^bits + 1] offsets into `groups`, by the top bits of a key */
     unsigned bits;
-    const struct bundle_pieces *unchecked_groups, *unchecked_directory; /* still to verify; both are set, or neither */
+    const struct bundle_pieces *unchecked_groups,
+        *unchecked_directory; /* sections whose checksums are verified on use; or both NULL */
     const char *path;
-    const struct packed_family *base; /* the same counters in the next older file, or NULL */
+    const struct packed_family *base; /* these counters' states in the next older file of the chain, or NULL */
 };
 
 /* Opens the packed counter states in a model's own file, once counter_states_load() has opened each counter's

@@ -25,7 +25,7 @@
 
 enum {
     SLICED_BYTES = 4 << 20, /* fewer bytes of embedding rows are not worth a file for each server */
-    MOST_SLICED_PARTS = 100 /* servers add files only up to this chain length, to leave room for the leader's */
+    MOST_SLICED_PARTS = 100 /* servers write their own parts only up to so many in a version */
 };
 _Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
@@ -48,13 +48,13 @@ struct version_writer {
     struct export_spec spec;
     bool packs_states;
     struct export model;
-    const char *own_name; /* the model's configured name; it is published under the served version's, if there is one */
+    const char *own_name; /* the configured name; a served version's name takes precedence */
     struct side_parts sides;
     /* The last version, if this writer has published it and has begun no other since. */
     struct last_version {
-        char extended[BUNDLE_ID]; /* id of the version to which it only adds side table keys; else its own, or "" */
+        char extended[BUNDLE_ID]; /* its id, or that of the version to which it only adds side table keys; or "" */
         double counted_until;
-    } last, same_model; /* same_model: a copy of `last` if the model is unchanged since; else zeros */
+    } last, same_model; /* same_model is `last` if the model has not changed since; else zeros */
     /* A hash of the set of tasks that were hidden from clients when the model card's text in `interface` was
      * written. */
     uint64_t withheld;
@@ -225,8 +225,8 @@ static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
     if (st != ST_OK) return;
     bool fits = bundle_whole(node_get(m->bundle->header, EXPORT_ERASURES), &theirs) && theirs == erasures &&
                 m->parts.n_of_rows < PARTS_MAX_OF_ROWS && has_same_tables(&w->rows.shape, m);
-    /* This writer stores compressed counter states in each version's own file. It does not build on a version whose
-     * shared files hold uncompressed ones, since those would be carried along unused. */
+    /* If this writer stores its counter states packed, in each version's own file, it does not reuse parts that hold
+     * unpacked ones. Every later version would carry those along unused. */
     if (w->packs_states && !packed_states_exist(m)) fits = false;
     for (size_t i = fits ? m->parts.n_of_rows : 0; i-- > 0;) {
         const struct shared_part *p = m->parts.v[i];
@@ -329,8 +329,8 @@ static enum status subtract_states(const struct row_shape *shape, struct bundle 
     return ST_OK;
 }
 
-/* Leaves only the counter states that differ from those in the published parts. The servers have verified those
- * parts while they compared their embedding rows. */
+/* Removes from `states` the counter states that the published parts already have. Those parts are not fully verified
+ * here, because the servers have done that while comparing their embedding rows. */
 static enum status subtract_chain(const struct version_writer *w, struct state_lists *states, struct error *err)
 {
     char path[PATH_MAX];
@@ -495,7 +495,8 @@ static enum status commit_staged(struct version_writer *w, bool is_tried_again, 
     return ST_OK;
 }
 
-/* Writes the parts that are still missing, and names all of them for the header. */
+/* Writes the version's remaining parts, those for its catalogue and dense parameters, and lists all of its parts for
+ * the header. */
 static enum status complete_parts(struct version_writer *w, const struct version_contents *v, struct error *err)
 {
     struct export_published *published = &w->model.published;
@@ -545,8 +546,8 @@ static enum status write_version(struct version_writer *w, const struct version_
     w->withheld = withheld;
     if (!w->interface.n) {
         TRY(describe_interface(w, path, err));
-        /* The header must list the removed inputs that `mtps serve` still accepts. Finding them needs the written
-         * bundle to be opened, so if there are any, the bundle is written a second time. */
+        /* The header must list the inputs that the model no longer has, but that `mtps serve` still accepts. They
+         * are known only once the written bundle has been opened, so if there are any, it is written a second time. */
         if (published->retired) version_folder_discard(path);
         if (published->retired) TRY(write_bundle(w, v, path, &file, err));
     }
@@ -629,7 +630,7 @@ const struct served_version *version_writer_served(struct version_writer *w)
     const uint64_t newest = version_writer_newest(w);
     if (!*w->served.id || w->served.number != newest) {
         served_read(w->folder->dir, newest, &w->served);
-        buffer_close(&w->interface); /* the model card's inputs depend on the served version */
+        buffer_close(&w->interface); /* made again, since the listed inputs depend on the served version */
     }
     return &w->served;
 }

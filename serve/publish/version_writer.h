@@ -35,7 +35,7 @@ enum status version_writer_check(const struct version_writer *w, const struct mo
 enum status version_writer_try(const struct settings *settings, const struct raw_columns *columns,
                                const struct model *model, struct error *err) MUST_USE;
 
-/* Which embedding rows and states of counters a version brings. */
+/* Which embedding rows and counter states are written for a new version. It shares the others with earlier versions. */
 enum version_rows {
     VERSION_ROWS_CHANGED,   /* those changed since the last version of this writer */
     VERSION_ROWS_DIFFERENT, /* those that differ from version_writer_chain() */
@@ -44,11 +44,11 @@ enum version_rows {
 /* Copies the ids that have been erased from the model. It comes before version_writer_prepare(). */
 enum status version_writer_take_erased(struct version_writer *w, const struct erased_ids *ids,
                                        struct error *err) MUST_USE;
-/* Stores the side tables, and tells in *needs which embedding rows the version must bring at least. A writer that
- * has no parts yet builds on those of the served version if they have the same tables and counters.
+/* Stores the side tables, and sets *needs to the embedding rows that must at least be written for the next version.
+ * A writer that has no parts yet reuses those of the served version, if they have the same tables and counters.
  *
- * `erasures` is a number that stands for the set of ids erased from the model so far, and is below 2^63 or
- * ERASURES_UNNAMED. Versions share parts only if this number is the same. */
+ * `erasures` identifies the set of ids erased from the model so far, and is below 2^63 or ERASURES_UNNAMED. Versions
+ * share parts only if this number is the same. */
 enum status version_writer_prepare(struct version_writer *w, const struct side_source *sides, uint64_t erasures,
                                    enum version_rows *needs, struct error *err) MUST_USE;
 /* Returns the published parts with embedding rows, on which the next version builds. They are valid until it is
@@ -63,7 +63,7 @@ enum status version_writer_take_catalogue(struct version_writer *w, const struct
                                           struct error *err) MUST_USE;
 /* Where the states of counters come from. */
 struct counter_source {
-    struct followed_counts *counts;     /* the states of a followed job, or NULL */
+    struct followed_counts *counts;     /* the counters of a followed job, or NULL */
     const struct data_cfg *data;        /* without `counts`, the counters are computed from these files */
     struct histories *histories;        /* the states of the list counters that have no times */
     const struct packing_team *packers; /* the workers that help to encode the counters' states, or NULL */
@@ -74,21 +74,22 @@ enum status version_writer_list_counters(const struct version_writer *w, struct 
                                          enum version_rows rows, struct state_lists *out, struct error *err) MUST_USE;
 /* Gives the merged parts that background compaction has finished their final file names. Call it between versions. */
 void version_writer_tidy(struct version_writer *w);
-/* Tells the writer that changed embedding rows or counter states were collected but not written, so that the next
- * version cannot rely on the changes since the last. */
+/* Tells the writer that a list of changed embedding rows or counter states was collected, but never written. The
+ * next list will lack those changes, so the next version cannot be written from that list alone. */
 void version_writer_forget_rows(struct version_writer *w);
 
 struct version_contents {
     uint64_t number, step;
     char job[SERVED_JOB];
     char run[SERVED_JOB]; /* the id of the run, for the model card */
-    bool is_tried_again;  /* a failure is retried, so it need not wait long for a store */
+    bool is_tried_again;  /* the caller retries a failure, so do not wait long for object storage */
     bool is_staged;       /* the version is written whole, but waits for version_writer_commit() */
     const bool *withheld; /* [n_tasks] the tasks that are not served; or NULL */
-    /* If this is set, the model is only compared with the served one, and gets no number. */
+    /* If this is set, the bundle is written only to compare the model with the served version, and gets no version
+     * number. */
     const struct served_comparison *comparison;
     struct dense_arrays dense;
-    bool has_all;           /* the rows replace all earlier ones */
+    bool has_all;           /* the embedding rows are complete, and not only the changed ones */
     const uint64_t *counts; /* [n_tables] the rows that `feed` gives */
     row_feed *feed;
     void *arg;
@@ -98,10 +99,10 @@ struct version_contents {
     const struct chain_part *slices; /* [n_slices] */
     size_t n_slices;
     size_t n_servers;             /* the parameter servers that could write their own parts */
-    struct state_lists *counters; /* the counters' states; has_all holds for them too */
+    struct state_lists *counters; /* the counters' states; complete if has_all is set */
 };
-/* Writes a version. *bytes counts its own files, and the parts that the version before it lacks. After a failure,
- * the folder has no new version, and the next one makes up for it. */
+/* Writes a version. *bytes gets the size of its own files, and of the parts that the previous version lacks. After a
+ * failure the folder has no new version, and the next version will include this one's changes. */
 enum status version_writer_write(struct version_writer *w, const struct version_contents *v, uint64_t *bytes,
                                  struct error *err) MUST_USE;
 

@@ -26,9 +26,9 @@ struct reading {
     size_t n_kept, user;   /* user: its index in `kept`, or SIZE_MAX if there is none */
     size_t *event_columns; /* [mtps_n_event_inputs] each event input's index among the kept columns, or SIZE_MAX */
     struct expr *time;     /* computes a row's time; NULL: the rows give no events */
-    /* The source's `where`, or NULL if the reader applies it. Counters also count the rows that it leaves out. If
-     * the bundle has not counted those, all rows are read as events, and this expression chooses the requests among
-     * them. */
+    /* The source's `where`, or NULL if the file reader applies it. Counters must also count the rows that `where`
+     * rejects. So if the bundle has not counted those, all rows are read as events for the counters, and this
+     * expression chooses the ones that are also scored. */
     struct expr *where;
     struct source_cfg source;
     struct expr_scratch *scratch;

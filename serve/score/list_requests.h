@@ -7,7 +7,7 @@
 #include "serve/score/list_recall.h"
 
 struct logged_row {
-    /* A hash of the user. Rows without one are one user if their requests differ only in the time. */
+    /* A hash of the user's id. Rows without a user count as one user if all their inputs but the time are equal. */
     uint64_t user;
     double time;                    /* the row's time; INFINITY: it has none, and is no event */
     uint64_t number;                /* the row's number in the files */

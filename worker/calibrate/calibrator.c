@@ -73,7 +73,8 @@ static enum status add_own_rows(const struct scorer_spec *raw, struct histograms
 static void warn_of_little_evidence(const struct settings *s, const struct evidence *e, size_t task, const char *what)
 {
     double rows = 0;
-    /* The histogram bins over all rows come before those of single segments of the rows. */
+    /* Counts the task's rows in the bins for all rows. These come before the bins for single values of
+     * calibration.by. */
     for (size_t i = 0; i < e->n && !e->bins[i].place.in_segment; i++)
         if (e->bins[i].place.task == task) rows += e->bins[i].rows;
     if (!maps_can_fit(e, task))
@@ -151,8 +152,8 @@ json_t *calibrator_comparison(const struct calibration *c, const char *what, con
 {
     const struct settings *s = c->schema->settings;
     json_t *tasks = json_object();
-    /* An evaluation has measured all scores. Other results cover only the tasks' own, which come
- * first. */
+    /* A full evaluation has a result for every score. Otherwise there is one for each task's own score, and those
+     * are the first scores. */
     size_t n_results = measured ? s->n_scores : s->n_tasks;
     for (size_t k = 0; k < n_results; k++) {
         if (!c->maps[s->scores[k].task] || !after[k].rows) continue;

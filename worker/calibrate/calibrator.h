@@ -30,9 +30,9 @@ enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, s
  * distance between the prediction and the label of these tenths. */
 enum status calibrator_evaluate(const struct scorer_spec *scorer, const char *what, struct metric_result *results,
                                 json_t **out, struct error *err) MUST_USE;
-/* Builds the JSON of calibrator_evaluate() from existing results[n_tasks] before and after calibration. With
- * `measured`, they come from an evaluation: they are results[n_scores], and have the table by tenths of the
- * predictions. */
+/* Builds the JSON of calibrator_evaluate() from metrics that exist already: `before` and `after` calibration. Each
+ * array has n_tasks results. With `measured` they come from a full evaluation, and so have n_scores results, each
+ * with its table by tenths of the predictions. */
 json_t *calibrator_comparison(const struct calibration *c, const char *what, const struct metric_result *before,
                               const struct metric_result *after, bool measured);
 /* Prints the metrics before and after calibration for people; nothing for NULL. */

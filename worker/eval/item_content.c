@@ -32,8 +32,8 @@ static bool reads_vectors(const struct session *s, size_t feature)
     return s->schema->tables[s->schema->features[feature].table]->vectors.text != NULL;
 }
 
-/* Finds the feature with the item's content vector. Without a retrieval task nothing names the item, so it is
- * whatever is not the user or the group. */
+/* Finds the feature with the item's content vector. Only a retrieval task names the item's column. Without one, it
+ * takes the first feature that reads a table of vectors by a column other than data.user and data.group. */
 static size_t find_vector(const struct session *s)
 {
     const struct settings *c = s->spec.settings;

@@ -37,8 +37,8 @@ void named_scores_warn(const struct named_scores *s, bool *has_warned);
  * in the data set, as in batch.row. */
 enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, size_t n, double *terms,
                                struct error *err) MUST_USE;
-/* Computes the named scores out[n, n_scores] of rows[n], with the configured parameters. Each row of tasks[n,
- * stride] begins with the scores of the tasks. */
+/* Computes the named scores out[n, n_scores] for the data set's rows with the numbers rows[n]. Their formulas read
+ * the model's task scores, with which each row of tasks[n, stride] begins, and the configured parameters. */
 enum status named_scores_of(struct named_scores *s, const uint64_t *rows, size_t n, const float *tasks, size_t stride,
                             double *out, struct error *err) MUST_USE;
 /* Appends the named scores of rows[n] to their tasks' scores, for output. Each row of values[n, stride] begins with

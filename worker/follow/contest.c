@@ -138,9 +138,10 @@ struct trial_rows {
     bool has_same_tables;                 /* both models get the same side tables */
 };
 
-/* Chooses the rows of a pass on which the model is compared with the served version. With all rows, the counters
- * start from zero, which favours a model from the log's first days. The true counter states are available only for
- * the last delivery of a new pass. So only that delivery is taken, if it has at least half of the rows. */
+/* Chooses the rows of a pass on which the model is compared with the served version. The true counter states are
+ * known only for the last delivery of a new pass. So if that has at least half of the rows, it alone is taken.
+ * Otherwise all rows are, with counters that start from zero, which favours a model that was trained when the log
+ * was young and the counts were low. */
 static struct trial_rows rows_of_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_record *record = &p->record->pass;
@@ -221,7 +222,7 @@ struct round {
     const struct contest_record *earlier; /* an earlier comparison lost to the served version, or NULL */
     bool is_held;                         /* a pass has harmed the model */
     bool is_other_model;          /* the model itself may differ from the served version's, not only its side tables */
-    bool is_fresh;                /* the served version has not learnt the rows */
+    bool is_fresh;                /* the served version has not learnt the rows of this comparison */
     struct paired_scores *scores; /* [n_tasks] */
     struct paired_scores *same_tables; /* [n_tasks] the scores when both models get the same side tables, or NULL */
     struct judged_row *rows;
@@ -283,8 +284,9 @@ static void judge_round(const struct follow_run *f, struct round *r)
         if (matches || !counts) continue;
         snprintf(r->why, sizeof r->why, "%stask %s %s", r->contest.change, name, why);
     }
-    /* Without a common task there is no proof, and the model is held back. The exception is a job that has replaced
-     * all its own tasks: it could never be compared with its served version, and so would never publish again. */
+    /* Two models without a labelled task in common cannot be compared, so a model that must prove itself is held
+     * back. The exception is a job that has replaced all tasks of its own served version, since it would never
+     * publish again. */
     if (needs_proof && !has_evidence && (shares_task || r->contest.is_other_job))
         snprintf(r->why, sizeof r->why, "the two models have no labelled task in common");
     r->outcome.matches = !*r->why;
@@ -298,8 +300,8 @@ static enum status allocate_round(const struct follow_run *f, struct round *r, s
     return arena_status(arena, "rows to compare", err);
 }
 
-/* Scores the model and the served version a second time, with the same side tables. The served version may not fit
- * today's tables, and the first comparison then stands alone. */
+/* Scores the model and the served version a second time, now giving both the same side tables. If that fails, as
+ * when the served version cannot read today's tables, only the first comparison counts. */
 static enum status score_with_same_tables(struct follow_run *f, const struct version_tables *tables,
                                           struct trial_rows rows, struct round *r, struct arena *arena,
                                           struct error *err)
@@ -372,15 +374,15 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p, s
     if (!r.contest.is_open && !(is_doubted && r.contest.served->number)) return ST_OK;
     r.is_held = review->is_held;
     bool is_other_job = r.contest.is_other_job;
-    /* A replayed pass needs no comparison if the journal shows that the question was settled after it: by a later
-     * comparison, or by a later version of this job. Such a version settles nothing while another job's version is
-     * being served. */
+    /* A replayed pass needs no comparison if the journal has a later comparison, or a later version of this job,
+     * since that has decided whether the model is published. A later version does not count while another job's
+     * version is being served. */
     bool is_decided = has_record_after(f, RECORD_CONTEST, p->record->n) ||
                       (!is_other_job && has_record_after(f, RECORD_VERSION, p->record->n));
     if (p->replayed && is_decided) return ST_OK;
 
-    /* A job that takes over from another may be working through old files. It would win on those against a served
-     * version that has since learnt newer data. So it is compared only on files newer than that version, or on the
+    /* A job that takes over from another may be working through old files. On those it would unfairly beat a served
+     * version that has moved on to newer data. So it is compared only on files newer than that version, or on the
      * newest pass. */
     r.is_fresh = !is_other_job || p->modified > r.contest.served->written;
     bool is_latest = p->number == journal_last_pass(f->journal) && !p->backlog.files;

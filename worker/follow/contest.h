@@ -34,9 +34,9 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
  * guard doubts it. Call it before stage_count_pass() adds the pass's labels to the counters. */
 enum status contest_compare(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 
-/* Tells whether the served model is about as good with these side tables as with its own, on the rows of the pass
- * that it has learnt last. If not, or if that cannot be found out, `why` says so. Nothing is recorded: the next pass
- * that has these tables is compared anew. */
+/* Tests new side tables: *matches says whether the served model is about as good with them as with its own, on the
+ * last pass that it has learnt. If it is not, or if that cannot be found out, `why` explains it. The result is not
+ * written to the journal, so the next pass with these tables is compared anew. */
 enum status contest_try_tables(struct follow_run *f, const struct version_tables *tables, bool *matches,
                                struct error *why, struct error *err) MUST_USE;
 

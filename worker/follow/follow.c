@@ -45,7 +45,7 @@ static void apply_retention(struct follow_run *f)
 #endif
 }
 
-/* Gives the next checkpoint its position in the journal. */
+/* Prepares the session for a checkpoint, which records how far in the journal the job has come. */
 static enum status prepare_checkpoint(struct follow_run *f, struct error *err)
 {
     struct session *session = f->spec->session;
@@ -338,8 +338,8 @@ static enum status open_parts(struct follow_run *f, struct error *err)
     const struct run_spec *run = f->spec;
     const struct scorer_spec scorer = scorer_of(f, NULL);
     TRY(run_open(&f->run, err));
-    /* A checkpoint borrowed from the run that is being replayed is not this run's, so no incremental checkpoint may
-     * build on it. */
+    /* A job that replays another run may start from that run's checkpoint. Its own first checkpoint must then be a
+     * full one, since an incremental one cannot build on another run's files. */
     if (leads(&f->run) && f->stage->borrowed) {
         f->run.base = (struct saver_base){0};
         f->run.last_commit = UINT64_MAX;

@@ -22,9 +22,9 @@ static bool has_gap(const struct start_facts *f)
     return h->first_record > f->position + 1 || f->position > end;
 }
 
-/* Whether the job may start with the user's configuration. A changed one needs hot_start, and needs the job to
- * follow new files, since it takes effect only with the next new pass. It needs no hot_start if it differs only
- * because a rollback has undone it: the user is then just repeating the old command. */
+/* Whether the job may start with the user's configuration. A changed one needs hot_start. It also needs --follow,
+ * since it takes effect only with the next new pass. If it differs only because a rollback has undone the change to
+ * it, no hot_start is needed: the user is just repeating the last command. */
 static bool is_config_allowed(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return true;
@@ -96,8 +96,8 @@ static struct start repeat_recorded(const struct start_facts *f, struct start s,
     return s;
 }
 
-/* Plans a stage for new files, once no recorded pass changes the model any more. A model that is built anew skips
- * the remaining recorded passes. */
+/* Plans a stage that learns new files. It is called when no pass of the journal remains to be learnt, or when the
+ * model is built anew and so skips the remaining ones. */
 static struct start go_on_to_new_files(const struct start_facts *f, struct start s)
 {
     const struct history *h = f->history;

@@ -22,18 +22,18 @@ struct start_facts {
     enum config_change {
         CONFIG_SAME,
         CONFIG_CHANGED,
-        CONFIG_UNDONE /* the user's configuration is one that a rollback has undone */
+        CONFIG_UNDONE /* a rollback has undone the change to the user's configuration */
     } config;
     bool hot_start;   /* a hot start allows a change of the configuration */
     bool postponed;   /* the changed configuration waits for a file with its columns */
     bool rolled_back; /* a rollback has undone a change of configuration since the last start_decide() */
 
     bool follows;     /* new files are wanted after the journal's end */
-    bool can_replay;  /* the run whose journal is replayed may have a checkpoint to start from */
-    bool has_request; /* a user's request waits, or the job runs only to serve requests */
+    bool can_replay;  /* another run is replayed, and may have a checkpoint to start from */
+    bool has_request; /* a command such as a rollback is waiting, or the job runs only for those */
 
     size_t lanes, batch_size;
-    bool lanes_auto;  /* `lanes` applies only to a new job, or to one with fewer lanes than workers */
+    bool lanes_auto;  /* `lanes` is only a default: for a new job, or if workers outnumber lanes */
     size_t n_workers; /* the job's workers; 0 unless its last process stopped in good order */
 };
 

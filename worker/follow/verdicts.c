@@ -204,10 +204,10 @@ const struct review *verdicts_review(const struct verdicts *g)
     return guard_latest(g->guard);
 }
 
-/* Writes the guard's review of the model after a pass to the journal, if it is news. Without a record for the pass,
- * any finding is news; that includes a replay of a job that was killed before it wrote the record. With a record,
- * only the opposite verdict is. That can happen after a rollback, because the model then differs from the one first
- * reviewed. */
+/* Writes the guard's review of the model after a pass to the journal, unless that adds nothing. If the journal has
+ * no review of this pass, it is written if it has any finding. That also covers the replay of a job that was killed
+ * before it could write it. If the journal has one, only the opposite verdict is written. That can occur after a
+ * rollback, because the model then differs from the one first reviewed. */
 static enum status record_review(struct follow_run *f, const struct follow_pass *p, struct error *err)
 {
     assert(leads(&f->run));

@@ -18,7 +18,7 @@ struct form {
     char prefix[MOST_PREFIX]; /* the common prefix of all earlier ids, up to its first digit */
     size_t n_prefix;
     bool has_kind[256];
-    size_t n_tried, n_alike; /* the new ids that were examined, and those spelt like the earlier ones */
+    size_t n_tried, n_alike; /* new ids examined; those of them that are spelt like the earlier ids */
 };
 
 /* Returns a character's kind. Digits, small letters, capitals and all beyond ASCII are one kind each. */

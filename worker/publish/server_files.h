@@ -10,8 +10,9 @@
 #include "serve/publish/row_slice.h"
 #include "worker/client/client.h"
 
-/* Reduces the servers' lists of all keys to those whose rows differ from the published chain, and updates
- * counts[n_servers, n_tables]. After a failure, the keys must be listed again. */
+/* Has each server, which has listed all its keys, drop those whose embedding rows are unchanged in the published
+ * files `chain`. counts[n_servers, n_tables] gets the numbers of the remaining keys. After a failure, the keys must
+ * be listed again. */
 enum status server_files_subtract(struct client *c, const struct row_chain *chain, size_t n_tables, uint64_t *counts,
                                   struct error *err) MUST_USE;
 /* Has each server write the embedding rows that it has listed for the version into the folder `temp`, and then

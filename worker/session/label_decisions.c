@@ -113,9 +113,9 @@ static double strongest_other(const struct settings *s, const struct fit *fit, s
     return most;
 }
 
-/* Returns the effective loss weight to advise for regression tasks: the largest among the tasks whose losses need no
- * scaling, such as binary ones, or 1 if there is none. A configured weight above 1 is meant to favour its task, so
- * it counts as 1, unless that task would then drown the regressions. */
+/* Returns the effective loss weight to advise for regression tasks. It is the largest weight among the tasks whose
+ * losses need no scaling, such as binary ones, or 1 if there are none. A weight above 1 counts as 1, since the user
+ * means to favour that task. But it counts in full if that task's loss would otherwise dominate the regressions. */
 static double fitting_strength(const struct settings *s, const struct fit *fit)
 {
     double usual = 0, most = 0;
@@ -148,7 +148,7 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
     if (!drowns && (is_rare || STARVES * own >= other)) return;
     const double fitting = fitting_strength(s, fit);
     const double advised = label_rules_weight_to_write(fit, k, fitting);
-    if (follows_advice(t, advised)) return; /* this task is set well, so another regression's weight is at fault */
+    if (follows_advice(t, advised)) return; /* it has the advised weight, so another regression is at fault */
     log_line(LOG_WARN, "data",
              "task %s: with weight %g, its loss counts %.3g times as much as suits its labels, so %s; "
              "write `standardize: true` and `weight: %.*g` to balance it",

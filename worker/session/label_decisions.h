@@ -1,5 +1,5 @@
-/* Records what new statistics decide about each task's labels: whether they are standardised, the
- * weight of their loss, and how many placeholders are left out. */
+/* Records among the run's decisions what follows from the statistics of each task's labels: whether they are
+ * standardised, the weight of their loss, and how many placeholders are left out. */
 #ifndef MTPS_WORKER_SESSION_LABEL_DECISIONS_H
 #define MTPS_WORKER_SESSION_LABEL_DECISIONS_H
 

@@ -24,8 +24,8 @@ static enum status fill(struct reply_queue *q, struct error *err)
 {
     struct staleness *s = &q->spec.staleness;
     const struct stale_state *restored = q->spec.restored;
-    /* A checkpoint that was written without staleness has no older parameters, so the synchronous warm-up extends to
-     * the resumed step. */
+    /* A checkpoint that was written without staleness has no older parameters for the next steps to use. So all
+     * steps before the resumed one are treated as the warm-up, which runs without staleness. */
     if (q->spec.start > s->warmup && !restored) s->warmup = q->spec.start;
     q->n_restored = q->spec.start > s->warmup ? restored->n_steps : 0;
     q->next_pull = q->spec.start + q->n_restored;
@@ -80,8 +80,9 @@ uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates)
     return end < q->end ? end : q->end;
 }
 
-/* Frees the stale parameters from the resumed checkpoint, as far as the steps from this one on no longer need them.
- * Its merged embedding rows can go at once, because this worker has copied its own before the first message. */
+/* Frees the older parameters that the resumed checkpoint has stored for staleness, unless `step` or a later one
+ * still needs them. Its embedding rows, which are those of all workers, are freed at once, because this worker has
+ * copied the ones that it needs. */
 static void free_restored(struct reply_queue *q, uint64_t step)
 {
     const struct staleness *s = &q->spec.staleness;

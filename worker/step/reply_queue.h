@@ -24,7 +24,7 @@ struct reply_queue;
 struct reply_queue_spec {
     struct client *client; /* borrowed, like every pointer here */
     struct staleness staleness;
-    uint64_t start, end; /* steps to compute */
+    uint64_t start, end; /* the steps [start, end) are to be computed */
     size_t n_tables, n_params;
     const size_t *dim; /* [n_tables] */
     /* The older parameters that the resumed checkpoint stores for staleness, or NULL. The queue frees their arrays
@@ -51,9 +51,9 @@ bool reply_queue_pending(const struct reply_queue *q);
 /* Waits for the next reply. Replies arrive in the order of their messages. */
 enum status reply_queue_receive(struct reply_queue *q, const struct step_reply **out, struct error *err) MUST_USE;
 
-/* After a resume, the steps from the start up to this one take their rows from the
- * checkpoint. The caller passes the keys of each of them to reply_queue_restore(), or
- * NULL on a worker without lanes. */
+/* Returns the end of the first steps after a resume, which take their stale embedding rows from the checkpoint
+ * instead of pulling them. The caller passes the keys of each such step to reply_queue_restore(), or NULL on a
+ * worker without lanes. */
 uint64_t reply_queue_restored_end(const struct reply_queue *q);
 enum status reply_queue_restore(struct reply_queue *q, uint64_t step, const struct wire_keys *keys,
                                 struct error *err) MUST_USE;

@@ -20,8 +20,8 @@ enum {
 
 /* ---- keeping entries ---- */
 
-/* Orders entries by time, the newest first, and then by user. This alone decides what is dropped, because the items'
- * indices differ among the workers' partial catalogues. */
+/* Orders entries by time, the newest first, and then by user. This order decides which entries are dropped when
+ * there are too many. It ignores the item, whose index may differ from worker to worker. */
 static int compare_visits(const struct user_entry *a, const struct user_entry *b)
 {
     if (a->time != b->time) return a->time > b->time ? -1 : 1;

@@ -1,11 +1,12 @@
-/* The users of the latest positive rows. They tell which rows are *surplus*, and so do not make an
- * item popular:
+/* Records the users of the latest positive rows, to find the *surplus* rows, which do not count
+ * towards an item's popularity:
  *
  *   - A user counts once for an item, with the latest row.
  *   - A user with far more items than the other busy users, such as a crawler, does not count.
  *
- * About LATEST_USER_ENTRIES are kept. If one time has more, as in a log without times, a sample of
- * its users stays. The result does not depend on the order in which rows are added. */
+ * About LATEST_USER_ENTRIES entries are kept. If more than that have the same time, as in a log
+ * without times, a sample of their users is kept. The result does not depend on the order in which
+ * rows are added. */
 #ifndef MTPS_DATA_PREPARED_RETRIEVAL_LATEST_USERS_H
 #define MTPS_DATA_PREPARED_RETRIEVAL_LATEST_USERS_H
 
@@ -28,7 +29,7 @@ struct user_entry {
 struct latest_users {
     struct user_entry *v;
     size_t n, capacity;
-    size_t n_sorted; /* so many first entries are distinct, and the newest first */
+    size_t n_sorted; /* the first so many entries are sorted, newest first, and distinct */
 };
 
 /* Add an entry, sort the entries, merge two lists, and cap their times. They work as the functions of latest_rows.h

@@ -1,4 +1,5 @@
-/* The cost of a sample follows its own size, and not that of the history. */
+/* Gives a row the ids of the other rows of its group, or a random sample of them (others.h). Drawing a sample takes
+ * time in proportion to the sample's size, however many rows the group has. */
 #include "data/prepared/retrieval/others.h"
 
 #include "common/base/hash.h"

@@ -19,7 +19,7 @@ struct column {
     union {
         const uint64_t *keys;
         const float *numbers;
-        const uint32_t *words; /* list lengths; for texts, where each ends */
+        const uint32_t *words; /* the lengths of lists, or the offsets at which texts end */
     };
     const void *codes;
     size_t code_bytes; /* bytes of a cell's dictionary code; 0: cell i has value i */

@@ -14,7 +14,7 @@
 struct report_summary {
     uint64_t rows, skipped;  /* accepted and bad rows */
     uint64_t ignored_values; /* in files of the slot format, values under names that no feature reads */
-    uint64_t lines, cut;     /* these and `hash` are from struct raw_range_end */
+    uint64_t lines, cut;     /* the range's lines; whether it ends within a quoted cell */
     struct source_hash hash;
 };
 

@@ -1,5 +1,6 @@
-/* The batches that are built together are laid end to end, each with length 1, and every thread takes an equal
- * stretch. A part of a batch (builder.h) belongs to the stretch that has its middle. */
+/* Builds several batches at once, and divides that work equally among the threads (ahead.h). With 3 batches and 2
+ * threads, each thread gets one and a half. A batch can be divided only between its parts (builder.h), so a part
+ * goes to the thread whose share has the part's middle. */
 #include "data/prepared/stream/ahead.h"
 
 #include <assert.h>

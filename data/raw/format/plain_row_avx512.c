@@ -59,7 +59,8 @@ size_t plain_row_find_starts_avx512(struct text line, char delimiter, size_t mos
         if (line.n - at < BLOCK) found &= (UINT64_C(1) << (line.n - at)) - 1;
         const size_t end = n + (size_t)__builtin_popcountll(found);
         __m512i listed = _mm512_maskz_compress_epi8(found, (__m512i)places);
-        /* Two rounds are nearly always enough, so the loop's length is predictable. */
+        /* Stores the starts of the cells that were found. The loop runs at least twice, which is nearly always
+         * enough, so the processor predicts its end. */
         for (size_t i = n; i < n + (size_t)2 * AT_ONCE || i < end; i += AT_ONCE) {
             const __m512i some = _mm512_cvtepu8_epi32(_mm512_castsi512_si128(listed));
             _mm512_storeu_si512(starts + i, _mm512_add_epi32(some, _mm512_set1_epi32((int)at + 1)));

@@ -18,7 +18,7 @@ enum { NAME_BYTES = 1024 };
 
 struct raw_json {
     struct raw_cells cells;
-    struct raw_names mappings; /* while names are collected: the objects that stay one column of weighted ids */
+    struct raw_names mappings; /* JSON objects that are one column of weighted ids, and not one per member */
     char *line;                /* a copy of the row, in which strings are decoded */
     size_t capacity;
     const char *record;       /* the row as it is written */
@@ -81,7 +81,7 @@ static bool is_column(const struct raw_json *j, struct text name)
 static bool needs_text(struct raw_cells *c, size_t index, const struct datum *list)
 {
     if (c->forms[c->first[index]].pair) return false;
-    if (!c->want.source->values->typed) return true; /* keeps an escaped letter and accent apart */
+    if (!c->want.source->values->typed) return true; /* as text, an escaped accent stays apart from its letter */
     for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i])
         if (!field_takes_lists(&c->forms[i])) return true;
     return !datum_is_flat(list, false);

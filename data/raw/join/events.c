@@ -17,7 +17,7 @@
 #include "data/raw/raw_reader.h"
 
 enum {
-    EVENT_BYTES = 48, /* memory per event, with its part of the directory and room to merge */
+    EVENT_BYTES = 48, /* memory for each event, including its index and room for merging */
     MISSING_CELL = UINT32_MAX
 };
 

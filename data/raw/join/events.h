@@ -45,9 +45,9 @@ bool events_has(const struct events *e, uint64_t id);
 /* Drops the events of each batch of files for whose id keep() is false. */
 void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id), const void *arg);
 
-/* Makes the table ready for events_find() after events have been added or dropped. It has all events of `period`,
- * but knows nothing about rows whose times lie within one of the `unknown` periods, which are in order and apart.
- * They are copied. */
+/* Makes the table ready for events_find() after events have been added or dropped. `period` is the time for which
+ * the table has all events. A row whose time lies in one of the `unknown` periods gets no label. Those must be
+ * sorted and must not overlap, and are copied. */
 enum status events_index(struct events *e, struct time_span period, struct time_spans unknown,
                          struct error *err) MUST_USE;
 

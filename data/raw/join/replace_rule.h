@@ -16,9 +16,9 @@ enum replace_rule {
 
 enum replace_rule replace_rule_of(const struct join_cfg *join);
 
-/* Counts the rows with a key that fail `where` only because their files are later snapshots, as with `day <= 2`.
- * Such rows leave their keys' older rows valid. When the files are read from the last to the first, they are the
- * first *out rows that fail. Usually this function reads only one row. */
+/* Counts the rows of a side table that fail `where` only because their files are later snapshots, as with `day <=
+ * 2`. Unlike other rows that fail, they do not hide the older rows of their keys. Reading the files from the last to
+ * the first, they are the first *out rows that have a key and fail. Usually this function reads only one row. */
 enum status replace_rule_count_harmless(const struct join_cfg *join, uint64_t *out, struct error *err) MUST_USE;
 /* Warns if `where` keeps no row of a side table's last files, and these are therefore taken for later snapshots that
  * leave the older rows valid. It also warns if a stored model has another rule for that than the current one. */

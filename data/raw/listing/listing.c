@@ -165,9 +165,9 @@ static void find_done_file(struct walk *w, struct folder *f)
     w->path[f->length] = '\0';
 }
 
-/* Whether w->path is a marker that says other files are complete. The configured names of done files are. So is
- * NAME.done if it is empty or a file NAME stands beside it; otherwise it is a file of rows that its writer has
- * renamed on finishing it. */
+/* Whether w->path is a done file, which marks other files as complete. It is if it has one of the configured names.
+ * NAME.done is one too if it is empty, or if a file NAME stands beside it. Otherwise NAME.done is a data file that
+ * its writer has renamed on finishing it. */
 static bool is_done_file(struct walk *w, const char *name)
 {
     struct storage_info info;
@@ -194,9 +194,9 @@ static enum status walk_entry(struct walk *w, const struct folder *f, struct sto
     if ((size_t)snprintf(w->path + f->length, space, "%s", e.name) >= space)
         return unreadable(w, false, false, ENAMETOOLONG, err);
     enum name_kind name = name_kind_of(e.name, part);
-    /* Auxiliary files, such as markers and checksums, are skipped, unless the glob of a source that is not followed
-     * matches them as it would in a shell. A bare `*` rather means the whole folder, so with it they are not read
-     * but only reported, unless they are empty. */
+    /* Auxiliary files, such as done files and checksums, are usually skipped. But in a source that is not followed,
+     * a glob that matches such a file takes it, as a shell would. The exception is a bare `*`, by which the user
+     * means the folder's data: it does not read them, and reports those that are not empty. */
     bool as_in_shell = part && !rest && !w->l->followed && !w->takes_folders;
     bool is_auxiliary = name == NAME_AUXILIARY || is_done_file(w, e.name);
     if (is_auxiliary && !as_in_shell) return ST_OK;

@@ -1,6 +1,7 @@
-/* Which files count. This one listing serves finished logs, followed logs, side tables and
- * event logs. It knows the writers' temporary names (names.h) and done files, and the folders
- * in which a log says which files count (tables.h). It reaches files only through storage.h.
+/* Lists the data files that a pattern stands for, for finished logs, followed logs, side tables and event logs
+ * alike. It recognises files that are still being written by their temporary names (names.h), done files such as
+ * _SUCCESS, and tables such as Delta Lake, whose transaction log lists their files (tables.h). It reaches files only
+ * through storage.h.
  *
  * A pattern is a file, a folder with all that is below it, or a glob of either. */
 #ifndef MTPS_DATA_RAW_LISTING_LISTING_H
@@ -15,8 +16,8 @@
 /* The nearest marker of completion, such as _SUCCESS, in a data file's folder or above it. */
 struct done_file {
     bool exists;
-    bool in_root;         /* the marker lies in the top folder of the source's pattern */
-    size_t folder_length; /* the length of the path of its folder */
+    bool in_root;         /* the done file lies in the top folder of the source's pattern */
+    size_t folder_length; /* the length of the path of the done file's folder */
     int64_t modified_ns, changed_ns;
 };
 /* Whether the marker of completion came after the data file. Copying tools keep the times of modification, and may
@@ -47,8 +48,8 @@ struct listing {
      * the first of them ends the walk. */
     void (*unavailable)(void *arg, const struct error *why);
     void *arg;
-    /* A listing of an object store that is younger than so many seconds is used again. That of a followed source is
-     * kept up to date by `changes`. */
+    /* The seconds for which a cached listing of an object store is reused. For a followed source, `changes` keeps
+     * that listing up to date. */
     double reused_seconds;
 };
 

@@ -43,7 +43,7 @@ struct extent {
     enum { QUEUED, FETCHING, FETCHED, FAILED } state;
     char *bytes;
     double fetched_at, used_at;
-    const struct object_reader *owner; /* the reader that last read the extent, or prefetches into it; or NULL */
+    const struct object_reader *owner; /* the last reader to read or prefetch these bytes; or NULL */
     bool is_spent;                     /* nobody is expected to read more of the extent */
     size_t users;
 };
@@ -120,8 +120,8 @@ static enum status ask_version(struct object *o, struct error *err)
     return o->has_changed ? ST_OK : st;
 }
 
-/* Makes sure that the store has shown this version at some time after `since`. One request
- * serves all bytes that arrived before it. */
+/* Makes sure that the object still had this version at some time after `since`, and asks the store if that is not
+ * known yet. One such request confirms all bytes that were fetched before it. */
 static enum status confirm(struct object *o, double since, struct error *err)
 {
     while (o->confirmed_at <= since) {

@@ -36,7 +36,7 @@ struct target {
     const char *address;
     bool is_guess, is_folder;
     size_t pages;
-    double weight, due; /* the request's frequency and next turn; each use adds 1 / weight to `due` */
+    double weight, due; /* how often to make the request, and when next; each use adds 1 / weight */
 };
 
 struct prefix_plan {
@@ -126,8 +126,9 @@ static bool is_newer(const struct place *a, const struct place *b)
     return a->newest != b->newest ? a->newest > b->newest : a > b;
 }
 
-/* Sets how likely new objects are in each folder. The one with the newest object gets half of the weight. A new
- * folder comes less often than a new object, so the folders above get less. */
+/* Sets each folder's weight, which says how likely it is to get new objects. The folder with the newest object gets
+ * about half of the total. Parent folders get less, because they change only when a new subfolder appears, which is
+ * rarer than a new object. */
 static void weigh_places(struct prefix_plan *p)
 {
     const struct place *previous = NULL;
@@ -254,7 +255,8 @@ void prefix_plan_next(struct prefix_plan *p, bool changed, double now, struct pr
     if (changed || !p->is_surveyed) survey(p);
     const size_t pages = pages_of(p->n_objects);
     const bool is_turn = ++p->n_steps % TURNS == 0;
-    /* If nothing lies below the followed address yet, it may turn out to be a single object, so that is polled too. */
+    /* If no object lies below the followed address yet, that address may name a single object and not a folder. So
+     * it is also polled as an object. */
     const bool may_be_file = !p->n_places && p->prefix[strlen(p->prefix) - 1] != '/';
     if (p->is_file || (may_be_file && is_turn)) {
         set_step(out, STEP_STAT, p->prefix, 1);

@@ -10,7 +10,8 @@
 #include "serve/infer/rank/item_cache.h"
 #include "serve/infer/rank/roles.h"
 
-/* A cache of each item's values of the counters' `of`, from which their keys are made. A zeroed struct is closed. */
+/* A cache that saves parsing a candidate item to find its counters. For each item it has the values that the
+ * counters group by (`of`), such as its author, from which their keys are made. A zeroed struct is closed. */
 struct item_groups {
     const struct roles *roles; /* which inputs are the user's and the item's; NULL if nothing can be cached */
     struct item_cache cache;
@@ -18,8 +19,8 @@ struct item_groups {
     bool *is_users;               /* [n_parts] this expression of the counters' `of` reads only the user */
     size_t *optional, n_optional; /* the optional inputs that may override what is looked up by an item's id */
     bool *reads_user;             /* [n_places] the user's expressions in `of` read this input */
-    bool suits_user, knows_user;  /* the user's values are short enough to use the cache; `user` is filled */
-    uint64_t *user;               /* [n_parts] some candidate's values of `of`, from which all take the user's */
+    bool suits_user, knows_user;  /* the cache can serve this user; `user` is filled */
+    uint64_t *user;               /* [n_parts] one candidate's values of `of`; all others copy the user's ones */
     uint64_t *parts;              /* [CHUNK_ROWS, n_parts] the values of `of` for the current candidates */
     bool is_cached[CHUNK_ROWS];
     struct arena arena;
@@ -27,8 +28,8 @@ struct item_groups {
 
 /* Returns how many of the bytes of a scorer's cache go to caching the items' counter keys for this model. */
 size_t item_groups_share(const struct mtps_model *m, size_t bytes);
-/* Opens the cache of the items' counter keys. `bytes` are those of the scorer's whole cache. Close it also after a
- * failure, and before `roles`. */
+/* Opens the cache of the values by which counters group each item. It takes a share of `bytes`, the size of the
+ * scorer's whole cache. Close it also after a failure, and before `roles`. */
 enum status item_groups_open(struct item_groups *g, const struct roles *roles, const struct mtps_model *m, size_t bytes,
                              struct error *err) MUST_USE;
 void item_groups_close(struct item_groups *g);
@@ -37,8 +38,9 @@ void item_groups_close(struct item_groups *g);
 void item_groups_begin(struct item_groups *g, const struct mtps_value *user, size_t width);
 /* Begins a chunk of candidates, and looks up the cached counter keys of its items ids[0], ids[stride] and so on. */
 void item_groups_find(struct item_groups *g, const struct mtps_value *ids, size_t stride, size_t n, double time);
-/* Returns the values of the counters' `of` for candidate i of the chunk, whose inputs are in `row`. It returns NULL
- * if they must be parsed with the rest of that row. The work counted for the request is the same whatever is cached. */
+/* Returns the values that the counters group by (`of`) for candidate i of the chunk, whose inputs are in `row`. It
+ * returns NULL if they must be parsed with the rest of that row. A cached candidate counts as much against the
+ * request's limit of work as any other. */
 const uint64_t *item_groups_get(struct item_groups *g, struct row_parser *parser, const struct mtps_value *row,
                                 size_t i);
 

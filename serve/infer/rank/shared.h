@@ -5,8 +5,9 @@
 
 #include "serve/infer/embeddings.h"
 
-/* Sets m->shared.features and m->shared.split if the bundle's header names the user's features (export --shared).
- * The model's precision, and whether its rows are projected, must be settled before. */
+/* Prepares a model to compute the user's part of the forward pass only once for consecutive rows of one user, if it
+ * was exported with --shared. It sets m->shared.features and m->shared.split. Call it once the model's precision is
+ * set, and it is known whether its embedding rows are premultiplied by the first layer. */
 enum status shared_open(struct mtps_model *m, struct error *err) MUST_USE;
 
 /* The part of a scorer that a --shared bundle uses. A zeroed one is ready. */

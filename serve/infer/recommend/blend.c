@@ -6,7 +6,7 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-/* The work counted against a request's limit for each candidate, as if it were not cached. */
+/* The units of work that each candidate counts against a request's limit, whether it is cached or not. */
 enum { CANDIDATE_STEPS = 500 };
 
 void blend_close(struct blend *b)

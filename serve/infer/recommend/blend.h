@@ -13,11 +13,11 @@
 #include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/user.h"
 
-/* A scorer's memory for scoring a feed that blends retrieval tasks and counters, and so needs no ranking pass. A
- * zeroed struct is ready. The members are private. */
+/* A scorer's memory for scoring a feed's candidates from their retrieval scores and counters alone, without a
+ * forward pass for each. A zeroed struct is ready. The members are private. */
 struct blend {
     bool is_planned;
-    struct item_counts *counts; /* computes the items' counters; NULL if this shortcut does not suit the model */
+    struct item_counts *counts; /* computes the items' counters; NULL if the model needs a forward pass */
     struct arena arena;
 };
 void blend_close(struct blend *b);

@@ -38,7 +38,7 @@ struct ordering {
     struct raw_field *fields;   /* [n_reader_columns] the counter's inputs; all hold `id`, as only that is read */
     struct text id;             /* the id of the current item */
     struct valued_item *valued; /* [items->n] */
-    bool *was_queued; /* [n_trained] the items that the previous version listed; others are skipped; or NULL */
+    bool *was_queued;           /* the previous version's candidates; other trained items are skipped; or NULL */
     size_t n_valued;
     struct arena arena;
 };

@@ -12,7 +12,7 @@
 enum {
     COUNTED_OWN = 200,      /* the most candidates from each of the user's lists, such as a history */
     COUNTED_IN_DEMAND = 50, /* the most candidates from each item counter, such as recent clicks */
-    COUNTED_BY_MODEL = 100, /* the default number that the retrieval model finds beside those */
+    COUNTED_BY_MODEL = 100, /* the retrieval model's default number of candidates, beside the counters' */
     /* The most items that a counter offers as candidates. It bounds the work of a request whose filter and limits
      * refuse most items. */
     COUNTED_DEPTH = 2000

@@ -26,7 +26,7 @@ struct pass {
     size_t n, first, step;
     /* The number of leading items whose unchanged vectors carry_vectors() takes from the previous version. */
     size_t n_carried;
-    float *vectors;           /* receives each item's vector, in row item / step; or NULL */
+    float *vectors;           /* gets the vector of item i in its row i / step; or NULL */
     struct scan_index *index; /* gets each item's vector too; or NULL */
 };
 
@@ -42,8 +42,8 @@ struct embedder {
     uint32_t in_chunk[CHUNK_ROWS]; /* the item that each row of the current chunk belongs to */
     uint32_t wanted[BLOCK_ITEMS];  /* the items whose vectors are to be computed */
     size_t n_wanted, n_kept;
-    size_t first_unfit; /* the first item with a value that does not fit; SIZE_MAX: none */
-    struct error unfit; /* what is wrong with that item */
+    size_t first_unfit; /* the first item that has an invalid value; SIZE_MAX: none */
+    struct error unfit; /* the error of the item first_unfit */
 };
 
 /* ---- hashes ---- */
@@ -358,9 +358,11 @@ static enum status begin_index(struct item_index *items, const struct items_work
     return scan_index_begin(NULL, &sample, &items->vectors, index, err);
 }
 
-/* Computes the items' vectors, and adds them to the search index. If the version only adds side table keys to the
- * previous one, a first pass checks whether any item of the training catalogue has changed; if none has, their index
- * is shared. That pass also reads those of them that have invalid values, for the warning. */
+/* Computes the items' vectors, and adds them to the search index.
+ *
+ * If the version only adds side table keys to the previous one, it first checks whether any item of the training
+ * catalogue has changed. If none has, both versions share the index of those items. The check also reads the items
+ * with invalid values again, so that the warning about them is repeated. */
 static enum status compute_index(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct arena *arena, struct error *err)
 {

@@ -146,8 +146,8 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     const char *source = hot_declared_name(g, "table/", table);
     if (!source) source = table;
     if (!strcmp(source, then->table_names[then->features[p->old_feature].table])) return false;
-    /* A table of vectors always counts as a change. A new trained table starts near zero, and so leaves the loaded
-     * layers' input undisturbed at first, but content vectors do not. */
+    /* Switching to a table of vectors always counts as a change. A new trained table starts near zero, and so hardly
+     * disturbs the loaded layers, but given vectors have their full size from the first step. */
     if (now->tables[now->features[p->feature].table]->vectors.text) return true;
     for (size_t t = 0; t < then->n_tables; t++)
         if (!strcmp(source, then->table_names[t])) return true;
@@ -279,7 +279,8 @@ static enum status compare_feature(struct comparing *g, size_t i)
         hot_say(g, &f->note, "restarted", true, "`%s` changed", key);
     else if (source)
         hot_say_other_source(g, &f->note, source);
-    /* A dense feature's other width is left to the hot start's plan, which refuses it or resizes the weights. */
+    /* If a dense feature's width has changed, its values are not compared here. The hot start's plan refuses that
+     * change, or resizes the weights. */
     bool resized = now->kind == FEATURE_DENSE && now->width != then->width;
     g->c->informative |= resized && !f->other_input;
     if (!f->other_input && !resized) TRY(compare_values(g, &pair, f));
@@ -383,9 +384,9 @@ static bool reads_directly(const struct block_cfg *b, const char *name)
     return settings_names_fit(&b->of, name) && !settings_names_fit(&b->except, name);
 }
 
-/* Whether adding or removing this feature disturbs one of the configured blocks: forces it to restart, or changes
- * its output for the other features. `carries` is scratch, and marks for each block whether its output still has the
- * feature in columns of its own. */
+/* Whether adding or removing this feature disturbs one of the configured blocks, so that the block's weights must
+ * restart, or its output changes for the other features too. `carries` is scratch: it marks the blocks whose output
+ * still has the feature in separate columns, and so passes it on to their readers. */
 static bool disturbs_block(const struct model_cfg *m, const char *feature, bool *carries)
 {
     for (size_t i = 0; i < m->n_blocks; i++) {
@@ -465,9 +466,9 @@ static struct settings list_features(struct arena *a, const struct schema *s)
     return view;
 }
 
-/* Refines *change by comparing the two models feature by feature, with patterns and `except` expanded. Only that
- * shows when a changed pattern merely removes features. If the checkpoint's schema cannot be built, *change stays,
- * and hot_changes_make() reports the error. */
+/* Refines *change by comparing the two models feature by feature, with patterns such as "user_*" and `except`
+ * expanded. A changed pattern may merely remove features, which shows only then. If the checkpoint's schema cannot
+ * be built, *change stays, and hot_changes_make() reports the error. */
 static enum status review_patterns(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                                    enum model_change *change, struct error *err)
 {

@@ -20,8 +20,8 @@
 struct hot_feature {
     struct hot_note note;
     size_t old;        /* index in the checkpoint's schema; SIZE_MAX: the feature is new */
-    bool other_ids;    /* the feature's old embedding rows do not apply */
-    bool other_input;  /* the feature's old weights do not apply */
+    bool other_ids;    /* its ids mean something else now, so the old embedding rows do not apply */
+    bool other_input;  /* its input means something else now, so the old weights do not apply */
     const int *inputs; /* each one-hot input's index in the checkpoint, or NULL (fit_carried.inputs) */
 };
 
@@ -38,14 +38,14 @@ struct hot_task {
 struct hot_changes {
     const struct schema *now;     /* borrowed */
     struct schema *then;          /* the checkpoint's schema */
-    struct hot_feature *features; /* [now->n_features] */
+    struct hot_feature *features; /* [now->n_features] how each feature compares with the checkpoint's */
     struct hot_task *tasks;       /* [n_tasks] */
     struct hot_note reading;      /* a note on changed settings of how data is read, such as data.values */
     bool informative;             /* at least one feature gives the dense layers the same input as in the checkpoint */
     /* The name of a regression task whose large labels dominated the training of the checkpoint's shared layers, and
      * that no longer dominates in the new run; or NULL. */
     const char *dominant_task;
-    bool *old_input_stays; /* [then->n_features] whether some new feature gives the model each old one's input */
+    bool *old_input_stays;           /* [then->n_features] whether the new model still gets each old feature's input */
     struct hot_gradients *gradients; /* how the gradients' sizes change (hot_gradients.h) */
     struct settings *old_settings;
     struct model *old_model; /* the checkpoint's model, which tells what its tensors stand for */

@@ -19,7 +19,7 @@ enum {
     MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
     MOVED_SPREAD = 30,   /* factor by which the labels' spread may change; rare large labels make it unsteady */
     MOVED_SHAPE = 3,     /* if spread / mean changes by this factor, it is more than a change of unit */
-    STEADY_LABELS = 20,  /* the effective number of labels from which their mean is no accident */
+    STEADY_LABELS = 20,  /* the effective number of labels from which their mean is reliable */
     DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
 };
 
@@ -106,22 +106,25 @@ static bool is_listed(const struct comparing *g, const struct list_cfg *patterns
     return false;
 }
 
-/* Whether the hot start may load task k's output layer. In doubt it says yes. The task then keeps the checkpoint's
- * label scale, and loaded weights with a new scale would give wrong predictions. */
+/* Whether the hot start may load task k's output layer. In doubt it says yes, so that the task keeps the
+ * checkpoint's label scale. That is the safe side, since loaded weights would give wrong predictions with a new
+ * scale. */
 static bool may_load_output(const struct comparing *g, size_t k)
 {
     const struct hot_start_cfg *h = &g->settings->hot_start;
     const struct block_list *output = &g->graph->tasks[k].output;
     const bool loads_dense = h->include.n || (h->mode != HOT_COLD && h->mode != HOT_SPARSE);
     for (size_t i = 0; i < output->n; i++) {
-        /* Blocks other than an mlp may take their terms of the logit straight from embedding tables. */
+        /* Even a hot start that loads no dense weights may load an output block that is no mlp, since such a block
+         * may take its terms of the logit straight from embedding tables. */
         const bool is_dense = output->v[i]->kind == &block_mlp;
         if ((loads_dense || !is_dense) && !is_listed(g, &h->exclude, output->v[i])) return true;
     }
     return false;
 }
 
-/* Carries over the scale of a task's label, which goes with the weights that were trained on it. */
+/* Makes task k scale its labels as the checkpoint's task did, because its loaded output layer was trained for that
+ * scale. It warns if the new labels have a very different spread. */
 static void carry_scale(struct comparing *g, size_t k, struct hot_task *t)
 {
     const struct label_scale fitted = fit_label_scale(g->fit, k);
@@ -143,9 +146,9 @@ static bool continues_amount(const struct comparing *g, size_t k, size_t old)
            may_load_output(g, k) && !schema_other_examples(g->c->now, k, g->c->then, old);
 }
 
-/* Whether a regression task's labels have moved so far that its loaded output layer is useless, and training could
- * not move it there either. One rare huge label does not cause that: it moves the mean by less than the spread, and
- * lowers the effective number of labels. */
+/* Whether a regression task's labels are so far from the old ones that its loaded output layer is useless, and
+ * training could not catch up either. One rare huge label does not count as that: it moves the mean by less than the
+ * labels' spread, and makes that mean unreliable (STEADY_LABELS). */
 static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
 {
     const struct task_cfg *t = &g->settings->tasks[k];

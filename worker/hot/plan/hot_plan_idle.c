@@ -39,9 +39,9 @@ static bool has_new_expert(const struct hot_target *gate)
     return false;
 }
 
-/* Warns of hot_start.new_task settings that were given on the command line and have no effect. A configuration file
- * may keep them for the day on which a task is added. Those for gates are skipped if no gate is loaded, because
- * common/config/needs already reports that case. */
+/* Warns of hot_start.new_task settings on the command line that have no effect. Those in a configuration file get no
+ * warning, since it may keep them for the day on which a task is added. Nor do the settings for gates if no gate is
+ * loaded, because common/config/needs already reports that. */
 static void note_new_task(struct planning *pl)
 {
     static const char no_task[] = "the model has no task that the checkpoint lacks; remove it";
@@ -60,8 +60,8 @@ static void note_new_task(struct planning *pl)
         warn(pl, "hot_start.new_task.open", WRITER_TYPED, "no loaded gate gets a new expert; remove it");
 }
 
-/* Warns of a hot start's settings without effect, except in a followed job, which applies them again when its
- * configuration changes. */
+/* Warns of a hot start's settings that have no effect. A followed job gets no warning, because they may take effect
+ * later, when a change of its configuration causes another hot start. */
 void hot_note_idle_keys(struct planning *pl)
 {
     if (pl->now.settings->follow.enabled) return;
