@@ -46,7 +46,7 @@ static const struct cli_syntax command_line = {
 struct latest_lines {
     json_t *train, *valid, *eval, *attempt;
     json_t *pass, *learnt, *aside; /* a followed job's last pass, last learnt one, and last set aside */
-    json_t *version;               /* any line that names the published version */
+    json_t *version;               /* the latest log line that has the number of a published version */
 };
 
 static double number(const json_t *object, const char *name)

@@ -54,7 +54,7 @@ static bool is_amount(const struct guess *g, const struct row_sample *sample)
     const struct value_tally *tally = &g->columns[0].profile->tally;
     double outside = 0, not_zero = 0;
     for (const struct tally_value *v = tally->v; v < tally->v + tally->n; v++) {
-        const float label = (float)v->number; /* as in training, where a sum of shares may round to 1 */
+        const float label = (float)v->number; /* rounds to float as training does, so 1.00000001 counts as 1 */
         if (label < 0 || label > 1) outside += (double)v->n;
         if (label < 0 || label > 0) not_zero += (double)v->n;
     }

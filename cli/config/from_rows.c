@@ -180,8 +180,8 @@ static void put_operand(const struct raw_columns *columns, const char *text, str
     buffer_puts(out, "`");
 }
 
-/* Appends a column to the text whose hash chooses the test rows. The inner concat() leaves the column's type open,
- * as the source's filter may need a number. */
+/* Appends a column to the expression whose hash chooses the test rows. The column is wrapped in concat(), which does
+ * not force it to be read as a text, because the source's `where` may read it as a number. */
 static void put_hashed(const struct settling *x, const char *text, struct buffer *values)
 {
     buffer_puts(values, values->n ? ", '/', coalesce(concat(" : "coalesce(concat(");
@@ -241,8 +241,8 @@ static enum status want_columns(struct settling *x, struct error *err)
     return ST_OK;
 }
 
-/* Lets the sample have arrays, by leaving out the features whose `split` is still open. The readers refuse an array
- * in the column of a feature without `split`. */
+/* Lets the sampled rows contain arrays, by hiding from the file readers the features whose `split` has yet to be
+ * inferred. The readers would refuse an array in the column of a feature without `split`. */
 static enum status allow_lists(struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
@@ -333,7 +333,8 @@ static enum status look_at_rows(struct settling *x, struct error *err)
     if (!can_read(x)) return settle_unread(x, err);
     enum status st = read_sample(x, err);
     if (st == ST_OK) return note_findings(x, err);
-    /* The folder of a followed job may be empty so far, or begin with a file that the job will skip. */
+    /* A failure to read rows is no error for a followed job: its folder may still be empty, or begin with a file
+     * that the job will skip. */
     if (st != ST_NOMEM && x->s->follow.enabled) return settle_unread(x, err);
     /* Fails at once if a command or standard input gave no columns. Other read errors are left for training to
      * report, but a failed command must not run again, and standard input cannot be read twice. */

@@ -20,8 +20,8 @@ enum status from_rows_settle_streams(struct settings *s, bool tells, struct erro
 bool from_rows_has_own_vectors(const struct settings *s, const char *path);
 enum status from_rows_settle_vectors(struct settings *s, const char *path, struct error *err) MUST_USE;
 
-/* Logs what from_rows_settle() infers for a configuration file. It is for a command that loads many variants of the
- * file without logging. */
+/* Logs the settings that from_rows_settle() infers from the data for a configuration file. A command that silently
+ * loads many variants of the file calls this to show them once. */
 void from_rows_tell(const char *file, const char *const *sets, size_t n_sets);
 
 /* Whether a sample of the source has a row that passes its `where`. With a task, that row must have a label other

@@ -10,10 +10,11 @@
 
 struct task_finding {
     char metric[48];               /* the metric's name; "" if the task was not measured */
-    bool has_served;               /* the served model has the task; a new one is compared with a constant */
+    bool has_served;               /* the served model has this task; otherwise a constant prediction is the baseline */
     struct task_evidence evidence; /* the results of both models, as they are served */
     struct label_signal signal;    /* how well each model, as served, orders the labels */
-    /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
+    /* The share of the test labels that has arrived, if some are still to come; otherwise 0. `scaled` then has the
+     * results with the predictions multiplied by that share. */
     double arrived;
     struct task_evidence scaled;
     /* Whether the models were compared a second time, both with the same side tables and items. `same_tables` has
@@ -23,8 +24,8 @@ struct task_finding {
     struct task_evidence same_tables;
 };
 
-/* Returns the results that decide the comparison of the models as served: the scaled ones if labels are still to
- * arrive. */
+/* Returns the results by which the two models are judged on a task. If only a share of the labels has arrived, they
+ * are those with the predictions multiplied by that share. */
 static inline const struct task_evidence *finding_evidence(const struct task_finding *f)
 {
     return f->arrived > 0 ? &f->scaled : &f->evidence;
@@ -32,11 +33,11 @@ static inline const struct task_evidence *finding_evidence(const struct task_fin
 
 struct compared_rows {
     const char *what;
-    uint64_t in_test, in_sample; /* numbers of rows; `in_test` is 0 if all were compared */
+    uint64_t in_test, in_sample; /* all test rows, and the sampled ones; `in_test` is 0 without sampling */
 };
 
-/* The result for findings[s->n_tasks], or NULL without memory. It warns of labels that seem to be
- * incomplete. */
+/* Returns the comparison's result as JSON, from each task's entry in findings[s->n_tasks], or NULL without memory.
+ * It warns of labels that seem to be incomplete. */
 json_t *findings_result(const struct settings *s, const struct task_finding *findings,
                         const struct compared_rows *rows);
 

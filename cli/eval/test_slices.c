@@ -5,7 +5,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 
-/* Several ranges for each thread let the threads end at about the same time. */
+/* How the test files are split into byte ranges. Each thread gets several, so that all end at about the same time. */
 enum { RANGES_OF_THREAD = 8, LEAST_RANGE_BYTES = 64 << 10, FIXED_RANGES = 512 };
 
 /* What each worker tells the others about the test files that it has listed. */
@@ -28,7 +28,7 @@ static void add_member(void *slices, void *listing)
     l->differs |= l->threads && l->hash != hash;
     l->hash = hash;
     l->threads += s->n_threads;
-    l->bytes = 1; /* so that empty files can be divided too */
+    l->bytes = 1; /* not 0, so that dividing by the size works for empty files too */
     for (size_t i = 0; i < s->all.n; i++) l->bytes += s->all.v[i].bytes;
 }
 

@@ -7,7 +7,7 @@
 struct test_slices {
     const struct team *team;
     size_t n_threads;      /* the threads of this worker */
-    bool has_fixed_ranges; /* file ranges are the same on any layout, and so are the rows' positions */
+    bool has_fixed_ranges; /* the files are split in the same way for any number of workers and threads */
     bool are_whole_files;  /* no file is split into ranges */
     struct raw_ranges all; /* the file ranges of all workers */
     /* [n] This worker's slices of the files, which follow those of the worker before it. */

@@ -81,8 +81,8 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     TRY(parse_mirrored(config, &then, err));
     enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
     if (st == ST_OK) st = compare_jobs(then, c->settings, err);
-    /* The mirror's settings were inherited only for this comparison, so that is undone. The job inherits for good
-     * once it has fetched the mirror's checkpoints. */
+    /* The job has taken over settings from the mirror's configuration only to compare the two, so this undoes that.
+     * It takes them over for good once it has fetched the mirror's checkpoints. */
     if (st == ST_OK) st = settings_inherit(c->settings, NULL, INHERIT_RUN, err);
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);

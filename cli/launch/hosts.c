@@ -45,7 +45,8 @@ static bool is_host_name(const char *s, size_t n)
 static enum status add_word(struct hosts *h, const char *word, struct error *err)
 {
     size_t n = strcspn(word, ":");
-    /* An IPv6 address would be cut at its first colon. */
+    /* Only a number of slots may follow a colon. That refuses IPv6 addresses, which would be cut at their first
+     * colon. */
     bool has_slots = word[n] && strspn(word + n + 1, DIGITS) == strcspn(word + n + 1, ":");
     if (is_host_name(word, n) && (!word[n] || has_slots) && !strstr(word, "::")) return add(h, word, n, err);
     error_set(err, ST_USAGE, "'%.100s' is not a host name or an IPv4 address", word);

@@ -37,7 +37,8 @@ static uint64_t unread_rows(const struct session *s, const struct source_cfg *so
     return (uint64_t)((double)dataset_expected_rows(s->train) * (double)bytes / (double)train_bytes);
 }
 
-/* Counts the queries of the first retrieval task. If it cannot, each row is taken to be one. */
+/* Counts the queries with which the first retrieval task is evaluated on `data`. If that fails, it assumes one query
+ * for each row. */
 static void count_queries(const struct session *s, const struct dataset *data, struct scored_rows *out)
 {
     const struct queries_spec spec = {.data = data,
@@ -68,8 +69,8 @@ static uint64_t baseline_rows(const struct session *s)
            (s->valid ? smaller(dataset_rows(s->valid), SHOWN_MOST_EARLIER) : 0);
 }
 
-/* Measures how many more ids a row has than in training, as histories have on later days. It reads some rows from
- * all over the data. Rows that cannot be read are left to the evaluation, which reports them. */
+/* Returns how many more ids an evaluated row has than a training row, on average. Histories, for example, are longer
+ * on later days. It samples rows from all over the data, and ignores read errors, which the evaluation will report. */
 static uint64_t count_more_ids(const struct session *s, struct dataset *data)
 {
     enum { PLACES = 16, ROWS = 64 };
@@ -111,10 +112,10 @@ static bool parses_later(const struct session *s)
     return c->follow.enabled || (c->data.valid.source.files.n && !s->valid) || (c->data.eval.files.n && !s->eval);
 }
 
-/* Reads the raw files again to measure memory that this process did not need, because the rows were cached, but that
- * the job will need: it may parse further rows, or read the side tables for publishing or for testing served
- * recommendations. Counters are included only in a job of one process, since one process needs more for them than
- * each of several. */
+/* Measures the memory for reading the raw files, by reading them again. This process found its rows in the cache and
+ * skipped that step, but the job may parse further rows, or read the side tables to publish or to test
+ * recommendations. Counters are computed too only for a job of one process, since each of several processes needs
+ * less for them. */
 static void rehearse(struct memory_facts *f, const struct session *s)
 {
     struct error why;

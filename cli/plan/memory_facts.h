@@ -1,4 +1,4 @@
-/* What an estimate of memory measures on the job's own data, in this process. */
+/* Measures, in this process and on the job's own data, the figures from which the job's memory is estimated. */
 #ifndef MTPS_CLI_PLAN_MEMORY_FACTS_H
 #define MTPS_CLI_PLAN_MEMORY_FACTS_H
 
@@ -6,12 +6,12 @@
 #include "data/raw/parquet/parquet_decoder.h"
 #include "worker/session/session.h"
 
-/* The rows of one evaluation. */
+/* The size of one evaluation, such as that of the test rows. */
 struct scored_rows {
     uint64_t rows;
     uint64_t queries, targets; /* the numbers of a retrieval task's queries and target items */
     uint64_t baseline_rows;    /* the rows that the leader reads for the baseline item_rate */
-    /* The ids that a row has beyond those of a training row, on average. */
+    /* How many more ids an evaluated row has than a training row, on average, as with longer histories. */
     uint64_t more_ids;
 };
 
@@ -22,7 +22,7 @@ struct memory_facts {
     uint64_t kept;      /* what stays in use: the catalogue, the histories, the statistics */
     size_t threads;     /* the threads that have prepared the data */
     bool has_mpi;       /* the bytes include MPI's own */
-    bool has_rehearsed; /* the files were parsed again to measure that, if the cache had their rows */
+    bool has_rehearsed; /* cached files have been parsed again, to measure the memory for parsing */
     struct raw_join_bytes sides;
     struct parquet_memory parquet;
     struct scored_rows valid, test;

@@ -12,7 +12,7 @@
 
 enum {
     TIMED_BLOCKS = 2,
-    MOST_COUNTED_KEYS = 1 << 21 /* bounds the trial's time and memory */
+    MOST_COUNTED_KEYS = 1 << 21 /* counting keys stops here, to bound time and memory */
 };
 
 /* Times the scoring of a few blocks twice. The first run touches fresh memory, so only the second one counts. */

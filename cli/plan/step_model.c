@@ -100,7 +100,7 @@ struct round {
     struct transfer there, back;
     double packing, serve; /* seconds on the threads of a worker, and of a server */
     double copy;           /* processor time in MPI and the kernel */
-    double beside;         /* seconds that each core of a host loses to the server and to `copy` */
+    double beside;         /* seconds that each of a host's cores spends on serving and on MPI, not on training */
     double trip;           /* seconds from the first byte sent to the last one received */
 };
 
@@ -123,12 +123,12 @@ static struct step_time overlap_all(struct step_time t, const struct round *r, s
 {
     const double overlap = (double)(staleness + 1);
     t.slowest /= sqrt(overlap);
-    const double limits[] = {t.compute + r->beside + t.slowest, /* busy time of the host's cores */
-                             r->there.worker + r->back.worker,  /* of the thread that moves the worker's bytes */
-                             r->there.server + t.serve + r->back.server, /* of the server */
-                             r->there.server_link + r->back.worker_link, /* the link into a host */
+    const double limits[] = {t.compute + r->beside + t.slowest,          /* busy time of the host's cores */
+                             r->there.worker + r->back.worker,           /* busy time of the worker's network thread */
+                             r->there.server + t.serve + r->back.server, /* busy time of the server */
+                             r->there.server_link + r->back.worker_link, /* busy time of the link into a host */
                              r->there.worker_link + r->back.server_link, /* the link out of a host */
-                             (t.step + r->beside) / overlap};            /* a step's latency, overlapped */
+                             (t.step + r->beside) / overlap}; /* a step's latency, divided by the steps in flight */
     t.step = 0;
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) t.step = fmax(t.step, limits[i]);
     return t;
@@ -191,7 +191,7 @@ static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
     const double hosts = (double)s->hosts, keys = c->round_rows * c->keys;
     const double asked = sizeof(uint64_t) * keys, answered = sizeof(float) * c->round_rows * c->row_floats;
     const double merge = (JOIN_KEY * c->round_rows * c->block_keys * log2(c->threads) + answered) / c->threads;
-    /* A server answers the workers in turn, each on the threads that its keys have work for. */
+    /* A server answers one worker at a time, and uses one thread for each PULL_THREAD_KEYS keys of the pull. */
     const double threads = fmax(fmin(floor(keys / serving(s) / PULL_THREAD_KEYS), c->server_threads), 1);
     const double serve = (FIND_KEY * keys + answered) * hosts / serving(s) / threads;
     return c->byte_s * (merge + serve) + transfer_s(transfer_of(&copying, s, asked, hosts * asked, true), s) +

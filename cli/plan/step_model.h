@@ -10,11 +10,11 @@
 /* The cost of the busiest worker's share of a batch. Times are in seconds. */
 struct step_cost {
     double compute_s; /* on a host's cores: batch building, model and gradient sums */
-    /* The parts of compute_s that need no dense parameters, and so can run while those are awaited, as means over
-     * all steps. keys_s is the time for handling embedding keys and for summing the gradients of their rows. build_s
-     * is that for building batches, which happens only in the fraction `building` of the steps. */
+    /* The seconds of compute_s that need no dense parameters, so that a worker can spend them while it waits for
+     * those. keys_s is for embedding keys and their gradients, and build_s for building batches. Both are means over
+     * all steps, although only the fraction `building` of the steps builds batches. */
     double keys_s, build_s, building;
-    double apply_s;          /* the optimizers on one core: all dense parameters, and this worker's rows */
+    double apply_s;          /* one core's seconds to update all dense parameters and this worker's embedding rows */
     double apply_path_s;     /* the time of the optimizers' work on all cores of a host */
     double spread;           /* standard deviation of the compute time, relative to that time */
     double byte_s;           /* seconds for copying a byte that is in no cache */
@@ -30,7 +30,7 @@ struct step_setup {
     double bytes_per_s, latency_s; /* the bandwidth and latency of a host's link, each way */
     size_t staleness;              /* of both the embedding rows and the dense part */
     double synchronous;            /* fraction of steps that run synchronously */
-    bool stale_rows;               /* only embedding rows are stale, so with staleness 0 they have their own messages */
+    bool stale_rows;               /* the embedding rows lag behind, and with staleness 0 the dense part does not */
     bool bf16;
 };
 
@@ -45,14 +45,15 @@ struct step_time {
 
 struct step_time step_model(const struct step_cost *c, const struct step_setup *s);
 
-/* The cost of an evaluation. A worker scores a *round* of rows on all its threads, after one pull. */
+/* The measured cost of an evaluation. It runs in rounds: a worker pulls the embeddings for `round_rows` examples at
+ * once, and then scores them on all its threads. */
 struct scoring_cost {
     double threads, round_rows;
     double server_threads; /* all threads that a server starts, not only those of a step */
     double byte_s;         /* seconds for copying a byte that is in no cache */
     /* The remaining members are costs and counts per scored row. */
     double compute_s;        /* seconds on one core for reading, look-ups and the forward pass */
-    double scores;           /* a row's scores that get metrics */
+    double scores;           /* the number of scores per row for which metrics are computed */
     double block_keys;       /* keys that are distinct in one thread's block of rows */
     double keys, row_floats; /* keys that are distinct in one pull, and the floats of their embedding rows */
 };

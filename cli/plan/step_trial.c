@@ -31,7 +31,7 @@ struct samples {
      * steps build none, and a typical step's time would leave that work out. */
     double build[MAX_STEPS];
     size_t n_builds;
-    uint64_t steps, built_steps; /* all steps, and those up to the last build of batches */
+    uint64_t steps, built_steps; /* steps run so far, and steps run when batches were last built */
 };
 
 static void book_times(const struct threads_account *a, double barrier_s, struct samples *s)
@@ -90,7 +90,7 @@ static enum status train(struct job *j, struct range lanes, struct samples *s, s
     const struct trainer_spec spec = {.session = j->session,
                                       .client = j->client,
                                       .threads = j->threads,
-                                      .worker = 1, /* the measured worker; 0 and 2 hold all other lanes and never run */
+                                      .worker = 1, /* the measured one of three workers; the other two never run */
                                       .lane_table = {3, before},
                                       .end_step = TRAINER_NO_END};
     struct trainer *t;
@@ -189,9 +189,9 @@ static enum status measure(const struct step_trial_spec *spec, struct session *s
     return st;
 }
 
-/* Measures a step whose lanes have another number of rows than the session's. That needs a new model, because the
- * way in which the first layer is computed for each feature depends on how often its ids repeat within a lane.
- * `view` is a copy of the session. */
+/* Measures a step with another number of rows per lane than the session has. It builds a new model for that, because
+ * the model chooses how to compute each feature's first layer by how often its ids repeat within a lane. `view` is a
+ * copy of the session. */
 static enum status measure_other_lanes(const struct step_trial_spec *spec, struct session view, struct step_cost *out,
                                        struct error *err)
 {

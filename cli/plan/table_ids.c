@@ -50,8 +50,8 @@ size_t table_ids_negatives(const struct session *s)
     return s->items ? item_rows_pool_size(s->items) : 0;
 }
 
-/* Adds the ids of the items that can be drawn as negatives. The batch has the catalogue's items from index `first`
- * on. */
+/* Counts the feature ids of the catalogue's items that can be drawn as negatives. Row i of the batch is item first +
+ * i. */
 static enum status add_drawable(const struct session *s, const struct batch *b, size_t first, struct table_ids *ids,
                                 struct error *err)
 {
@@ -155,8 +155,8 @@ struct key_counts table_ids_most(const struct session *s, const struct table_ids
     return rows;
 }
 
-/* The distinct ids in a share of the examples. One that occurs n times is missed with a chance of
- * (1 - share)^n. */
+/* Returns the expected number of distinct ids in a random `share` of the examples. An id that occurs n times in all
+ * is missed with probability (1 - share)^n. */
 static uint64_t expected_ids(const struct table_ids *ids, double share)
 {
     double sum = 0;

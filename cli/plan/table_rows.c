@@ -7,8 +7,8 @@
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 
-/* Limits what is read of a large embedding table to some ranges of its keys. Keys are hashes, so these stand for
- * all. */
+/* About the most keys that are read of a checkpoint's embedding table. Of a larger table only some key ranges are
+ * read, which are a fair sample because keys are hashes. */
 enum { MOST_READ_KEYS = 1 << 20 };
 
 /* One table of the model, with the ids that the data has for it. */
@@ -22,7 +22,7 @@ struct counting {
 
 struct loaded_rows {
     uint64_t all;
-    uint64_t in_data, admitted; /* loaded rows whose id is in the data, and often enough to be admitted anyway */
+    uint64_t in_data, admitted; /* loaded rows whose id is in the data; those of them that it would admit too */
 };
 
 static struct counting count_fresh(const struct session *s, const struct table_ids *ids, size_t table)
@@ -49,8 +49,9 @@ static void add_loaded(const struct counting *c, uint64_t key, struct loaded_row
     loaded->admitted += i != SET_NONE && c->ids->times[i] >= c->least_times;
 }
 
-/* Computes the table's row counts at the end of a run that loads the rows `loaded` and trains, and stores them in
- * *most if they are larger. `waiting` counts the loaded ids that await admission, and do not occur in the data. */
+/* Estimates the table's final row counts for a run that starts from the rows `loaded`, and stores them in *most if
+ * they are larger than those there. `waiting` is the number of loaded ids that are not admitted yet and do not occur
+ * in the data. */
 static void keep_larger(const struct counting *c, struct loaded_rows loaded, uint64_t waiting, struct table_rows *most)
 {
     const uint64_t added = c->fresh.all - smaller(loaded.admitted, c->fresh.all);
@@ -63,12 +64,12 @@ static void keep_larger(const struct counting *c, struct loaded_rows loaded, uin
 
 /* ---- checkpoints ---- */
 
-/* A table of a checkpoint, and the filters of hot_start.rows. */
+/* An embedding table of a checkpoint, with the limits of hot_start.rows that choose which of its rows are loaded. */
 struct stored_table {
     struct ckpt *ckpt;
     size_t place;
     uint64_t min_count, min_step;
-    bool is_earlier_run; /* a hot start: its counts of ids for admission add to those of the new data */
+    bool is_earlier_run; /* a hot start's source, whose id counts carry over towards admission */
 };
 
 /* Returns the index of the checkpoint's table whose name is `name` followed by `ending`, or SIZE_MAX. */

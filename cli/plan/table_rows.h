@@ -17,7 +17,7 @@ struct row_origins {
 struct table_rows {
     uint64_t all;
     uint64_t trained; /* the rows whose ids the data has */
-    uint64_t copies;  /* copies of loaded rows, which evict.each_epoch restores */
+    uint64_t copies;  /* extra copies of loaded rows, kept to restore them each epoch (evict.each_epoch) */
     uint64_t waiting; /* ids that admit.min_count leaves without a row */
 };
 

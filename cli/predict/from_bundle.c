@@ -57,7 +57,8 @@ static bool same_pairs(const struct pairs_cfg *a, const struct pairs_cfg *b)
     return same;
 }
 
-/* Gives the model the command's named scores. They may read other inputs, so the model is opened again. */
+/* Replaces the bundle's named scores by `now`, those from the command line. The new ones may read other input
+ * columns, so the model is opened again. */
 static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, struct mtps_model **model,
                                  struct error *err)
 {
@@ -143,7 +144,7 @@ enum status from_bundle_open(const char *path, unsigned flags, const struct comm
     if (st == ST_OK) st = open_path(copy, flags, common, model, settings, err);
     if (st == ST_OK) (*model)->info.path = (*model)->bundle->path = path; /* messages name the address, not the copy */
     bucket_name_original(err, st, copy, path);
-    version_folder_discard(copy); /* the model stays open without the copied files */
+    version_folder_discard(copy); /* deletes the downloaded files, which the open model no longer needs */
     return st;
 }
 
@@ -169,8 +170,8 @@ static bool has_label(const struct scored_block *b, size_t tasks)
     return false;
 }
 
-/* Computes a row's scores and their labels: those of its tasks and then conditional ones, as `predict --ckpt` has
- * them. */
+/* Computes one row's scores and their labels, as `predict --ckpt` does: first those of the tasks, then a funnel's
+ * conditional ones, such as like|click. */
 static void make_scores(struct predicting *p, const struct scored_block *b, size_t row)
 {
     const struct settings *s = p->spec->settings;
@@ -281,11 +282,12 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
     evaluator_drop_meaningless(s, results);
-    if (spec->source->files.v != s->data.train.files.v) /* training files are plainly not held out */
+    if (spec->source->files.v != s->data.train.files.v) /* the note below is needless for the training files */
         log_line(LOG_INFO, "data",
                  "a bundle does not list its training files, so it is unknown whether these "
                  "rows are held out; `mtps eval RUN FILE` checks that");
-    /* When a file of scores is written, the labels may well all be the same, which gets no warning. */
+    /* If the command writes a file of scores, the metrics are a by-product, so it does not warn of labels that are
+     * all the same. */
     if (spec->file)
         warn_ungrouped(s, results, spec->what);
     else
@@ -349,8 +351,8 @@ enum status from_bundle_check_commands(const struct mtps_model *model, const str
     return ST_OK;
 }
 
-/* Lets the counters of the scored rows go on from the bundle's stored states. Rows that are scored as requests only
- * read those states, and are not counted. */
+/* Makes the counters continue from the bundle's stored states as they count the scored rows. That is not needed with
+ * `as_requests`, where rows only read those states and add nothing to them. */
 static enum status continue_counters(const struct from_bundle_spec *spec, struct settings *settings, struct error *err)
 {
     const struct data_cfg *data = &settings->data;

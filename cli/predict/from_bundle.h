@@ -26,7 +26,7 @@ struct from_bundle_spec {
     const struct source_cfg *source;
     const char *what; /* names the rows in warnings */
     bool labels_optional;
-    bool as_requests, joins_files; /* counters come from stored states; side tables from their files (score_rows.h) */
+    bool as_requests, joins_files;      /* use the bundle's stored counter states; read side tables from their files */
     const struct score_file_spec *file; /* NULL: only the metrics are wanted */
 };
 

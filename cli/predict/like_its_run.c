@@ -87,8 +87,8 @@ static double share_before(double time, const struct score_columns *rows)
     return n_early ? (double)n_early / (double)n_rows : 0;
 }
 
-/* Only rows strictly before the states' latest time count. The states keep the rows of that time apart, so such a
- * row would not see its own label. */
+/* A row at exactly the latest time of the counter states does not count as covered. The states store the events of
+ * that time separately, so such a row would not see its own label. */
 double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
 {
     const struct score_rows_spec spec = {.settings = s, .source = source, .model = m, .joins_files = true};

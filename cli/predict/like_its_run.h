@@ -16,12 +16,14 @@ static const double MOST_COVERED = 0.1;
  * current folder. */
 enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, struct error *err) MUST_USE;
 
-/* Sets *joins_files if each side table should come from its files while those exist. Files that --set names must exist. */
+/* Sets *joins_files if side tables should be read from their files where those exist, instead of from the bundle's
+ * copy. That is so if the bundle names its run's folder. Fails if files that --set names for a side table are
+ * missing. */
 enum status like_its_run_joins_files(const struct mtps_model *m, const struct settings *s, bool *joins_files,
                                      struct error *err) MUST_USE;
 
-/* Whether a row from the period that the bundle's counter states cover must have its counters recomputed from the
- * files. */
+/* Whether the bundle asks that a row's counters be recomputed from the files if its stored counter states already
+ * include that row's period. The stored values would leak the row's own label. */
 bool like_its_run_recounts(const struct mtps_model *m);
 /* Returns the share of the files' rows that are from the period that the bundle's counter states cover. */
 double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source);

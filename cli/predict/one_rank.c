@@ -32,7 +32,7 @@ static bool is_among(const char *word, const char *const *names)
     return false;
 }
 
-/* The number of words that belong to this option of MPICH's mpirun. */
+/* Returns how many of the following words are values of this option of MPICH's mpirun. */
 static int count_values(const char *option, const char *next)
 {
     static const char *const with_one[] = {"f",        "hostfile", "machinefile", "host", "hosts",
@@ -45,8 +45,8 @@ static int count_values(const char *option, const char *next)
     return is_among(name, with_one);
 }
 
-/* Whether this word, which stands before mtps in the launcher's command, treats all ranks alike. Any unknown program
- * may tell them apart. */
+/* Whether this word, which stands before mtps in the launcher's command, cannot give the ranks different work: it is
+ * an option, a number, a variable or a known wrapper such as `time`. An unknown program might. */
 static bool is_neutral(const char *word)
 {
     static const char *const wrappers[] = {"time",    "timeout", "env", "nice", "nohup", "numactl",
@@ -77,7 +77,7 @@ static enum copy_certainty certainty_of(char *line, int argc, char **argv)
     const bool has_variable = strstr(line, "${") != NULL;
     for (int i = argc - 1; i > 0; i--)
         if (!cut_word(line, argv[i])) return COPIES_NONE;
-    const char *command = strrchr(argv[0], ' ') + 1; /* as in "mtps predict" */
+    const char *command = strrchr(argv[0], ' ') + 1; /* the subcommand: argv[0] is a text such as "mtps predict" */
     return !has_variable && cut_word(line, command) && starts_only_mtps(line) ? COPIES_CERTAIN : COPIES_POSSIBLE;
 }
 
@@ -131,8 +131,8 @@ static bool reads_input_of_mpirun(const char *const *inputs, size_t n_inputs)
     return false;
 }
 
-/* Whether this rank prints its output, when the launcher's command does not show whether other ranks do the same
- * work. */
+/* Decides whether this rank prints its scores, when mpirun's command line does not show whether other ranks print
+ * the same. Of a host's ranks with the same folder and arguments, only one does. */
 static bool prints_own_work(struct copies_of_command copies, const char *const *inputs, size_t n_inputs)
 {
     const bool is_one_host = launcher_host().size == launcher_size();
@@ -140,7 +140,7 @@ static bool prints_own_work(struct copies_of_command copies, const char *const *
         warn(copies.work ? EACH_HOST : EVERY_RANK);
     if (!copies.work) return true;
     const bool works = reads_input_of_mpirun(inputs, n_inputs) ? launcher_rank() == 0 : work_claim_take(copies.work);
-    /* The idle ranks race for a second claim (work_claim.h), so that only one of them warns. */
+    /* Only one idle rank should warn: the first to claim the hash's complement (work_claim.h). */
     if (!works && is_one_host && work_claim_take(~copies.work))
         warn("only one of the ranks with the same folder and arguments works");
     return works;
@@ -155,8 +155,8 @@ bool one_rank_works(struct copies_of_command copies, const char *const *inputs, 
     if (prints && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode)) return true;
     const struct launcher_host host = launcher_host();
     const bool is_one_host = host.size == launcher_size();
-    /* Under MPICH, ranks on other hosts cannot see mpirun's command line. So with several hosts, no rank relies on
-     * it. */
+    /* Under MPICH with several hosts, only the ranks on mpirun's host can see its command line. All ranks must
+     * decide alike, so none uses it then. */
     if (copies.certainty != COPIES_CERTAIN || (!is_one_host && launcher_kind() == LAUNCHER_HYDRA))
         return !prints || prints_own_work(copies, inputs, n_inputs);
     const bool is_once = is_one_host || hosts_share_files(inputs, n_inputs, output);

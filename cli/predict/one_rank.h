@@ -15,7 +15,7 @@ enum copy_certainty { COPIES_NONE, COPIES_POSSIBLE, COPIES_CERTAIN };
 
 struct copies_of_command {
     enum copy_certainty certainty; /* how surely other ranks run the same command, by mpirun's command line */
-    uint64_t work;                 /* the hash from work_claim_identify() */
+    uint64_t work;                 /* a hash of the launch, folder and arguments, or 0 (work_claim_identify()) */
 };
 
 /* Finds out whether other ranks run the same command. Call it before cli_parse(), which changes argv. */

@@ -80,8 +80,9 @@ static bool is_done(const char *run_dir)
     return done;
 }
 
-/* Whether report.html may be written again. A page that is missing may be too costly to make. A new page would lose
- * the further runs or the metrics of --by that `mtps report` has added, and all of a page that the user has written. */
+/* Whether report.html may be regenerated. Only an existing plain report of one run may. A missing one may be too
+ * costly to make. Any other page would lose content: further runs or --by metrics from `mtps report`, or whatever
+ * the user has written. */
 static bool may_renew(const char *page)
 {
     static const char mark[] = "id=\"data\">";

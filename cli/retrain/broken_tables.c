@@ -10,7 +10,8 @@
 
 #define HINT "repair the side table; if it is right, use --force"
 
-/* Shares of the test rows, and the relative difference up to which two shares are alike. */
+/* NEARLY_ALL and MOST are thresholds on a share of the test rows. Two shares count as equal if their relative
+ * difference is at most ALIKE. */
 static const float NEARLY_ALL = 0.9F, MOST = 0.5F, ALIKE = 0.05F;
 enum { LEAST_STEADY_TESTS = 2 };
 
@@ -103,8 +104,9 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
               "%s: this side table has far fewer keys than the served one, and matches only "
               "%.3g%% of the test rows, so it may be cut off",
               table->files.v[0], 100 * (double)matched.tonight.value);
-    /* A sparse table gets only a warning. Without earlier tests, its former share of matched rows is estimated as
-     * today's divided by `kept`, as if the lost keys had been as frequent as the others. */
+    /* A shrunken side table gets only a warning if it has always matched just a minority of the rows. Without
+     * earlier tests, its former share of matched rows is estimated as today's divided by `kept`, the fraction of its
+     * keys that remain. */
     if (matched.earlier.n ? may_shrink(&matched) : matched.tonight.value <= MOST * (float)kept) {
         log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides", doubt.text);
         return false;
@@ -119,8 +121,9 @@ static json_t *of_tonight(const json_t *tests, const char *kind)
     return json_object_get(json_array_get(tests, json_array_size(tests) - 1), kind);
 }
 
-/* Whether a feature may be filled in fewer test rows without a fault, because it has always been mostly empty. If it
- * is now empty in all rows, a sparse side table must explain that, by having lost at least as many matches. */
+/* Whether it is harmless that a feature has values in fewer test rows than before, because it has always been mostly
+ * empty. If it now has none at all, some side table that matches few rows must have lost enough matches to explain
+ * that. */
 static bool may_vary(const struct shares *filled, const json_t *tests)
 {
     const char *name;

@@ -15,8 +15,8 @@
 
 #include "data/prepared/dataset.h"
 
-/* Adds to the JSON description of a retraining's test (survey.h) which share of its rows each side table has
- * matched, and each of their features has filled. */
+/* Adds two kinds of shares to the JSON description of a retraining's test (survey.h): for each side table, that of
+ * the test rows with a match in it, and for each feature from a side table, that of the rows with a value. */
 void broken_tables_describe(const struct dataset *test, json_t *description);
 /* Whether a side table looks broken, which *why then describes. The current test's description is the last of
  * `tests`, and `versions` is the served folder. */

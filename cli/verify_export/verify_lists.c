@@ -12,7 +12,7 @@ enum { MOST_LISTS = 256, LIST_ITEMS = 8 };
 struct list_check {
     struct lists_compared *result;
     struct mtps_scorer *scorer;
-    struct mtps_value *row; /* [n_wide] */
+    struct mtps_value *row; /* [n_wide] a value for each input, the optional ones included */
     float *scores;          /* [n_tasks] */
     size_t by;              /* the output by which the catalogue is searched */
 };

@@ -20,7 +20,7 @@ enum {
     LEGEND_GAP = 36,
     LEGEND_CHAR = 6,
     TITLE_CHARS = 96,
-    MOST_DOTS = 500 /* trials drawn in a panel; the first ones are those spread evenly */
+    MOST_DOTS = 500 /* a panel draws only the first so many trials, which are spread evenly */
 };
 
 static const char style[] = "<style>\n"

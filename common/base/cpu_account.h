@@ -15,7 +15,7 @@ enum cpu_use {
 
 /* How a kind of work scales in a larger job on more hosts. A pool's threads inherit the value from their caller. */
 enum cpu_growth {
-    CPU_DIVIDED,  /* the work grows, and the hosts that have it divide it; threads begin with this */
+    CPU_DIVIDED,  /* the work grows with the job, and is divided among hosts; a thread's default */
     CPU_LOCAL,    /* like CPU_DIVIDED, and known to move no data between the hosts */
     CPU_REPEATED, /* the work grows with the job, and is not divided: each host repeats all of it */
     CPU_CAPPED    /* the work does not grow with the rows, or a large job skips it or takes a sample */

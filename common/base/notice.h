@@ -39,7 +39,7 @@ enum notice_kind {
     /* Notices about published versions. */
     NOTICE_MODEL_HELD,
     NOTICE_VERSION_HELD,     /* a version is not published: new side tables or a rollback made it worse */
-    NOTICE_OTHER_JOB_SERVED, /* another job's version is served, and this job's model does not match it yet */
+    NOTICE_OTHER_JOB_SERVED, /* another job's version stays in service until this model is as good */
     NOTICE_NOT_COMPARED,     /* a model was not compared with the served version, although it should have been */
     NOTICE_PUBLISH_FAILED,
     NOTICE_INTERFACE_CHANGED, /* a new version changes the inputs, outputs or name that clients rely on */

@@ -200,9 +200,8 @@ bool shape_asks_for_auto(const struct settings *s, const struct settings *then, 
 
 /* ---- loading ---- */
 
-/* Such a key keeps the batch from being raised, because a user who writes a number of steps has a batch size in
- * mind. Intervals of logs and checkpoints that are given in steps do not count, because they must never change the
- * model. */
+/* A user who gives a setting in steps has a batch size in mind, so such a setting keeps the batch from being raised.
+ * Intervals of logs and checkpoints are ignored here, because they must never change the model. */
 const char *shape_key_in_steps(const struct settings *s)
 {
     static const char *const if_written[] = {"hot_start.new_task.open", "train.fresh_steps",

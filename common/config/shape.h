@@ -77,9 +77,9 @@ struct run_shape shape_begun(const struct settings *s, struct run_shape shape);
  * has as `auto` keeps its value from `then`, except that the lanes are adapted if the batch size changes. */
 struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 
-/* Returns the rows of each lane's shuffle window. With a raised batch of over SHAPE_LEAST_FACTOR lanes, the windows
- * shrink so that together they take the memory of that many, because one process may hold all lanes. A checkpoint
- * that stores no list of its batch settings was trained with this window. */
+/* Returns the rows of each lane's shuffle window. If a raised batch has more than SHAPE_LEAST_FACTOR lanes, the
+ * windows shrink, and together take only the memory of SHAPE_LEAST_FACTOR full ones, because one process may hold
+ * all lanes. A checkpoint that does not record its batch settings was trained with this window. */
 size_t shape_shared_window(const struct settings *s);
 /* Puts batch settings into `s` and its effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
@@ -92,14 +92,14 @@ enum status shape_reopen_lanes(struct settings *s, struct error *err) MUST_USE;
 enum status shape_reopen(struct settings *s, struct error *err) MUST_USE;
 /* Whether `batch_size: auto` of some release could have chosen this batch. */
 bool shape_may_be_automatic(struct run_shape shape);
-/* Whether `batch_size: auto` on a resume should choose the batch anew, instead of keeping the run's.
+/* Whether `batch_size: auto` on a resume should choose the batch size anew, instead of keeping the run's.
  *
- * Written in the file, it does so only if the run has so far neither had `auto` nor changed its batch. So it acts
- * once, and later resumes keep the batch.
+ * In the configuration file, `auto` does so only if the run has never had `auto` or changed its batch size. So it
+ * acts once.
  *
- * On the command line it also does so if the run's batch was lowered, cannot have come from `auto`, or was chosen
- * for fewer epochs. Otherwise the command is probably just being repeated, and must keep the batch even if this
- * release would choose another. */
+ * On the command line, it also does so if the run's batch size was lowered, cannot have come from `auto`, or was
+ * chosen for fewer epochs. In other cases the user is probably repeating the command, so the size stays, even if
+ * this release would choose another. */
 bool shape_asks_for_auto(const struct settings *s, const struct settings *then, bool was_lowered);
 
 /* Returns a sentence on what these batch settings may cost in quality, with the remedy; or NULL. `rows` are those of
@@ -123,8 +123,9 @@ uint64_t shape_fresh_steps(const struct train_cfg *t);
 void shape_fill(struct settings *s);
 enum status shape_check(struct settings *s, struct error *err) MUST_USE;
 
-/* Returns the epochs that the choice of the batch may count on. With early stopping, train.epochs is only a limit,
- * and the first epoch is often the best. A table with evict.each_epoch must be learnt within one epoch. */
+/* Returns the epochs that `batch_size: auto` assumes when it estimates the run's steps. That may be fewer than
+ * train.epochs: with early stopping the first epoch is often the best, and a table with evict.each_epoch must be
+ * learnt within one epoch. */
 double shape_counted_epochs(const struct settings *s, bool continues_model);
 
 #endif

@@ -8,7 +8,7 @@
 struct identity {
     char host[256], boot[40];
     uint64_t pid, pid_namespace, secret;
-    struct shared_note note; /* where other ranks can try to read `secret` from shared memory; capacity 0: nowhere */
+    struct shared_note note; /* the shared memory that holds `secret`, for other ranks to test; capacity 0: none */
     int wake_pipe;           /* the pipe that wakes the rank (wake.h) */
 };
 

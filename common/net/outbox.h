@@ -15,8 +15,9 @@
 enum status transport_outbox(struct transport *t, int peer, enum channel ch, size_t bytes, unsigned char **out,
                              struct error *err) MUST_USE;
 
-/* Queues in `c` the memory copies that pack a message into its send buffer, so that threads can share them, if that
- * is worthwhile. *packed becomes that buffer, or NULL if the message will be packed only when it is sent. */
+/* Prepares to pack a message before it is sent, if that is worthwhile. The memory copies into its send buffer are
+ * queued in `c`, for several threads to carry out. *packed becomes that buffer, or NULL if wire_send() will pack the
+ * message. */
 enum status wire_pack_early(const struct wire_pieces *p, struct transport *t, struct inbox to, struct copies *c,
                             unsigned char **packed, struct error *err) MUST_USE;
 /* Sends a message to a peer. `packed` is what wire_pack_early() has given, or NULL. The memory copies which that

@@ -17,7 +17,7 @@
 
 enum {
     LONGEST_HEAD = 16 << 10,
-    SILENT_SECONDS_IF_LONG = 6 * 3600 /* replaces RCLONE_SILENT_SECONDS for a request that may take long */
+    SILENT_SECONDS_IF_LONG = 6 * 3600 /* the timeout for rclone's answer to a copy or a listing */
 };
 
 void rclone_request_call(struct rclone_request *r, const char *function, const struct buffer *json)
@@ -146,7 +146,8 @@ static enum status read_body(const struct connection *c, const char *first, size
     return body->failed ? error_set(c->err, ST_NOMEM, "out of memory: the store's answer") : ST_OK;
 }
 
-/* Whether a reply has all n bytes of a range. One that begins within the object is cut short at its end. */
+/* Whether the reply's Content-Length is the n bytes that were asked for. It is less if the range reaches beyond the
+ * object's end. */
 static bool has_whole_range(const char *head, size_t n)
 {
     const char *length = strcasestr(head, "\r\nContent-Length:");

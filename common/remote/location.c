@@ -48,7 +48,8 @@ static void add_s3(struct buffer *fs, const char *provider, const char *endpoint
     buffer_puts(fs, ",no_check_bucket,no_head:");
 }
 
-/* Whether an RCLONE_ variable holds an Azure secret. rclone would prefer an Entra identity to it. */
+/* Whether the user has put an Azure key, SAS URL or connection string into an RCLONE_ variable. If so, rclone must
+ * not be told to use the machine's Entra identity, which it would prefer. */
 static bool has_own_azure_secret(void)
 {
     return remote_variable("RCLONE_AZUREBLOB_KEY", "RCLONE_AZUREBLOB_SAS_URL") ||

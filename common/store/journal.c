@@ -1,5 +1,5 @@
-/* A line is the record's JSON with one more member at its end: the hash of all that
- * precedes it. */
+/* Reads and writes the journal. Each line is one record as JSON, whose last member is a hash of the line up to
+ * there. */
 #include "common/store/journal.h"
 
 #include <errno.h>

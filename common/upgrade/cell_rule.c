@@ -9,7 +9,7 @@
 #include "common/upgrade/config.h"
 
 #define KEY "keep_missing_items"
-/* The last line of a configuration of release 0.14.0. */
+/* The beginning of the comment with which release 0.14.0 ends a stored configuration. */
 #define SKIPPING_COMMENT "\n# entries of features that skip their missing items:"
 
 enum status upgrade_set_cell_rule(struct settings *s, size_t entry, bool keeps_items, struct error *err)

@@ -29,7 +29,7 @@ struct released_row {
 };
 
 struct counting;
-/* Counts the rows that release 0.3.0 has recorded for one counter and delivery. `rows` is an array of struct
+/* Adds to a counter's states the rows of one delivery, as release 0.3.0 recorded them. `rows` is an array of struct
  * released_row. */
 enum status upgrade_count_changes(struct counting x, struct text rows, struct error *err) MUST_USE;
 
@@ -41,8 +41,8 @@ struct released_past {
     const struct data_cfg *data; /* the settings of the checkpoint */
     struct text arrays[2];
 };
-/* Converts the counters' states in one of the two arrays of an old checkpoint to today's form. The arrays are
- * untrusted: ST_DATA if either is malformed. */
+/* Converts an old checkpoint's counter states to today's form. `array` chooses between those from before and those
+ * from after the run's training files. Both are untrusted: ST_DATA if either is malformed. */
 enum status upgrade_counter_past(const struct released_past *released, size_t array, struct state_writer *writer,
                                  struct buffer *past, struct error *err) MUST_USE;
 

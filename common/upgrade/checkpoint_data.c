@@ -22,9 +22,9 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
     if (has_valid_files) TRY(digest_released(s->valid, NULL, valid, err));
     snprintf(out, SESSION_DIGEST, "%s%s%s", train, has_valid_files ? "+" : "", valid);
     if (*train && (*valid || !has_valid_files)) return ST_OK;
-    /* From here on, the old digest cannot be computed for all of the data. If everything else that can be compared
-     * agrees, `out` gets the checkpoint's own digest at the end. Each earlier return leaves a digest that differs
-     * from it, so that the resume is refused. */
+    /* The digest cannot be computed in the old release's way for all of the data. So the code below compares what it
+     * can. If all agrees, `out` gets the checkpoint's own digest, and the resume goes on. An early return leaves
+     * another digest in `out`, which refuses the resume. */
     const char *then = ckpt_meta(ckpt)->data_digest;
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");

@@ -1,4 +1,4 @@
-/* The reader of checkpoints: the conversions that need the run's data, and so come once that is open. */
+/* Upgrades those parts of an earlier release's checkpoint that need the run's data, after that data has been opened. */
 #ifndef MTPS_UPGRADE_CHECKPOINT_DATA_H
 #define MTPS_UPGRADE_CHECKPOINT_DATA_H
 

@@ -49,8 +49,9 @@ static inline bool feature_input_put_value(const struct feature_input *in, size_
     return expr_numbers_set(to, row, v) && !(to->x[row] < in->range.low || to->x[row] > in->range.high);
 }
 
-/* Stores one input of a row for feature_column_compute(), from the fields of the schema's columns. Returns false if
- * the value might make the row bad, so that the row must be computed at once. */
+/* Stores one input value of a row, taken from the row's `fields`, so that feature_column_compute() can later compute
+ * the feature for many rows together. Returns false if the value might make the row a bad row. The caller must then
+ * compute the feature for that row right away. */
 static inline MUST_USE bool feature_input_put(const struct feature_input *in, size_t row,
                                               const struct raw_field *fields)
 {
@@ -60,7 +61,7 @@ static inline MUST_USE bool feature_input_put(const struct feature_input *in, si
     return feature_input_put_value(in, row, &v);
 }
 
-/* Stores one input of n rows from a counter's values, of which NaN is missing. */
+/* Stores a counter's values for n rows as the feature's input number `input`. NaN is a missing value. */
 void feature_column_put_counts(struct feature_column *c, size_t input, const double *values, size_t n);
 
 /* Computes the feature for a block of rows into out[n], with NaN for a missing value. A row whose inputs

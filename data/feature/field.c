@@ -98,7 +98,8 @@ static bool can_be_joined(const struct field_form *form, const struct datum *lis
     return true;
 }
 
-/* Returns the text of a datum. With data.values: as_written, lists are only split at `split`, and so cannot be JSON. */
+/* Returns a typed value as a text. A list becomes JSON, or its items joined by `split`. With data.values:
+ * as_written, joining is preferred, because features then only split at `split` and do not parse JSON. */
 static struct text text_of(const struct field_form *form, const struct datum *d, struct field_room *room)
 {
     if (!datum_is_list(d)) return datum_cell(form->values, d, room->digits);

@@ -14,7 +14,7 @@ struct field_form {
     const struct values_cfg *values;
     enum column_use use;
     const struct list_cfg *missing;
-    bool alone, is_numeric;   /* only `missing` marks missing values; its markers also match as numbers */
+    bool alone, is_numeric;   /* no defaults beside `missing` mean missing; its markers are also compared as numbers */
     bool has_comma_items;     /* commas separate list items despite data.decimal: comma, so -1,0 is not -1 */
     const char *split, *pair; /* the `split` and `weight_split` of its lists, or NULL */
     bool keeps_gaps;          /* the column is a list of numbers, whose missing elements keep their positions */

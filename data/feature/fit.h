@@ -25,8 +25,8 @@ double fit_base(const struct fit *f, size_t task);
  * after setting them. */
 struct label_scale fit_label_scale(const struct fit *f, size_t task);
 void fit_set_label_scale(struct fit *f, size_t task, struct label_scale scale);
-/* Returns about the task's loss for an error of one standard deviation of its labels. For a task without a label
- * scale, it is loss_unit() or 1. */
+/* Returns the scale of the task's loss: roughly the loss of a prediction that is off by one standard deviation of
+ * the labels. For a task without a label scale, it is loss_unit() or 1. */
 double fit_loss_unit(const struct fit *f, size_t task);
 /* The size to which the loss of a standardised regression is weighted, for an error of one standard deviation. Its
  * gradients are then about as large as those of a binary task with equally frequent classes. */
@@ -36,8 +36,9 @@ double fit_loss_unit(const struct fit *f, size_t task);
 double fit_task_weight(const struct fit *f, size_t task);
 /* Whether the training rows had usable labels for the task, none, or only one class. */
 enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
-/* Returns which labels the task had. Unless the result is FIT_LABELS_GIVEN, the base rate comes from an earlier
- * training. With FIT_LABELS_ABSENT the presence rate does, too. */
+/* Returns whether the task's training rows had usable labels, none, or only one class. In the last two cases its
+ * mean label (base rate) comes from an earlier training. With no labels, so does its share of labelled rows
+ * (presence rate). */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
 /* A task's limits for outliers. Training and the metrics treat a label as missing if its row weight reaches
  * `weight`, or if it is a placeholder that reaches `label` (data/prepared/fit/extremes.h). Without a limit they are
@@ -58,8 +59,9 @@ static inline bool fit_is_extreme(const struct fit_limits *l, float label, float
  * loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);
-double fit_distinct_share(const struct fit *f, size_t id); /* distinct keys per row in a lane's batch: U_f / B */
-double fit_mean_per_row(const struct fit *f, size_t id);   /* an id feature's mean number of ids per row: N / B */
+double fit_distinct_share(const struct fit *f,
+                          size_t id); /* an id feature's distinct keys per example in a lane's batch */
+double fit_mean_per_row(const struct fit *f, size_t id); /* an id feature's mean number of ids per row: N / B */
 /* The users' lists of items, for list counters without times (data/prepared/retrieval/histories.h). Batches take
  * their ids from them. The statistics only borrow them, and fit_arrays() leaves them out. */
 struct histories;

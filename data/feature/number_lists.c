@@ -104,7 +104,8 @@ static enum status parse_elements(const struct schema *s, size_t feature, const 
     return ST_OK;
 }
 
-/* Selects a list's elements without the positions in `gaps`, and without the first `n_cut` of the rest. */
+/* Selects the elements of a list that stay aligned with another list: it skips the positions in `gaps`, and then
+ * drops the first `n_cut` of those that remain. */
 static struct kept_elements keep_beside(const struct list_gaps *gaps, size_t n_cut)
 {
     struct kept_elements kept = {0, gaps->is_skipped};

@@ -26,8 +26,8 @@ static inline float number_list_number(uint64_t item)
     return x;
 }
 
-/* Returns the index of a numeric feature's first statistics among those of all numbers. Lists of numbers follow the
- * single numbers. */
+/* Returns where a numeric feature's statistics begin in the array of those of all numeric features. That array has
+ * the single numbers first, and then the lists of numbers. */
 static inline size_t number_list_statistics_at(const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];

@@ -23,7 +23,7 @@ void schema_mark_training_columns(struct schema *s)
     const struct task_plan *end = p->tasks + s->settings->n_tasks;
     mark_features(s, true);
     for (const struct task_plan *t = p->tasks; t < end; t++) mark_inputs(p, &t->weight, true);
-    /* A column that anything else reads is not for training only, so its mark is cleared again. */
+    /* Clears the training-only mark of each column that is also read by an ordinary feature or by a task. */
     mark_features(s, false);
     for (const struct task_plan *t = p->tasks; t < end; t++) {
         mark_inputs(p, &t->label, false);

@@ -35,7 +35,7 @@ bool name_tells_future(const char *name);
 bool name_tells_origin(const char *name);
 /* Like name_tells_origin(), but false for names such as first_sale, which may tell when an outcome began. */
 bool name_tells_creation(const char *name);
-/* Whether a time has a bare name such as `date`, or one such as `event_time`. */
+/* Whether a column's name suggests the time of the row's own event, as `date` and `event_time` do. */
 bool name_tells_time_of_event(const char *name);
 /* Whether it is the name of a week, a month or a longer period, such as week_no. */
 bool name_tells_period(const char *name);
@@ -52,8 +52,8 @@ enum verdict {
     VERDICT_NONE,
     VERDICT_RATING,   /* a low value or a no is a failure: stars, thumbs, success */
     VERDICT_QUANTITY, /* a quantity; a negative one marks a failure, such as a return */
-    VERDICT_STATUS,   /* some words of status mean a failure */
-    VERDICT_FAILED    /* a yes or any time marks a failure: is_returned, cancelled_at */
+    VERDICT_STATUS,   /* a status in words, some of which mean a failure */
+    VERDICT_FAILED    /* the event has failed if the cell has a yes or a time: is_returned, cancelled_at */
 };
 
 enum verdict name_tells_verdict(const char *name);

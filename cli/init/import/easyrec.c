@@ -233,7 +233,7 @@ static enum status import_tasks(struct easyrec *e, struct error *err)
     for (struct proto *t = proto_get(e->kind, "task_towers"); t; t = proto_more(t))
         TRY(add_task(e, proto_text(t, "tower_name"), label_of(e, t, place++), t, err));
     TRY(add_tasks_of_esmm(e, err));
-    /* A label that no tower takes is not learnt in the original either. */
+    /* If there are task towers, all labels count as imported. EasyRec too ignores a label that no tower uses. */
     for (struct proto *l = g->n_tasks ? labels : NULL; l; l = proto_more(l)) l->used = true;
     /* A known model without task towers trains on the first label only. */
     for (struct proto *l = g->n_tasks ? NULL : labels; l; l = e->which == SIZE_MAX ? proto_more(l) : NULL)

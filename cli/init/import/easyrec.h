@@ -32,17 +32,17 @@ enum status easyrec_draft(const char *file, const struct guess_request *q, struc
 /* ---- private to easyrec*.c ---- */
 
 enum { EASYREC_TASKS = 64 };
-/* The name of the last block in plan.blocks, which the first layers of the model read. */
+/* The name of the draft's block that comes last in plan.blocks, and gives the model's first layers their input. */
 #define EASYREC_INPUT "all_inputs"
 
 struct easyrec {
     const char *file;
     struct proto *root, *data, *model; /* the file, data_config and model_config */
-    struct proto *kind;                /* the message of the model type, such as deepfm {...} */
+    struct proto *kind;                /* the section of the file for its model type, such as deepfm {...} */
     struct proto *sides[2];            /* feature groups of the user and item towers, or NULL */
     size_t which;                      /* index among the importer's known models, or SIZE_MAX */
     bool torch;                        /* The file is for TorchEasyRec. */
-    bool is_encoded;                   /* The file's fg_mode is FG_NONE. */
+    bool is_encoded;                   /* The data's features are encoded already (fg_mode FG_NONE). */
     bool has_data;                     /* The training files can be sampled. */
     struct guess *g;
     struct buffer entries; /* the YAML under `features:` */
@@ -68,7 +68,7 @@ struct proto *easyrec_first_feature(struct easyrec *e);
 double easyrec_real(struct proto *m, const char *name, double otherwise);
 /* The text, or `other` if it is NULL. */
 const char *easyrec_either(const char *text, const char *other);
-/* Whether a feature group or an attention map below m names the feature. */
+/* Whether a feature group or an attention map inside the protobuf message `m` lists the feature with this name. */
 bool easyrec_names(struct proto *m, const char *name);
 /* Whether the field `name` of m has this text, ignoring case. Only then does it count as imported. */
 bool easyrec_is(struct proto *m, const char *name, const char *text);
@@ -81,7 +81,8 @@ const char *easyrec_filled_label(struct easyrec *e, const char *column);
 /* Adds "key: value" to the entry of task k. */
 void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const char *value);
 
-/* Whether the draft's model can read blocks, and whether it has a factorization machine. */
+/* The first tells whether the draft's model can take its input from custom blocks, which fm, two_tower and DCN
+ * cannot. The second tells whether the model has a factorization machine. */
 bool easyrec_takes_blocks(const struct easyrec *e);
 bool easyrec_has_fm(const struct easyrec *e);
 
@@ -96,7 +97,8 @@ const char *easyrec_hidden_layers(struct easyrec *e, struct proto *net);
 const char *easyrec_activation(struct proto *net);
 /* Returns the network's activation, norm and dropout as YAML, each after ", "; nothing if it has no hidden layer. */
 const char *easyrec_network_keys(struct easyrec *e, struct proto *net, bool with_defaults);
-/* Marks the networks at or below m that have these layers and keys as imported. */
+/* Marks as imported each network in the protobuf message `m` that equals the one in the draft. `layers` and `keys`
+ * describe that one, as easyrec_layers() and easyrec_network_keys() do. */
 void easyrec_mark_same(struct easyrec *e, struct proto *m, const char *layers, const char *keys);
 
 #endif

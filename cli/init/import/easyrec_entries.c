@@ -10,7 +10,7 @@
 #include "cli/init/write/guess_text.h"
 #include "common/base/text/number.h"
 
-/* More boundaries than this are replaced by as many quantile buckets. */
+/* The most bucket boundaries that are copied into the draft. A feature with more gets quantile buckets instead. */
 enum { MOST_BOUNDARIES = 32 };
 
 static void put(struct easyrec *e, const char *key, const char *text)
@@ -52,8 +52,8 @@ static bool setting(const char *text, const char *name, double *out)
 /* A number after its normalizers. */
 struct normalized {
     const char *expr;
-    double missing;  /* the normalized default value */
-    bool is_changed; /* The expression is more than the column. */
+    double missing;  /* the replacement for a missing value, after the normalizers */
+    bool is_changed; /* `expr` transforms the column, and is not just its name. */
     bool is_unknown; /* A normalizer is not supported, so `expr` lacks it. */
 };
 
@@ -149,7 +149,7 @@ static void put_buckets(struct easyrec *e, const struct easyrec_feature *f, bool
         import_lose(e->g, "boundaries of", f->name, "replaced by the same number of quantile buckets");
     } else if (n) {
         put(e, "expr", bucket_expression(e, f, x.expr));
-    } else { /* The buckets have equal width, and the values below them share one. */
+    } else { /* Buckets of equal width from 0 to 1, and one for all negative values. */
         put(e, "expr", guess_print(e->g, "clip(floor(%s * %s), -1, %s - 1)", x.expr, count, count));
     }
 }
@@ -246,7 +246,7 @@ static void put_embedded(struct easyrec *e, const struct easyrec_feature *f)
     else
         put_column(e, f);
     if (is_list) put_list(e, f);
-    if (!is_list || f->has_encoder) { /* The mean of one value is that value. */
+    if (!is_list || f->has_encoder) { /* Mean pooling counts as imported, since it leaves a single value as it is. */
         proto_agree(f->own, "pooling", "mean");
         proto_agree(f->own, "combiner", "mean");
     }
@@ -256,7 +256,8 @@ static void put_embedded(struct easyrec *e, const struct easyrec_feature *f)
         put_table(e, f);
 }
 
-/* An expression may name the output of another feature, or a constant, instead of a column. */
+/* Reports each `expression` of the feature that names another feature's output or a constant. The draft cannot
+ * express those, and reads a column of that name instead. */
 static void check_sides(struct easyrec *e, const struct easyrec_feature *f)
 {
     for (const struct proto *x = f->own->first; x && f->stage == INPUT_RAW; x = x->next)

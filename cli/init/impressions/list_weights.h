@@ -16,7 +16,8 @@ double list_weights_of_task(const struct guess *g, const struct guess_task *t);
  * the factor lets its gradients keep up with those of the binary tasks. */
 double list_weights_factor_of_amount(const struct guess *g, const struct guess_task *t);
 
-/* Returns the share of the log's lists of shown items that g->plan holds out for calibration, which may be 0. */
+/* Returns the share of the log that the draft (g->plan) holds out for calibration, counted in whole lists of shown
+ * items. It may be 0. */
 double list_weights_calibration_share(const struct guess *g);
 /* Appends `calibration:`, if g->plan has one. */
 void list_weights_write_calibration(const struct guess *g, struct buffer *b);

@@ -66,8 +66,8 @@ static void take_visitors(struct log_reading *l)
         l->g->group = c->column->name;
 }
 
-/* Returns 1 if the rows of each id in the column are consecutive, else 0. Such rows may be lists of shown items, or
- * only show how the files are sorted. */
+/* Rates a column as the id of a list of shown items: 1 if the rows of each id are consecutive, else 0. This is weak
+ * evidence, since the files may merely be sorted by that column. */
 static double as_runs(struct log_reading *l, const struct event_column *c)
 {
     return c->column->kind == GUESS_ID && c->keys.n > EVENT_TEXTS && 2 * c->keys.n < c->present &&

@@ -16,7 +16,7 @@ struct guess_impressions {
     bool has_lists;
     bool contiguous;       /* the rows of each shown list are neighbours in the files */
     bool spans_times;      /* the rows of some shown list differ in their time */
-    bool may_be_torn;      /* lists are grouped by time, and some has one row, which may be a stray of another */
+    bool may_be_torn;      /* lists are told apart by time, and a one-row list may be a split-off part */
     double mean_length;    /* the mean rows of a shown list; 0 without lists */
     double user_rows;      /* the rows of a typical row's user; 0 without users or items */
     const char *list_text; /* with lists: an expression for each list's id as a text, never missing */
@@ -33,8 +33,8 @@ static inline bool has_lists(const struct guess *g)
  * option does not fit. */
 enum status impressions_read(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
-/* Append data.time and data.user, append the position's entry of `features`, and log the roles. All three need
- * g->impressions. */
+/* The first appends data.time and data.user to the draft. The second appends the position column's entry of
+ * `features`. The third logs which column has which role. All need g->impressions. */
 void impressions_write_roles(const struct guess *g, struct buffer *b);
 void impressions_write_position(struct guess *g, struct buffer *b);
 void impressions_tell_roles(struct guess *g);

@@ -88,7 +88,7 @@ enum status survey_log(struct log_reading *l, struct error *err)
     TRY(log_describe_behaviours(l, &measured, err));
     TRY(log_measure(l, &measured, err));
     if (!l->n_times || !l->item.c->present) return ST_OK;
-    /* A few stray times must not set the span. */
+    /* The log's time span leaves out the first and last 1 % of the rows, whose times may be wrong. */
     size_t n_stray = l->n_times / 100;
     double span = l->times[l->n_times - 1 - n_stray] - l->times[n_stray];
     if (span <= 0) return ST_OK;

@@ -12,12 +12,12 @@ struct surveyed_column {
 };
 
 struct log_survey {
-    double lifetime; /* an item's lifetime in seconds, as in struct guess_log */
+    double lifetime; /* the median age in seconds of the items in newer rows; INFINITY if items last */
     bool is_short_lived;
     double span;                     /* the seconds that the log covers; above 0 */
     double item_rows;                /* the rows of a typical row's item, in the whole log */
     double repeats;                  /* the share of the rows whose user has an earlier row with the item */
-    struct surveyed_column *columns; /* [g->n_columns] */
+    struct surveyed_column *columns; /* [g->n_columns] the findings for each column */
 };
 
 /* How many rows have the value of a typical row: the geometric mean over the rows. */

@@ -55,7 +55,8 @@ static void write_lists(const struct step *s, struct buffer *b)
     text_entry(b, "  group: ", s->request, "\n");
 }
 
-/* Appends the format of the event log, because a join would inherit what the feed says about its old files. */
+/* Appends the file format of the event log to its join. Without that, the join would inherit the format of the
+ * feed's own training files, which may differ. */
 static void write_format(const struct step *s, struct buffer *b)
 {
     const struct source_cfg *own = &s->actions, *old = &s->feed->data.train;
@@ -177,8 +178,8 @@ static void write_tastes(struct step *s, struct list_cfg *rates, struct buffer *
 
 /* ---- the model ---- */
 
-/* Appends the features of the counters of label rates. The first is the rate of the goal, whose name in `rates` is
- * replaced by that of its logarithm. */
+/* Appends a dense feature for each counter of a label's rate in `rates`. The first counter, that of the goal, is
+ * read as its logarithm, and rates->v[0] becomes the name of that feature. */
 static void write_features(struct step *s, struct list_cfg *rates, struct buffer *b)
 {
     static const char dense[] = ", kind: dense, transform: [standardize]}\n";

@@ -31,9 +31,9 @@ struct item_ages {
     const struct log_reading *l;
     const struct event_groups *items;
     double *seconds;
-    /* Each age in rows of the log, divided by the age that the item would have if its rows were spread evenly over
-     * the whole log. So it is near 1 for a lasting item, even a rare one, whose first row may come late by chance
-     * and make it look young in seconds. */
+    /* Each item's age counted in rows of the log, divided by the age that it would have if its rows were spread
+     * evenly over the whole log. This is near 1 for a long-lived item. Its age in seconds could mislead: a rare
+     * item's first row may come late by chance. */
     double *relative;
     _Atomic size_t n; /* only medians are taken, so threads may append in any order */
 };

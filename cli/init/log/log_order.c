@@ -34,8 +34,8 @@ bool log_is_time(const struct event_column *c)
     return c->is_clock && (!guess_is_number(c->column->profile) || name_says(c->column->name, ROLE_TIME));
 }
 
-/* Whether the column may be the log's time. Large numbers may be ids, which they must be if the log would otherwise
- * lack a user or an item. */
+/* Whether the column may be the log's time. Large numbers could be timestamps or ids. They count as timestamps only
+ * if two other columns can be the user and the item. */
 static bool may_be_clock(struct log_reading *l, const struct event_column *c)
 {
     if (!c->is_clock || is_taken(l, c) || !has_enough_times(l, c) || c->keys.n < 2) return false;
@@ -51,8 +51,8 @@ static bool is_fixed_by(struct log_reading *l, const struct log_role *owner, con
 }
 
 /* Whether the column is the time of the row's event, and not a constant of the user or the item, such as the day of
- * joining. A time that is constant for each user may still be the event's, if each visitor is shown only one list.
- * It then needs a plain name, or files that are sorted by it. */
+ * joining. If each visitor is shown only one list, the event's time is constant for each user too. Such a column is
+ * accepted if it has a plain name such as `time`, or the files are sorted by it. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c)
 {
     if (l->has_labels && name_tells_origin(c->column->name) &&
@@ -65,7 +65,8 @@ static bool is_of_event(struct log_reading *l, const struct event_column *c)
                              10 * pattern_falls(&l->table, c) * (double)c->present < (double)c->keys.n);
 }
 
-/* Rates a column as the event's own time, which has more values than its day or the start of its session. */
+/* Scores how likely a column is to be the time of the row's event. More distinct values score higher, because the
+ * exact time has more of them than the event's day or its session's start. */
 static double merit_of_time(const struct guess_column *c)
 {
     double merit = (double)(c->profile->tally.n + c->profile->tally.n_more);
@@ -92,7 +93,8 @@ static bool holds_numbers(const struct log_reading *l, const struct event_column
            c->keys.n > 1;
 }
 
-/* Whether the column has whole numbers from 0 or 1 on, which repeat. */
+/* Whether the column may number the steps within each user or session: it has whole numbers that start at 0 or 1,
+ * and repeat. */
 static bool may_count(const struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -149,8 +151,8 @@ static bool grows_like_clock(const struct log_reading *l, const struct event_col
            !pattern_is_contiguous(&l->table, l->user.c);
 }
 
-/* Whether the column numbers weeks or months through the log. Those that begin again each year give no order, and a
- * few periods give no test rows. */
+/* Whether the column is a running number of weeks or months that can order the log. Numbers that restart each year
+ * cannot, and too few periods leave none to test on. */
 static bool numbers_periods(struct log_reading *l, const struct event_column *c, bool rises)
 {
     enum { WEEKS_OF_YEAR = 53, FEWEST_PERIODS = 6 };
@@ -158,7 +160,7 @@ static bool numbers_periods(struct log_reading *l, const struct event_column *c,
     return (rises || c->column->profile->high > WEEKS_OF_YEAR) && is_of_event(l, c);
 }
 
-/* Returns the strongest evidence that the column orders a user's events. */
+/* Returns how strong the evidence is that the column orders a user's events, as the best ORDER_* level that applies. */
 static double sign_of_order(struct log_reading *l, const struct event_column *c)
 {
     const char *name = c->column->name;
@@ -166,8 +168,8 @@ static double sign_of_order(struct log_reading *l, const struct event_column *c)
     bool is_of_session = l->session.c && pattern_dependence(&l->table, l->session.c, c) > 0.99;
     struct numbering steps = pattern_numbering(&l->table, l->user.c, is_of_session ? l->session.c : NULL, c);
     bool rises = steps.rising >= 0.98, counts = may_count(l, c) && steps.consecutive >= 0.8;
-    /* A telling name suffices, except `time`, which may be a duration, and `day`, which may be the day of the week.
-     * Those must also grow through the log. */
+    /* A name that means a time is evidence enough, except `time`, which may be a duration, and `day`, which may be
+     * the day of the week. With those two names, the values must also rise through the log. */
     bool says_moment = guess_hints(name) & HINT_TIME && strcasecmp(name, "time") != 0;
     if (name_says(name, ROLE_TIME) && (rises || says_moment) && is_of_event(l, c)) return ORDER_NAMED_TIME;
     if (name_says(name, ROLE_POSITION) && counts) return ORDER_NAMED_COUNT;
@@ -278,8 +280,8 @@ static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
            (l->list.c || (l->item.c && (c->column->time || log_has_visits(l, l->user.c, l->item.c))));
 }
 
-/* Rates a date column for the train/test split, if no column is known to be the rows' own time; 0 if it is unfit.
- * One with a plain name such as `date` is preferred. */
+/* Scores a date column as the one by which to split training from test rows, for a log whose own time column is
+ * unknown. It is 0 if the column is unfit. A plain name such as `date` scores higher. */
 static double merit_for_split(const struct guess_column *c)
 {
     if (!c || c->kind != GUESS_TIME || !times_cover_rows(c)) return 0;

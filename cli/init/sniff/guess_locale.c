@@ -25,7 +25,8 @@ void guess_locale_add(struct guess_profile *p, struct text t, bool plain, bool i
     }
 }
 
-/* Whether the sign probably separates thousands, as in a column with 216 and 1.026 but never 1026. */
+/* Whether a column's dot or comma probably separates thousands and is no decimal sign, as in a column with 216 and
+ * 1.026 but never 1026. */
 static bool has_thousands(const uint64_t *forms, enum number_form open_form)
 {
     return forms[open_form] >= ENOUGH && forms[FORM_SMALL] && !forms[FORM_LARGE];

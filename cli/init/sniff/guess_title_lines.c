@@ -23,8 +23,8 @@ struct table {
     struct shape line[MAX_LINES];
     size_t n;
     size_t cells;     /* the cells of most rows; 0 if this is not the table's delimiter */
-    size_t width;     /* the most cells of such a row, up to its last filled one */
-    bool has_numbers; /* rows have numbers, unlike a header */
+    size_t width;     /* the most cells of a data row, without trailing empty ones */
+    bool has_numbers; /* most data rows contain a number, which tells them from a header */
 };
 
 enum { CELLS_LOOKED_AT = 256, NOT_FOUND = MAX_LINES };
@@ -65,7 +65,8 @@ static struct shape shape_of(const struct first_lines *l, size_t i, struct raw_s
     return shape;
 }
 
-/* Finds how many cells the rows have. A third of the later lines suffice, because others may continue a quoted cell. */
+/* Finds how many cells the data rows have: the commonest count in the second half of the sample. It is enough if a
+ * third of those lines have it, because the others may be continuations of quoted cells. */
 static void find_rows(struct table *t)
 {
     size_t first = t->n / 2, most = 0;

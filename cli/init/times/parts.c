@@ -43,8 +43,8 @@ struct time_parts {
 
 /* ---- single columns ---- */
 
-/* Whether most of the column's first values are valid times when `before` is put in front of them, and multiples of
- * `step` seconds. */
+/* Whether most of the column's first values complete the text `before`, such as a date, to a valid time that is a
+ * multiple of `step` seconds. */
 static bool reads_after(const struct guess_column *c, const struct values_cfg *cfg, const char *before, double step)
 {
     size_t n = 0, n_read = 0;

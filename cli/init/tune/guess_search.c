@@ -15,15 +15,17 @@
 #include "cli/init/tune/guess_trial_runner.h"
 #include "common/base/log.h"
 
-/* The fewest rows for trials, and for fitting the bin edges of numeric features. With fewer, both are noise. */
+/* The fewest rows for running trials, and for fitting the bin edges of numeric features. With fewer rows, the
+ * results would be mere noise. */
 enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Below ROWS_FOR_VALID rows, trials are cross-validated, because one small validation set is too noisy. From
  * ROWS_FOR_STAGES rows on, a trial is also scored midway, so that a bad one can end early. */
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
-/* The compute budget of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays for
- * LEAST_TRIALS trials, and for those of counters. A large log gets budget_of_log, which is raised if its sample
- * would fall below ENOUGH_ROWS, since a small sample misleads. Smaller logs and plain tables get largest_budget,
- * because they gain from the trials that come last, such as those of the regularisation. */
+/* The compute budget of all trials, in multiply-adds of forward passes. The trials run on a sample that is small
+ * enough for the budget to cover LEAST_TRIALS of them, plus those that try counters.
+ *
+ * A large log gets budget_of_log, or more if its sample would have under ENOUGH_ROWS rows, since a small sample
+ * misleads. Other data get largest_budget, because they gain from the last trials, such as those of regularisation. */
 static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 /* No change is worth a smaller gain, however exactly a trial measures it. */
@@ -120,8 +122,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     }
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows) p->batch_size *= 2;
-    /* The limit most_epochs grows with a `length` above 1, but does not shrink with one below 1. Trials with
-     * counters have a low limit, and would otherwise get fewer epochs than those that they are compared with. */
+    /* r->length scales the usual number of epochs, and r->most_epochs caps the result. A length above 1 raises the
+     * cap too, but one below 1 does not lower it. Trials with counters have a low cap already, and would otherwise
+     * get fewer epochs than the trials that they are compared with. */
     double epochs = r->length * usual_epochs(rows);
     epochs = fmax(1, floor(fmin(epochs, fmax(r->length, 1) * r->most_epochs)));
     if (r->is_steady) epochs = ceil(r->length);
@@ -131,9 +134,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->optimizer = guess_print(g, "adam: {lr: %g, weight_decay: %.2g}", rate, decay);
     plan_tables(g, r);
     p->schedule = r->is_steady && epochs == 1 ? NULL : "cosine: {}";
-    /* Resets the tables of rare ids at each epoch. Such tables are also exempt from the learning rate's decay, which
-     * would keep rare ids from learning the later rows. So the setting also helps a log that is too large for a
-     * second epoch. */
+    /* Resets the embedding tables of rare ids at each epoch. That setting also keeps their learning rate from
+     * decaying, so that ids in the last rows are still learnt. It is therefore also used for a log so large that it
+     * gets one epoch. */
     p->reset = (epochs > 1 || usual_epochs(g->rows) < 2) && !r->is_steady;
 }
 
@@ -232,9 +235,9 @@ static double error_of(struct trial_result r)
  * on all rows. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    /* On a large log, an ensemble needs only a small gain. It is not worse on average, so keeping it by chance does
-     * no harm, and four members gain 1.5 times as much as the trial's two. Small data are too noisy for so low a
-     * bar, and would often pay for members that gain nothing. */
+    /* On a large log, a small gain is enough to keep an ensemble. An ensemble is never worse on average, and the
+     * draft's four members gain 1.5 times as much as the trial's two. On small data, noise would often pass so low a
+     * threshold, and the draft would train extra members for nothing. */
     if (r->members && is_large_log(t->g)) return smallest_gain / 1.5;
     if (t->sampled == t->g->rows) return error_of(t->result);
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
@@ -329,7 +332,9 @@ static enum status attempt(struct search *t, const struct recipe *r, const char 
     return ST_OK;
 }
 
-/* What the boosted trees of guess_bin_edges.c have found in all columns together. */
+/* Which kinds of columns the data has, by the boosted trees of guess_bin_edges.c: uninformative ones (`weak`),
+ * useful ones (`strong`), numbers with bin edges (`pieces`), and integers that could also be embedded as ids
+ * (`amounts`). */
 struct findings {
     bool weak, strong, pieces, amounts;
 };
@@ -523,7 +528,7 @@ static enum status take_sample(struct search *t, struct error *err)
     for (t->sampled = g->rows;; t->sampled *= 0.75) {
         t->rows = 0.8 * t->sampled;
         t->is_by_user = m && m->user_rows > 0 && t->sampled >= FEWEST_USERS * m->user_rows;
-        /* A few random rows cannot show how large a network all rows need. */
+        /* The sample can tell the right network size only if it has whole users, or at least a quarter of the rows. */
         const bool shows_size = t->is_by_user || 4 * t->sampled >= g->rows;
         t->best.size = m && shows_size ? SIZE_SMALL : by_rule;
         const double usual = is_large_log(g) ? budget_of_log : largest_budget;
@@ -637,9 +642,9 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe, struct 
     t.best.screened = f.weak && f.strong;
     t.best.amounts = AMOUNTS_BY_SHAPE;
     t.best.counters = 0;
-    /* Only on a large log does the search begin with fewer epochs, since embeddings do most of the learning there.
-     * Other data need both the usual layers and the usual epochs. A search from less would never get there, because
-     * each step alone gains too little for a trial to show. */
+    /* On a large log the search starts from fewer epochs than usual, since embeddings do most of the learning there.
+     * Other data start from the usual epochs. They gain only from more layers and more epochs together, which a
+     * search that changes one thing at a time would never find. */
     if (is_large_log(g)) t.best.length = first_length(&trial, t.best);
     struct error why = {.text = "the first one failed"};
     if (trial_runner_open(&trial, &t.runner, &why) == ST_OK) {
@@ -713,9 +718,9 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     if (search && g->rows >= LEAST_ROWS) TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
-    /* Uses early stopping only for several epochs that no trial has checked. Not with a listwise loss, which the
-     * monitored log loss does not reflect, nor with counters, which need the newest rows for training. Without it,
-     * the validation rows are trained on too, unless they are the only source of metrics. */
+    /* Uses early stopping only if there are several epochs and no trial has checked their number. It is not used
+     * with a listwise loss, which the monitored log loss does not reflect, nor with counters, which must train on
+     * the newest rows. Without early stopping, no validation rows are split off if there are test files. */
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0)) g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {

@@ -27,7 +27,7 @@ struct added_task {
     const char *name, *label;
     const char *key;        /* the task's key, tasks.NAME */
     const char *typed_loss; /* the loss from the command line, or NULL */
-    const char *loss;       /* the loss that the run gets */
+    const char *loss;       /* the task's loss: `typed_loss`, or else the one inferred from the rows */
 };
 
 struct settling {
@@ -153,8 +153,8 @@ static enum status read_absent(const struct settling *x, const struct settings *
     return st;
 }
 
-/* Gives the columns that the old tasks' labels read and the new rows lack. If the rows lack any other column, the
- * training must fail. */
+/* Lists the columns that the old tasks' labels read and the new rows lack. Other missing columns are not listed, so
+ * that training still fails for them. */
 static enum status find_absent(struct settling *x, const struct settings *s, struct name_list *columns,
                                struct error *err)
 {
@@ -228,7 +228,7 @@ static enum status settle_absent(struct settling *x, struct error *err)
     struct key_changes more = {.arena = x->arena};
     struct settings *s;
     for (size_t i = 0; i < x->n_tasks; i++) put_member(x, &x->tasks[i], "label", x->tasks[i].label, &more);
-    key_changes_put(&more, "data.optional_columns", "null"); /* optional columns would count as absent */
+    key_changes_put(&more, "data.optional_columns", "null"); /* so that only required columns are found absent */
     TRY(probe(x, &more, &s, err));
     const enum status st = allow_absent(x, s, err);
     settings_destroy(s);
@@ -253,7 +253,8 @@ static enum status ask_rows(struct settling *x, bool tells, struct settings **ou
     return ST_OK;
 }
 
-/* Writes a task in its long form, so that a resume needs no sample. */
+/* Writes an added task into the configuration with its inferred loss spelt out, so that a resume need not sample
+ * rows to infer it again. */
 static void put_task(struct settling *x, struct added_task *t, const struct settings *s)
 {
     const struct node *chosen = node_get(config_node(s, "tasks"), t->name);
@@ -305,7 +306,7 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     for (size_t i = 0; i < typed->n_sets; i++)
         if (strstr(typed->sets[i], "each_epoch")) return false;
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
-    const struct settings *begun = x->spec->begun; /* a resumed run keeps its first decision */
+    const struct settings *begun = x->spec->begun; /* a resume keeps what the run decided at its start */
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
     /* The embeddings are reset before each epoch only if the last epoch is whole, since they would otherwise end up
      * trained on a part of the rows. Nor are they in a linear model, which has no other weights to keep what earlier
@@ -314,8 +315,9 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     return ends_with_epoch && !preset_lacks_embeddings(&s->model) && shape_counted_epochs(s, false) > 1;
 }
 
-/* From the second epoch on, the embeddings would memorise the labels of an added task, unless early stopping prevents
- * that. So each epoch begins with the loaded ones. A configuration that cannot be loaded is for the run to report. */
+/* Decides whether each epoch restarts from the loaded embeddings, and sets evict.each_epoch if so. Without that or
+ * early stopping, the embeddings would memorise an added task's labels from the second epoch on. If the
+ * configuration cannot be loaded, it does nothing, and the run reports the error. */
 static void settle_epochs(struct settling *x)
 {
     struct key_changes all = {.arena = x->arena};

@@ -12,17 +12,19 @@ struct new_labels_spec {
     const struct settings *old;      /* the settings of the file `config` */
     const struct settings *begun;    /* the stored settings of the new run, if the command resumes it; or NULL */
     const struct common_args *typed; /* the command line's --set keys, which the caller applies after all others */
-    /* Whether the command line's keys (`typed`) are applied before these rules inspect the configuration. Otherwise
-     * that happens only if it does not load without them, or if the hot start loads only a part of the model. */
+    /* Whether the command line's --set keys (`typed`) are always applied before the configuration is inspected. If
+     * false, they are applied first only when the configuration does not load without them, or the hot start loads
+     * only a part of the model. */
     bool typed_come_first;
     bool tells;
 };
 
-/* What the new rows mean for the old tasks. The texts are in the arena of the keys. */
+/* What was found and decided about old tasks whose labels the new rows lack. The texts are in the arena of the key
+ * changes that new_labels_settle() gets. */
 struct new_labels {
     struct list_cfg unlabelled; /* old tasks that the rows have no labels of */
     bool keeps_some;            /* some old task still has labels in the new rows */
-    bool is_frozen;             /* only the new weights learn */
+    bool is_frozen;             /* the loaded weights are frozen, and only newly added ones are trained */
     bool restarts_tables;       /* the embeddings are reset to the old model's values before each epoch */
 };
 

@@ -51,8 +51,8 @@ static void close_trial(struct trial *t)
 
 /* ---- deciding ---- */
 
-/* Decides what the training starts from, and tells all ranks. `found` says how the leader's search for
- * t->start.resume has ended. */
+/* Decides what the training starts from, and tells all ranks. `found` is the status of the leader's search for a
+ * checkpoint to resume (t->start.resume). */
 static enum status find_origin(struct trial *t, enum status found, struct error *err)
 {
     struct job *j = &t->job;
@@ -86,8 +86,8 @@ static enum status decide(struct trial *t, struct error *err)
     return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
 }
 
-/* Makes the decisions of data.holdout's first training, if that training would run, which *is_decided tells. It
- * would not if the run resumes and has already begun it, unless other rows are now held out. */
+/* Makes the decisions for the first training of data.holdout, which leaves out the test rows. *is_decided is false
+ * if that training would not run, as when a resumed run has already begun it with the same test rows. */
 static enum status decide_first(struct trial *run, bool *is_decided, struct error *err)
 {
     const struct settings *s = run->job.settings;

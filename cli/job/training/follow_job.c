@@ -36,7 +36,7 @@ struct shared_plan {
 /* What the leader tells all ranks when a stage (worker/follow/stage.h), a period with one configuration, can begin.
  * It has then waited for the first data, from which the model is built. */
 struct shared_start {
-    bool ready, postponed, over; /* if none is set, the leader is still waiting */
+    bool ready, postponed, over; /* train now, plan again, or end the job; none: still waiting for data */
     bool settles;                /* the stage ends early, to infer settings from the log's first file */
     struct text_list columns;
     uint64_t pass;
@@ -394,8 +394,8 @@ static enum status open_journal(struct following *g, struct error *err)
     return journal_add(g->journal, &start, err);
 }
 
-/* Records in the journal that the job has stopped in order, which allows the next start to use more lanes. So a
- * failure to write it is only a warning. */
+/* Records in the journal that the job has stopped cleanly. The record only allows the next start to use more lanes,
+ * so a failure to write it is just a warning. */
 static void record_stop(struct journal *journal)
 {
     struct error why;
@@ -427,8 +427,8 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     enum status st = job_agree(j, j->leader ? open_journal(&g, err) : ST_OK, "opening the journal", err);
     for (bool again = true; st == ST_OK && again;) {
         st = run_stage(&g, &again, result, err);
-        /* Writes the Prometheus metrics before the stage is closed, since that clears the waits that they report,
-         * and the job may still be waiting for the same things when it starts again. */
+        /* Writes the Prometheus metrics before closing the stage, because closing clears the notices of what the job
+         * waits for. They should stay visible, since a restarted job may wait for the same things. */
         if (g.prometheus) prometheus_write(g.prometheus);
         const bool settles = st == ST_OK && g.start->settles;
         close_stage(&g);
@@ -440,8 +440,8 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     journal_close(g.journal);
     text_set_close(&g.change.files);
     TRY(st);
-    /* If the job still awaits a file with the columns that its configuration needs, it fails. Otherwise a misspelt
-     * column name would look like a success. */
+    /* The job ends with an error if no file has yet had the columns that its new configuration needs. Otherwise a
+     * misspelt column name would look like a success. */
     bool fits_no_file = g.change.active && g.change.why.text[0];
     if (fits_no_file) *err = g.change.why;
     return job_agree(j, fits_no_file ? ST_USAGE : ST_OK, "the new configuration", err);

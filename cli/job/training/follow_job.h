@@ -13,8 +13,8 @@ struct follow_job {
     bool follows;        /* after repeating the journal's passes, the job waits for new files */
     bool requests_only;  /* the job ends once it has carried out the requests of `mtps passes` */
     struct run_spec run; /* the run's options that all stages share */
-    /* The report and the hot start, which each stage (worker/follow/stage.h) opens anew. The caller closes the last
-     * ones. */
+    /* The job's report and its hot start. Both are reopened for each stage, a stretch of passes with one
+     * configuration (worker/follow/stage.h). The caller closes those of the last stage. */
     struct report **report;
     struct hot_start *hot;
     struct settings **settings; /* gets the journal's settings if a stage trains with those; the caller destroys them */

@@ -8,8 +8,9 @@
 
 #include "cli/job/place.h"
 
-/* Judges and publishes a training's result, as a run_publisher (worker/run.h) whose argument is the struct place. A
- * worse model is no failure here, so that the run can end in order. The leader then finds it in place.refusal. */
+/* Publishes a trained model as the next version, unless it is worse than the served one. It is a run_publisher
+ * callback (worker/run.h), and `place` points to a struct place. A worse model still gives ST_OK, so that the run
+ * ends cleanly; the leader finds the reason in place.refusal. */
 enum status publish_result(void *place, struct train_run *r, uint64_t step, json_t *result, struct error *err) MUST_USE;
 
 #endif

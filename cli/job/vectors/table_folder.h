@@ -26,7 +26,8 @@ bool table_folder_is(const char *path);
 enum status table_folder_list(const char *path, struct table_folder *out, struct error *err) MUST_USE;
 /* Gives ST_DATA for a file in another program's format. */
 enum status table_folder_refuse_format(const char *path, struct error *err) MUST_USE;
-/* Adds a file under a name of the caller's choice. Both texts are borrowed. */
+/* Adds a file as the vectors of the table file.table, whatever the file is called. That name and the path are
+ * borrowed. */
 enum status table_folder_add(struct table_folder *f, struct table_file file, struct error *err) MUST_USE;
 /* The file of a table, or NULL. */
 const struct table_file *table_folder_find(const struct table_folder *f, const char *table);

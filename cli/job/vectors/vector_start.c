@@ -151,7 +151,8 @@ bool vector_start_is(const char *from)
     return is;
 }
 
-/* Finds the checkpoint of a source that has no readable vectors, and names unreadable ones if there is none. */
+/* Finds the checkpoint of a hot start whose source is no folder of vectors. If it has no checkpoint either, but
+ * files such as TABLE.txt, the error says that vectors cannot be read from those. */
 static enum status find_checkpoint(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)
 {
     const enum status st = hot_start_find(s, hashes, h, err);
@@ -213,7 +214,7 @@ static bool has_free_dim(const struct settings *s, const struct schema *schema, 
     return !schema->tables[table]->vectors.text && !dims_is_written(s, schema->table_names[table]);
 }
 
-/* The dim that the imported vectors of a table call for, or 0 if it stays as it is. */
+/* Returns the dim that an embedding table must get to fit its imported vectors, or 0 if its dim needs no change. */
 static size_t wanted_dim(const struct settings *s, const struct schema *schema, struct ckpt *source, size_t table)
 {
     const char *name = schema->table_names[table];

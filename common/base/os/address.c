@@ -56,11 +56,12 @@ static struct text find_secret(const struct scheme *scheme, const char *s, size_
     /* rclone takes options behind the name of a remote, and they may hold secret keys. */
     if (memchr(s, '=', root) && memchr(s, ',', root)) return (struct text){s, n};
     const bool is_port = colon && scheme && scheme->has_port && colon + 1 + strspn(colon + 1, DIGITS) == s + root;
-    /* A secret key may contain slashes. */
+    /* USER:PASSWORD@ is a secret even if the @ comes after a slash, since a secret key may contain slashes. */
     if (at && colon && !is_port) return (struct text){s, (size_t)(at - s)};
     at = memrchr(s, '@', root);
     if (at && !(scheme && scheme->has_account)) return (struct text){s, (size_t)(at - s)};
-    /* "?NAME=" begins a query, as of a signed link. Another question mark is a wildcard. */
+    /* "?NAME=" begins a query, which is secret because it may hold a link's signature. Any other question mark is a
+     * wildcard. */
     for (const char *q = s; (q = memchr(q, '?', n - (size_t)(q - s)));) {
         const size_t name = strspn(++q, LETTERS DIGITS "-_");
         if (name && q[name] == '=') return (struct text){q, n - (size_t)(q - s)};
@@ -151,7 +152,7 @@ enum status address_parse(const char *address, struct address_parts *out, struct
     const char *root = address + n + 2 + has_two_slashes;
     if (find_secret(scheme, root, strlen(root)).n) return refuse_secret(address, err);
     if (!scheme || scheme->store == NO_STORE) return refuse_scheme(address, err);
-    /* hdfs:/logs names no host, but s3:/bucket has only lost a slash. */
+    /* In hdfs:/logs the single slash begins the path, and there is no host. But s3:/bucket is read as s3://bucket. */
     if (scheme->store == ADDRESS_HDFS && !has_two_slashes) root--;
     *out = (struct address_parts){.store = (enum address_store)scheme->store,
                                   .root = {root, strcspn(root, "/@")},

@@ -93,8 +93,8 @@ const struct launcher_start *launcher_start(void)
     if (is_decided) return &start;
     struct launcher_facts facts = {(const char *const *)environ, find_slurm_place(), false};
     start = launcher_table_decide(&facts);
-    /* Looks for a parent script that has unset the job's size only if a launcher has started several processes. That
-     * reads the parents' environments, which most processes, having no launcher, can skip. */
+    /* Checks whether a wrapper script has unset the variable with the number of ranks. That reads the environments
+     * of the parent processes, so it is done only if a launcher seems to have started several unconnected processes. */
     facts.size_was_removed = start.role == LAUNCHER_COPY && size_was_removed();
     if (facts.size_was_removed) start = launcher_table_decide(&facts);
     is_decided = true;
@@ -128,7 +128,7 @@ enum status launcher_refuse_once(enum status st)
     if (start->role == LAUNCHER_COPY && start->kind == LAUNCHER_NONE && start->size) return st;
     /* If the launcher does not tell the number of ranks, rank 0 believes itself alone, so rank 1 reports the error. */
     if (start->rank <= (start->size > 1 ? 0 : 1)) return st;
-    sleep(1); /* the launcher ends all processes as soon as one fails */
+    sleep(1); /* lets the message be printed first, since one failed process ends them all */
     _exit(status_exit_code(st));
 }
 
@@ -182,7 +182,7 @@ static bool read_command(char *out, size_t size)
 
 char *launcher_command(void)
 {
-    enum { MOST_BYTES = 1 << 18 }; /* twice what Linux allows for one variable */
+    enum { MOST_BYTES = 1 << 18 }; /* twice Linux's limit on one environment variable */
     char *line = mem_zeroed(MOST_BYTES, 1);
     if (line && read_command(line, MOST_BYTES)) return line;
     mem_free(line);

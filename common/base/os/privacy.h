@@ -30,8 +30,8 @@ void privacy_guard_folder(const char *path);
 /* Restricts a folder that file_mkdirs() has just created, if privacy_guard_folder() has named it. */
 void privacy_folder_created(const char *path);
 
-/* Closes a new file or folder to whoever cannot read the inputs. It gets the inputs' group if only that may
- * read them. A file system without permissions leaves it as it is. */
+/* Restricts the permissions of a new file or folder to those who can read all of the process's inputs. If only one
+ * group may read the inputs, the file is given to that group. A file system without permissions leaves it as it is. */
 void privacy_limit(int fd);
 /* Like privacy_limit(), for a file that is made from only some inputs. NULL stands for all of them. */
 void privacy_limit_to(int fd, const struct readers *only);

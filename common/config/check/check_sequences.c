@@ -8,8 +8,8 @@
 
 struct alignment {
     struct settings *s;
-    bool *is_read;  /* [n_blocks] whether the current sequence reads the block */
-    size_t *groups; /* [n_counters] a number that lists share if they are aligned with each other */
+    bool *is_read;  /* [n_blocks] whether the block feeds the `sequence` block being aligned */
+    size_t *groups; /* [n_counters] equal numbers mark list counters whose elements come from the same rows */
 };
 
 static bool is_kind(const struct block_cfg *b, const char *kind)

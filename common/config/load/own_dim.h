@@ -9,8 +9,8 @@
 
 #include "common/config/settings.h"
 
-/* The width of the own embeddings that a task gets when a hot start adds it. With a few dimensions, a hidden layer
- * soon learns which ids matter to the task; a single bias for each id is not enough for that. */
+/* The width of the task-specific embeddings (own_dim) of a task that a hot start adds. A few dimensions let the task
+ * quickly learn which ids matter to it, whereas a single bias for each id is too little. */
 enum { OWN_DIM_ADDED = 4 };
 
 /* Gives each task with `own_dim: auto` the value of the task of its name in the stored settings `then`. Without such

@@ -7,7 +7,7 @@
 struct expansion {
     struct arena *arena;
     const struct node *root;
-    const char *stored; /* the file of a stored configuration, whose column names are never ranges; or NULL */
+    const char *stored; /* a stored configuration's path, whose names are not expanded; or NULL */
     struct error *err;
 };
 

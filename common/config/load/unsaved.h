@@ -8,8 +8,8 @@
 enum status settings_load_unsaved(const char *text, const char *file, struct settings **out,
                                   struct error *err) MUST_USE;
 
-/* Makes new settings as the configuration file of `s` gives them, for a trial to change. They are owned by `s`, and
- * the file is not read again, since it may be a pipe. */
+/* Makes a fresh copy of the settings as their configuration file gave them, which the caller may change. `s` owns
+ * the copy. The file is not read again, since it may be a pipe. */
 enum status settings_copy(const struct settings *s, struct settings **out, struct error *err) MUST_USE;
 
 #endif

@@ -79,7 +79,7 @@ struct optimizer_cfg {
     double eps;
     double beta, l1, l2; /* the parameters of ftrl */
     double weight_decay; /* decoupled weight decay, as in AdamW; only for the dense part */
-    double batches;      /* how many base batches one step has (shape.h); 0 stands for 1 */
+    double batches;      /* the batch size divided by the base batch (shape.h); 0 stands for 1 */
     bool rescales_beta2; /* adam: beta2 acts once for each base batch; dense part only */
 };
 

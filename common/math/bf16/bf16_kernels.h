@@ -99,7 +99,7 @@ struct bf16_part {
     size_t i, m, j, n;
 };
 
-/* Returns a product's left matrix from the element [row, term] on, as it is stored. */
+/* Returns a view of a product's unpacked left matrix that begins at row `row` and column `term`. */
 static inline struct bf16_source bf16_a_at(const struct bf16_product *p, size_t row, size_t term)
 {
     const struct bf16_source a = {p->g->a.v, p->x.a, p->g->a.ld};

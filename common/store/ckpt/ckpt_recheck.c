@@ -1,5 +1,6 @@
-/* Walks a chain of incremental checkpoints by their manifests, because opening it would hash the dense and state
- * files of each. Every checkpoint builds on one of a lower step, so each walk ends. */
+/* Verifies the files of a chain of incremental checkpoints. It follows the chain through the manifests alone,
+ * because opening a checkpoint would hash its dense and state files. Each checkpoint builds on one of a lower step,
+ * so there is no cycle. */
 #include "common/store/ckpt/ckpt_recheck.h"
 
 #include <stdio.h>

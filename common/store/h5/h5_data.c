@@ -154,8 +154,8 @@ enum status h5_write_contiguous(struct h5 *f, const char *name, enum dtype type,
     return h5_leave(st);
 }
 
-/* Creates a dataset whose room in the file is given out at once, and is not filled. Without chunk_rows it is
- * contiguous. */
+/* Creates an HDF5 dataset whose space in the file is allocated at once, but not initialised. Without chunk_rows it
+ * is contiguous. */
 static hid_t create_unwritten(const struct h5_data *d, hid_t group, const char *name)
 {
     int rank = d->cols ? 2 : 1;

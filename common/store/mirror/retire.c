@@ -70,9 +70,9 @@ static enum status copy_run(struct retiring *r, struct error *err)
     return marker_write(r->spec->run_dir, r->marker, err);
 }
 
-/* Sets *stays if this Slurm job wrote the mirror's run itself, on another host, before it was requeued. The run is
- * then resumed despite --fresh. The Slurm job's id is read from the claim (generation.h) under which the newest
- * index was written; clean-ups never delete that claim. */
+/* Sets *stays if this same Slurm job wrote the mirrored run on another host, before Slurm requeued it. The run is
+ * then resumed despite --fresh. The writer's job id is read from its claim on the mirror, an object that clean-ups
+ * never delete (generation.h). */
 static enum status check_requeue(const struct retiring *r, bool *stays, struct error *err)
 {
     const struct mirror_spec *spec = r->spec;

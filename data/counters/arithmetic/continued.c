@@ -29,9 +29,9 @@ static bool has_grown(const struct counter_cfg *now, const struct counter_cfg *t
     return then->last && now->last > then->last && !counter_is_untimed(now) && !now->beside.n;
 }
 
-/* Returns the name of a setting that differs between two counters and changes what their states contain, or NULL.
- * Not even hot_start.rename can keep the states then. `smooth` and `prior` do not count, because they apply only
- * when a value is computed, except that `prior: auto` has a state of its own. */
+/* Returns the name of a setting that differs between two counters and makes their stored states incompatible, even
+ * with hot_start.rename; or NULL. `smooth` and `prior` apply only when a value is computed from a state, so they may
+ * differ, unless just one counter learns its prior (`prior: auto`), which needs a state of its own. */
 static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!same_expressions(&a->of, &b->of)) return "of";
@@ -88,9 +88,8 @@ struct comparison {
     const struct raw_columns *columns; /* the columns of the earlier run's data */
 };
 
-/* Whether a column comes from another side table now than in the earlier run. If its side table is gone and no new
- * one provides the column, it has moved into the main files. That counts as no change, just as it does for a
- * feature. */
+/* Whether a column comes from another side table now than in the earlier run. If the column has moved from a side
+ * table into the main files, that counts as no change. */
 static bool is_joined_differently(const struct comparison *c, size_t column)
 {
     const char *name = c->columns->names[column];

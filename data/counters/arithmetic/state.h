@@ -80,9 +80,9 @@ struct counter_bucket {
     double n, sum;
 };
 
-/* A counter with `once_per` counts each value, such as a user, only once in a group, but remembers only so many of
- * the latest distinct values. A value counts again if this many others have come in between. So its repeats add at
- * most an eighth to the count of those others. */
+/* How many of its latest distinct `once_per` values a group remembers. Such a counter counts each value, such as a
+ * user, only once, but counts it again after this many others have come in between. So one value's repeats add at
+ * most one count for every eight of other values. */
 enum { COUNTER_RECENT_VALUES = 8 };
 
 /* The latest counted event that had a given value of `once_per`. */
@@ -193,16 +193,17 @@ struct counter_unfolded {
     double latest;
 };
 struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg, struct text state);
-/* Gives the next pending event, or returns false. A state does not keep the times of rows, so out->time is the
- * latest time that the event's row can have had. */
+/* Gives the next event that the state stores singly (a pending event), or returns false at the end. A state does not
+ * keep the time of the event's row, so out->time is only an upper bound on it. */
 bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out);
 
 /* counter_state_latest() returns the time of the latest row that gave the group an event. counter_state_folded()
  * returns when the latest event that is folded into its totals became known. Each is -INFINITY if there is none. */
 double counter_state_latest(struct text state);
 double counter_state_folded(struct text state);
-/* Returns an upper bound on how many folded events share the latest time, counter_state_folded(). Only a count of
- * rows without a window or half-life stores enough to tell; for other counters it is INFINITY. */
+/* Returns an upper bound on how many of the events in a state's totals have the latest time among them
+ * (counter_state_folded()). Only a plain count, without a window or half-life, gives such a bound; for other
+ * counters it is INFINITY. */
 double counter_state_last_events(const struct counter_cfg *cfg, struct text state);
 /* Returns the time after which rows get the values of an empty state, so that the group may be forgotten. It is
  * INFINITY without a gap, window or half-life, and for the state of a prior. */

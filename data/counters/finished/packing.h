@@ -10,7 +10,8 @@
  * records at or after `least`, or else their end. */
 size_t records_reaching(struct text records, size_t least);
 
-/* Packs records, which are aligned to 8, and appends a multiple of 8 bytes. */
+/* Compresses records, and appends the result, a multiple of 8 bytes, to `out`. The records must be aligned to 8
+ * bytes. */
 void records_pack(struct text records, struct buffer *out);
 /* Unpacks n bytes of records from the trusted output of records_pack(). `out` is aligned to 8. */
 void records_unpack(const void *packed, void *out, size_t n);

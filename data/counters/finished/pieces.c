@@ -24,7 +24,7 @@ struct carried_group {
     uint64_t key; /* the group's key, as in its records; 0: no group is carried */
     uint64_t *parts;
     uint64_t *keys;        /* [family.n] the group's key, which differs for each counter */
-    struct buffer *states; /* [family.n] */
+    struct buffer *states; /* [family.n] the group's state in each counter */
 };
 
 struct pieces {
@@ -211,8 +211,8 @@ static enum status divide(struct pieces *p, const struct spool *spool, size_t bi
     return ST_OK;
 }
 
-/* Counts the rows of a bin, and first divides it if it is too large. Each level of division has half the memory of
- * the one above it. */
+/* Computes the counters for the rows in one bin of the on-disk sort. A bin that does not fit into memory is first
+ * split into smaller ones, recursively. Each level of the recursion may use half the memory of the one above it. */
 static enum status run_bin(struct pieces *p, struct spool *spool, size_t bin, uint64_t memory, struct error *err)
 {
     struct text set;
@@ -264,8 +264,8 @@ static uint64_t piece_bytes_of(uint64_t memory)
     return memory / MEMORY_PARTS < LEAST_PIECE_BYTES ? LEAST_PIECE_BYTES : memory / MEMORY_PARTS;
 }
 
-/* The limit is larger than one piece, because rows that need no splitting can also use the memory that is meant for
- * splitting them. */
+/* Rows that are counted all at once may exceed the size of a piece, because they can also use the memory that is
+ * reserved for splitting rows into pieces. */
 bool counter_pieces_are_needed(uint64_t bytes, uint64_t memory)
 {
     return bytes > piece_bytes_of(memory) * (PIECE_PARTS + BINS_PARTS) / PIECE_PARTS;

@@ -15,8 +15,8 @@ struct planned_family {
     /* `has_snapshots`: all of these counters continue from the stored states of earlier runs; otherwise none does.
      * `is_by_key`: those states identify a group only by its key, and lack the hashes of its `of` values. */
     bool has_snapshots, is_by_key;
-    double end;   /* when these counters' stored states end; rows up to then are *old*, and may be repeats */
-    size_t alone; /* the index in counter_plan.families of the entries for each of these counters alone */
+    double end;   /* the time up to which the stored states go; rows until then (*old* rows) may be in them */
+    size_t alone; /* where these counters' single-counter entries begin in counter_plan.families */
 };
 
 /* The counters to compute, ordered so that those with the same groups, a *family*, are neighbours. */
@@ -31,13 +31,13 @@ struct counter_plan {
     /* [n] Each counter's stored states from earlier runs, the newest run first. A snapshot that a counter lacks is
      * empty. */
     struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
-    /* The *families*: sets of counters with the same `of` and `time`, which so have the same groups. After the first
-     * n_families entries comes one for each counter alone, because groups whose rows overlap stored states must be
-     * counted one counter at a time. */
+    /* The *families*: sets of counters with the same `of` and `time`, which are counted together. The first
+     * n_families entries are followed by one entry for each single counter. Those are for groups with rows that the
+     * stored states may already include, which must be counted one counter at a time. */
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
-    const char *dir;     /* the folder for temporary files that this host's disk cannot take */
-    struct text columns; /* the columns hashed into row fingerprints; at first those of the stored states */
+    const char *dir;     /* the folder for temporary files that do not fit on this host's own disk */
+    struct text columns; /* the names of the columns whose hash identifies a repeated row */
 };
 /* Plans the counting of which[n], which are indices into data->counters. They continue from the stored states of
  * earlier runs in `past`. Close the plan even if this fails. */
@@ -52,11 +52,11 @@ static inline const struct counter_snapshot *counter_plan_newest(const struct co
 
 /* How the memory limit data.join_memory is divided among the steps of counting, in sixteenths. */
 enum counter_memory {
-    MEMORY_OF_RECORDS = 4, /* the scanned rows whose groups this process counts */
+    MEMORY_OF_RECORDS = 4, /* for the rows of the groups that this process counts */
     MEMORY_OF_PIECES = 4,  /* the rows and states that the threads are counting right now */
     MEMORY_OF_VALUES = 4,  /* the counter values of the rows that this process has read */
     MEMORY_OF_ITEMS = 2,   /* the ids of list counters, which the overlapping lists of rows share */
-    MEMORY_OF_LINES = 1,   /* the line numbers of the rows */
+    MEMORY_OF_LINES = 1,   /* for the rows' line numbers in their files */
     MEMORY_OF_MESSAGES = 1
 };
 static inline uint64_t counter_memory(const struct counter_plan *plan, enum counter_memory share)

@@ -32,7 +32,7 @@ static inline struct text group_record_bytes(const struct group_record *r)
 enum group_place {
     PLACE_OLDEST,  /* no live record lies before this offset */
     PLACE_SWEEP,   /* where the incremental search for expired groups continues */
-    PLACE_CHANGES, /* from here on, compaction keeps records of removals, if `keeps_removals` is set */
+    PLACE_CHANGES, /* with `keeps_removals`, compaction keeps the removal records after this offset */
     GROUP_PLACES
 };
 
@@ -54,7 +54,7 @@ void group_log_close(struct group_log *l);
 void group_log_clear(struct group_log *l);
 
 /* Returns the bytes that the groups count against the limit data.join_memory: their keys and their states, without
- * the records' headers. A group of a plain count so takes 48 bytes, as in all earlier releases. */
+ * the records' headers. That is 48 bytes for each group of a plain count, the same in every release. */
 uint64_t group_log_memory(const struct group_log *l);
 
 /* Returns the last record with this key, or NULL. It has no bytes if the group was removed. It is valid until the
@@ -78,9 +78,9 @@ enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
 void group_log_mirror(struct group_log *l, struct buffer *copy);
 
 enum { GROUP_DROPPED = UINT16_MAX };
-/* Fills an empty log from a copy that group_log_mirror() has made, and restores its bookmarks (enum group_place)
- * from `places`. owners[n] translates the records' `owner` tags, such as counter numbers that have changed: tag i
- * becomes owners[i], and GROUP_DROPPED leaves the record out. ST_DATA if the copy is damaged. */
+/* Fills an empty log from a copy that group_log_mirror() has made, and restores its saved offsets (enum group_place)
+ * from `places`. owners[n] renumbers the records' counters: `owner` i becomes owners[i], and GROUP_DROPPED leaves
+ * the record out. ST_DATA if the copy is damaged. */
 enum status group_log_load(struct group_log *l, struct text copy, const uint16_t *owners, size_t n,
                            const uint64_t places[GROUP_PLACES], struct error *err) MUST_USE;
 

@@ -15,7 +15,7 @@
 
 enum {
     PERIOD_SAMPLE = 1024,
-    STRAY_S = 2 * 3600 /* a time further from the other rows of its delivery is a stray */
+    STRAY_S = 2 * 3600 /* a row's time is an outlier beyond so many seconds from the rest of its delivery */
 };
 
 static const struct counter_record *record_at(struct text set, size_t at)
@@ -49,9 +49,9 @@ struct time_span followed_period(struct text set)
     return period;
 }
 
-/* Advances a counter's clock over a delivery's time span, and returns the time up to which events may be added to
- * the totals. That is the span's end, unless the clock takes both its ends for wrong times in the future; then it is
- * the clock's own time. The result is never after the last row, so no later row of an ordered log comes before it. */
+/* Advances a counter's clock over a delivery's time span. Returns the time up to which events may be added to the
+ * counter's totals. That is the end of the span, unless the whole span seems wrongly dated in the future; then it is
+ * the clock's own time. It is never after the delivery's last row, so later rows of an ordered log never precede it. */
 double followed_advance(struct counter_times *t, struct time_span period)
 {
     struct log_clock *clock = &t->clock;
@@ -70,11 +70,12 @@ struct jumping {
     struct counting x;
     struct counter_times *times;
     struct time_span period;
-    double future; /* a state whose totals have an event after this time is moved back */
+    double future; /* a counter state with totals beyond this time is wrongly dated, and is shifted back */
     struct buffer copy;
 };
 
-/* Copies a group's state, since counting_put() cannot take bytes that lie in the layer itself. */
+/* Copies a group's state to scratch memory, because counting_put() must not get bytes from the store that it writes
+ * to. */
 static enum status copy_state(struct jumping *j, struct text state, struct text *out, struct error *err)
 {
     buffer_clear(&j->copy);
@@ -92,9 +93,9 @@ static enum status return_to_parked(struct jumping *j, uint64_t key, struct erro
     return counting_put(j->x, key, ROLE_PARKED, (struct text){0}, err);
 }
 
-/* Whether a group keeps the copy of its state that was saved (parked) when the log's time last jumped back, now that
- * the time jumps back again. It does if the clock has really reached that copy's time, because the log is then
- * likely to return there. */
+/* Whether a group keeps its backup (parked) state when the log's time jumps back once more. The backup was saved at
+ * the previous jump. It is kept if the clock had really reached the backup's time, because the log is then likely to
+ * return there. */
 static bool keeps_parked(const struct jumping *j, uint64_t key)
 {
     const struct log_clock *clock = &j->times->clock;

@@ -119,9 +119,9 @@ static bool are_equal_times(const struct values_cfg *values, struct text a, stru
            !order;
 }
 
-/* Checks whether `a` spells the same number or time as one of others[n], although the strings are unequal. The first
- * values are all checked, and later ones at intervals, since a log with such values has many. The interval is a
- * prime, so that it does not follow the positions of a list. */
+/* Notes, for a warning, whether `a` spells the same number or time as one of others[n], although the strings are
+ * unequal. After the first few thousand calls only every 31st is checked, which is enough because such values come
+ * in numbers. The interval is a prime, so that it does not always hit the same position of a list. */
 void expr_watch_unequal(struct expr_scratch *s, const struct expr *e, size_t site, struct text a,
                         const struct expr_cell *others, size_t n)
 {

@@ -13,7 +13,7 @@
 
 struct part {
     size_t begin, end; /* the subexpression's range of the parser's instructions */
-    bool is_range;     /* it reads no task or parameter, so is left uncompiled, as a range of that code */
+    bool is_range;     /* the subexpression reads no task or parameter, so it stays uncompiled */
     bool is_string;
 };
 
@@ -29,7 +29,8 @@ struct compiler {
     const char **names; /* the names of the tasks, then of the parameters */
     struct expr_scratch *scratch;
     struct error *err;
-    /* The score that is being compiled. The arrays for it have one element for each instruction. */
+    /* The index of the named score that is being compiled. The arrays below have one element for each of its
+     * instructions. */
     size_t score;
     struct ranking_program *program;
     struct part *parts, *of_step;
@@ -259,7 +260,7 @@ static enum status finish_range(struct compiler *c, const struct part *part, str
 static enum status compile_score(struct compiler *c)
 {
     struct ranking_program *p = c->program = &c->r->programs[c->score];
-    size_t n = 2 * p->expr->n_code, depth = 0; /* doubled: each argument of min() may add a step */
+    size_t n = 2 * p->expr->n_code, depth = 0; /* room for steps; min() and max() add one per argument */
     ARENA_ARRAY(&c->arena, c->parts, n);
     ARENA_ARRAY(&c->arena, c->of_step, n);
     ARENA_ARRAY(&c->arena, c->calls, n);
@@ -288,8 +289,8 @@ static enum status check_param(const struct ranking *r, size_t param, struct err
     return error_hint(err, ST_USAGE, "use it in ranking.scores, or set it to null");
 }
 
-/* Adds a hint to the error if the score uses a funnel's conditional score, such as like|click, which is no name in
- * an expression. */
+/* If the expression names a funnel's conditional score, such as like|click, which is not valid there, adds the hint
+ * to write (like / click). */
 static enum status hint_ratio(const struct settings *s, size_t score, enum status st, struct error *err)
 {
     for (size_t k = s->n_tasks; st == ST_USAGE && k < s->n_scores; k++) {

@@ -70,8 +70,8 @@ enum status ranking_terms(struct ranking_work *w, const struct text *columns, do
 /* Computes just one of the results of ranking_terms() for a row. It reads only the columns that this one needs. */
 enum status ranking_term(struct ranking_work *w, size_t term, const struct text *columns, double *out,
                          struct error *err) MUST_USE;
-/* Like ranking_terms(), but a subexpression that meets a text that is no number is missing, because one bad row
- * should not end the scoring of a file. ranking_warning() describes the first such text, or is NULL. */
+/* Like ranking_terms(), but a text that is no number makes the term missing instead of giving an error, because one
+ * bad row should not end the scoring of a file. ranking_warning() describes the first such text, or returns NULL. */
 enum status ranking_terms_of_file(struct ranking_work *w, const struct text *columns, double *terms,
                                   struct error *err) MUST_USE;
 const char *ranking_warning(const struct ranking_work *w);

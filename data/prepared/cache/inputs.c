@@ -138,8 +138,8 @@ static enum status add_side_tables(const struct dataset_spec *spec, const struct
         struct stored_stats stored = {0};
         source_hash_text(&h->anywhere, "join");
         if (!is_read(spec, j)) continue;
-        /* If a join uses the statistics of lists that a model has stored, its files are not read. The stored
-         * statistics describe the files that they were counted in, and those descriptions are hashed instead. */
+        /* If a join's statistics of lists are taken from a stored model (`kept`), the join's files are not read. The
+         * model has recorded the files that the statistics were counted in, and that record is hashed instead. */
         TRY(j->kept ? stored_stats_open(j, &stored, err) : add_files(spec, former, &j->source, h, parquet, err));
         for (size_t i = 0; i < stored.n_files; i++) {
             const struct raw_converted file = stored_stats_file(&stored);
@@ -210,8 +210,8 @@ static void pack_files(const struct dataset_spec *spec, uint64_t source_number, 
         struct source_guard guard = {0};
         uint64_t sample = 0;
         bool regular = strcmp(paths[i], "-") != 0 && source_guard_of_file(paths[i], &guard);
-        /* The other workers check their copies of the file against a sample. data.one_pass skips this,
-         * because it must start at once, however many files there are. */
+        /* Hashes a sample of the file's bytes, with which the other workers check that their copy is the same.
+         * data.one_pass skips this, because it must start at once, however many files there are. */
         bool wants_sample = regular && team_size(spec->team) > 1 && !spec->one_pass;
         if (wants_sample && i + SOURCE_FILES_AHEAD < n) source_expect(paths[i + SOURCE_FILES_AHEAD], 0, 0);
         if (wants_sample && !source_sample(paths[i], &sample)) sample = 0;
@@ -278,7 +278,8 @@ static enum status hash_meaning(const struct dataset_spec *spec, const struct fo
     }
     out->anywhere = *h;
     TRY(add_side_tables(spec, former, out, &parquet, err));
-    /* A counter depends on the rows of all files, and on those that come before them. */
+    /* Counters also count the sources that precede this one, such as the training files before the test files, so
+     * those are hashed too. */
     if (!counters_read_earlier_rows(data)) return ST_OK;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
     for (size_t i = list_earlier(data, spec->source, earlier); i--;) {
@@ -389,8 +390,8 @@ static enum status hash_own_files(const struct dataset_spec *spec, const struct 
     return st == ST_STOPPED || st == ST_NOMEM ? st : ST_OK;
 }
 
-/* Collective. Hashes the large files on all workers, into the cache. The files may change meanwhile, so their
- * listing is used for nothing else. */
+/* Collective. Divides the large files among the workers, which hash them and store the hashes in the cache. The list
+ * of files made here is then discarded, because they may change during the hashing. */
 static enum status hash_files_early(const struct dataset_spec *spec, struct error *err)
 {
     struct raw_ranges ranges = {0};
@@ -461,8 +462,8 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
     source_hash_add(h, past, sizeof past);
 }
 
-/* Hashes the names of the raw columns, kept as text, in which a list of one value such as [12.7] is read as that
- * value. That depends on the filters that read them, which the schema's hash does not cover. */
+/* Hashes the names of those text columns in which a one-element list such as [12.7] is read as the plain value.
+ * Which columns those are depends on the filters, and the schema's hash does not cover the filters. */
 static void hash_unwrapping(struct inputs *in)
 {
     const struct source_cfg *source = in->spec->source;
@@ -497,7 +498,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     in->n_files = unpack_u64(&u);
     in->n_all = unpack_u64(&u);
     in->n_ranges = unpack_u64(&u);
-    /* The ranges stay in the buffer, where inputs_join_ranges() changes them. */
+    /* The file ranges are not copied out of the message buffer, so inputs_join_ranges() edits them there. */
     in->ranges = (void *)(in->packed.text + (u.at - in->packed.text));
     unpack(&u, in->n_ranges, sizeof *in->ranges);
     in->files = mem_array(in->n_all, sizeof *in->files);
@@ -515,7 +516,8 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     source_hash_add(&in->rules, &(uint64_t){SEGMENT_EXPRESSIONS}, sizeof(uint64_t));
     if (shared_vectors_apply(&in->layout)) source_hash_text(&in->rules, "vectors shared by hash");
     hash_spelling(&in->rules, in->spec->source);
-    /* With data.values: as_written, the schema's text does not tell whether such rows are skipped. */
+    /* Hashes whether rows of only nulls are skipped. With data.values: as_written, the schema's hash does not cover
+     * that. */
     if (source_skips_null_rows(in->spec->source)) source_hash_text(&in->rules, "skip null rows");
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
     const struct file_hashes *meaning = unpack(&u, 1, sizeof *meaning);

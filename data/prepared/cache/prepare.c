@@ -34,8 +34,8 @@ enum range_state {
     RANGE_CACHED,
     RANGE_PARSED,
     RANGE_ABANDONED, /* given up for too many bad rows; the range has a report, but no segment */
-    RANGE_CUT,       /* in messages only: a quoted cell crosses the end of a range of this file */
-    RANGE_TROUBLE    /* in messages only: the report is why a worker gave up */
+    RANGE_CUT,       /* only sent to other workers: the file was split inside a quoted cell */
+    RANGE_TROUBLE    /* only sent to other workers: the sender has failed, and its report says why */
 };
 
 /* What a worker tells the others about one range of a file. A message is a sequence of these, each followed by the
@@ -59,13 +59,14 @@ struct preparation {
     struct readers own_readers;
     struct arena arena;
     struct range_result *results; /* [n_ranges] */
-    size_t *own, n_own;           /* this worker's ranges in this round */
+    size_t *own, n_own;           /* the indexes of the file ranges that this worker handles now */
     bool *cut;                    /* [n_files] whether the file must be read as one range */
     bool troubled;                /* a worker has given up */
     struct parsers *parsers;
     struct segment_files shared_files;
     struct read_warnings side_warnings; /* from reading the side tables */
-    /* The side tables' warnings, and all workers' warnings from counting. Every new segment stores them. */
+    /* The warnings from reading the side tables, and from all workers' computing of counters. They are stored with
+     * every range of rows that is newly cached. */
     struct read_warnings shared_warnings;
     _Atomic size_t abandoned; /* the first range with too many bad rows; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the members below */
@@ -225,7 +226,8 @@ static enum status write_segment(struct preparation *p, struct range_job *j, str
     TRY(stored_warnings_append(&j->files, &j->warnings, &p->shared_warnings, report, err));
     bool complete = parser_is_complete(parser);
     if (!complete) {
-        /* A range after one that was given up for bad rows was merely interrupted, so its outcome is not reported. */
+        /* If an earlier range of the files has already had too many bad rows, this one was only interrupted, and
+         * reports no error of its own. */
         if (j->index > p->abandoned) return ST_OK;
         note_abandoned(p, j->index);
     }
@@ -384,8 +386,8 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
 static enum status count_progress(void *arg, double bytes, uint64_t rows, struct error *err)
 {
     const struct preparation *p = arg;
-    /* Once all bytes are read, this only checks for a stop. The later stages of computing counters show their own
-     * progress. */
+    /* This progress report covers only reading the files. After that, it just checks whether the job was asked to
+     * stop, since the later stages of computing counters show their own progress. */
     if (!rows && p->done + 1 > p->total) return dataset_check_stop(p->spec, err);
     return progress(arg, bytes, rows, "counting", err);
 }
@@ -455,8 +457,8 @@ static enum status count(struct preparation *p, const struct team *team, struct 
     return ST_OK;
 }
 
-/* Computes the counters, and parses the ranges that the cache lacks. If the workers fail to count together, for a
- * reason that the leader alone may not have, the ranges stay missing, and the leader later parses them alone. */
+/* Computes the counters, and parses the file ranges that the cache lacks. If the workers fail to count together, as
+ * when one cannot read a file, nothing is parsed and no error is given. The leader then tries again alone. */
 static enum status count_and_parse_round(struct preparation *p, size_t n_workers, struct error *err)
 {
     const struct team *team = n_workers > 1 ? p->spec->team : NULL;

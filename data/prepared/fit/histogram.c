@@ -1,4 +1,5 @@
-/* Bins are found by a hash set of their leading bits. */
+/* A histogram of floats. Each bin holds the values with the same leading bits, and a hash set maps those bits to the
+ * bin. */
 #include "data/prepared/fit/histogram.h"
 
 #include <math.h>
@@ -54,8 +55,8 @@ static bool put(struct histogram *h, struct histogram_bin more)
     return true;
 }
 
-/* Merges the bins that agree once so many bits are dropped. Bins only move towards the front, so this works in
- * place. */
+/* Coarsens the histogram: ignores the lowest `dropped` bits of each float, and merges the bins that then coincide.
+ * Bins only move towards the front of the array, so this works in place. */
 static bool drop_bits(struct histogram *h, unsigned dropped)
 {
     size_t n = h->index.n;
@@ -132,7 +133,8 @@ static int compare_bins(const void *a, const void *b)
     return (x->low > y->low) - (x->low < y->low);
 }
 
-/* The number of a bin's values other than the two that it counts exactly, its lowest and its roundest. */
+/* Returns how many of a bin's values are neither its lowest nor the one with the fewest decimal digits. The bin
+ * counts those two exactly. */
 static uint64_t n_others(const struct histogram_bin *bin)
 {
     return bin->count - bin->n_low - (bin->round > bin->low ? bin->n_round : 0);

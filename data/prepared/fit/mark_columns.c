@@ -11,7 +11,7 @@
  * training file has these, while others may come and go. */
 struct column_choice {
     struct raw_columns all;
-    bool *is_chosen; /* [all.n] */
+    bool *is_chosen; /* [all.n] whether each column is hashed into the fingerprint */
 };
 
 static bool is_of_files(const struct raw_columns *all, size_t i)

@@ -5,9 +5,10 @@
 
 #include "data/counters/finished/finished_counts.h"
 
-/* Collective. Fills `out` with the names of the columns that fingerprint a row, so that a hot start's counters
- * recognise it. Each name has a closing 0. The columns are those of the run that this one starts from, if the
- * training files have them all. spec->data is that of the settings. */
+/* Collective. Chooses the columns whose hash identifies a row, so that the counters of a later hot start can
+ * recognise rows that they have counted. `out` gets their names, each ending with a 0. If this run is itself a hot
+ * start, it keeps the earlier run's columns, provided that its training files have them all. spec->data must be the
+ * data settings of `s`. */
 enum status mark_columns_find(const struct settings *s, const struct finished_counts_states *spec, struct buffer *out,
                               struct error *err) MUST_USE;
 
