@@ -18,7 +18,7 @@ enum {
     SAMPLE_PARTS = 4,
     PART_ROWS = 2048,
     LARGE_INPUT = 100, /* standardized inputs stay well below this */
-    FAR_OUTSIDE = 10   /* an input is far outside at so many times the training rows' largest */
+    FAR_OUTSIDE = 10   /* an input over so many times the largest in training is suspect */
 };
 
 /* ---- the likely cause ---- */
@@ -28,7 +28,7 @@ struct extent {
 };
 
 struct sample {
-    struct extent *inputs;   /* [n_dense] */
+    struct extent *inputs;   /* [n_dense] each numeric input's lowest and highest value in the sample */
     double *distinct, *uses; /* [n_ids] each id feature's distinct ids and occurrences, summed over the sample */
     struct arena arena;
 };
@@ -80,7 +80,8 @@ enum cause { NO_CAUSE, SORTED, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSI
 struct suspect {
     enum cause cause;
     const char *feature;
-    double size, trained_size; /* the largest input here and in training; for RARE_IDS, distinct ids / occurrences */
+    double size,
+        trained_size; /* the largest input in the sample and in training; for RARE_IDS, distinct ids / occurrences */
 };
 
 static double size_of(struct extent e)
@@ -190,7 +191,7 @@ struct warning {
 static void warn(struct warning *w, size_t task, const char *metric, double loss, double constant)
 {
     if (!*w->cause) {
-        assert(w->session); /* only a warning with a given cause has no session */
+        assert(w->session); /* finding the cause needs a session to sample rows */
         struct sample sample = {0};
         struct suspect suspect = {0};
         if (take_sample(&sample, w->session, w->data)) suspect = find_suspect(w->session, &sample);
@@ -208,17 +209,18 @@ static bool is_absurd_logloss(double loss, double constant)
     return !(loss < 2 * constant + 0.1);
 }
 
-/* Returns the loss that a constant prediction saves on each row by knowing the mean label of these very rows. */
+/* Returns the log loss per row that the constant baseline saves by using these rows' own mean label, instead of the
+ * model's mean prediction. */
 static double gain_of_hindsight(const struct metric_result *r)
 {
     const double p = r->label_mean, predicted = r->pcoc * p;
     return -p * log(predicted) - (1 - p) * log1p(-predicted) - metric_constant_logloss(p);
 }
 
-/* Whether the rows are enough to rule out that the model is useful, that is, 2 % better in loss than a constant
- * prediction. A model that truly gains G in log-likelihood over all rows shows that gain with a variance of about 2
- * G. So the observed gain must be below G - Z sqrt(2 G). That bound is lowest at G = Z^2 / 2, so G is taken as at
- * least that. */
+/* Whether the rows prove that the model is not useful, where useful means a loss 2 % below that of a constant
+ * prediction. If the true gain in log-likelihood over all rows is G, the observed gain has a variance of about 2 G.
+ * So G is ruled out if the observed gain is below G - Z sqrt(2 G). That bound is lowest at G = Z^2 / 2, so G is
+ * taken as at least that. */
 static bool rules_out_gain(enum loss_kind kind, const struct metric_result *r, double constant)
 {
     static const double USEFUL = 0.02, Z = 3;
@@ -309,8 +311,8 @@ void loss_warn_held_out(const struct session *s, struct dataset *data, const cha
     warn_of_decay(w.settings, what, results, steps);
 }
 
-/* Warns of poor validation losses. On the rows that it was fitted on, a calibration brings even a useless task just
- * below the constant's loss. Such a task is therefore judged without it. */
+/* Warns of poor validation losses. A calibration that was fitted on these rows brings even a useless task's loss
+ * just below that of a constant prediction. Such a task is therefore judged by its loss before calibration. */
 void loss_warn_calibrated(const struct session *s, const struct metric_result *before,
                           const struct metric_result *after, uint64_t steps)
 {
@@ -333,7 +335,8 @@ void loss_warn_bundle(const struct settings *settings, const char *what, const s
     judge(&w, results, steps);
 }
 
-/* Warns only of an absurd loss, because the last rows can differ from the rest by chance. */
+/* Warns only of an absurd loss, and not of one that is merely no better than a constant's. The loss covers only the
+ * last training rows, which may be harder than the rest by chance. */
 void loss_warn_training(const struct session *s, const double *loss, uint64_t rows)
 {
     const struct settings *settings = s->spec.settings;

@@ -96,8 +96,8 @@ static size_t progress_bytes(const struct train_run *r)
     return sizeof(struct worker_progress) + r->settings->n_tasks * sizeof(struct loss_sum);
 }
 
-/* Sets `own`, which is zeroed, to this worker's progress with all its trainers. The losses are
- * given only once. */
+/* Fills the zeroed `own` with this worker's rows, times and losses: those of its current trainer, plus those kept
+ * from earlier ones. The sums of losses are then reset, so each is reported once. */
 static void take_progress(struct train_run *r, struct worker_progress *own)
 {
     struct worker_progress *e = r->earlier;

@@ -104,9 +104,9 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
               "%s: this side table has far fewer keys than the served one, and matches only "
               "%.3g%% of the test rows, so it may be cut off",
               table->files.v[0], 100 * (double)matched.tonight.value);
-    /* A shrunken side table gets only a warning if it has always matched just a minority of the rows. Without
-     * earlier tests, its former share of matched rows is estimated as today's divided by `kept`, the fraction of its
-     * keys that remain. */
+    /* A shrunken side table gets only a warning if it has always matched a small and varying share of the rows.
+     * Without earlier tests, its former share is estimated as today's divided by `kept`, the fraction of its keys
+     * that remain. */
     if (matched.earlier.n ? may_shrink(&matched) : matched.tonight.value <= MOST * (float)kept) {
         log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides", doubt.text);
         return false;

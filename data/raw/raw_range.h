@@ -39,9 +39,9 @@ void raw_range_bound_piece(const struct raw_range *range);
 /* Prefetches the first `bytes` of a range of an object. For a local file it does nothing. */
 void raw_range_expect(const char *path, const struct raw_range *range, uint64_t bytes);
 
-/* Makes a reader from raw_share() give the rows of a range. It may be left unfinished, and any thread may continue
- * it. Bad rows go to the reader's struct bad_rows, with line numbers that count from the range's start
- * (bad_rows_place() in raw.h). path is borrowed. */
+/* Points a reader from raw_share() at a range of a file, whose rows it then gives. The range need not be read to its
+ * end, and any thread may continue it. Bad rows go to the reader's struct bad_rows, with line numbers that count
+ * from the range's start (bad_rows_place() in raw.h). path is borrowed. */
 enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range, struct error *err) MUST_USE;
 /* The part of the range that the rows so far stand for, from 0 to 1. It is an estimate for
  * compressed files, but the same on every machine and in every run. */
@@ -49,7 +49,7 @@ double raw_range_done(const struct raw *r);
 
 struct raw_range_end {
     struct source_hash hash; /* of all bytes that decided the range's rows, the header included */
-    uint64_t lines;          /* in the range; rows for Parquet */
+    uint64_t lines;          /* the number of lines in the range, or of rows for Parquet */
     /* Whether a quoted cell continues after the range's end, so that the next range began inside it. The file must
      * then be read as one range. */
     bool cut;

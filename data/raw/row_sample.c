@@ -31,8 +31,8 @@ struct piece {
     double share;   /* the fraction of the sample's limits on rows and bytes that this piece may use */
     uint64_t rows;  /* the piece's rows that were counted and pass data.train.where */
     uint64_t first; /* the number of the piece's first row that passes the filter, among those of all pieces */
-    /* The next two members apply after reading a part of a file has failed. Its piece is then widened to the whole
-     * file, and the file's later pieces are dropped (read_rest_at_once()). */
+    /* The next two members are used after a part of a file could not be read. The file is then read again as one
+     * piece from its start, and its later pieces are dropped (read_rest_at_once()). */
     uint64_t known_rows; /* the file's first rows, which were visited already and are skipped */
     bool is_dropped;
 };
@@ -43,7 +43,7 @@ struct piece_reader {
     const struct raw_row *row;   /* the next row of the piece */
     bool is_begun, is_idle;      /* a reader is idle if the sample needs no row of its piece of a file */
     uint64_t scanned, rows;      /* the rows read of the file piece so far, and those that pass the filter */
-    uint64_t taken, first_taken; /* indices among the sampled rows: of the next one, and of this piece's first */
+    uint64_t taken, first_taken; /* the positions in the sample of the next row taken, and of this piece's first */
     enum status status;
     struct error error;
     struct bad_rows bad;
@@ -315,7 +315,8 @@ static void note_first_bad(struct row_sample *s, const struct bad_rows *bad)
     if (bad->n_shown && !*s->first_bad) memcpy(s->first_bad, bad->shown[0], sizeof s->first_bad);
 }
 
-/* Counts the rows of a piece, in the first pass. If all rows are wanted, it visits them too. */
+/* Counts the rows in one sampled piece of a file, for the first of the two passes. If all rows are wanted, it also
+ * visits them right away. */
 static enum status count_piece(const struct sampler *x, struct piece_reader *r, struct row_block *b)
 {
     struct raw_range_end end;
@@ -381,8 +382,8 @@ static enum status count_rows(struct sampler *x, size_t effort, struct error *er
     return run_pass(x, pass, err);
 }
 
-/* Whether the first pass has found too few rows. The filter may choose a small part of the data, and most files may
- * be empty. */
+/* Whether the counting pass has found too few rows for the sample, although more data exists. That happens if the
+ * filter passes few rows, or most files are empty. */
 static bool has_too_few(const struct sampler *x)
 {
     if (!x->seen.is_partial) return false;
@@ -443,8 +444,8 @@ static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 static uint64_t taken_before(const struct sampler *x, const struct piece *p)
 {
     uint64_t low = 0, high = sample_size(x);
-    /* With a single reader, count the rows that were really visited. If an earlier piece has failed and given too
-     * few, this one then makes up for them. */
+    /* With a single reader, the true number of rows sampled so far is known. Using it lets this piece of a file make
+     * up for an earlier one that failed and gave too few. */
     if (x->n_readers == 1) return x->s->n_rows;
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;

@@ -38,20 +38,21 @@ struct row_sample {
     /* Whether to sample only rows that pass data.train.where. A row is kept if the condition needs a counter or
      * newest() to decide it, since the sampler computes neither. */
     bool filters;
-    /* Passes over a damaged file, for callers after which training will report it. */
+    /* Whether a damaged file is skipped without an error. It is for callers that are followed by a training, which
+     * reports the file. */
     bool skips_bad_files;
     /* Callbacks that process the rows on several threads (row_block.h). If their put() is set, they are called in
      * place of visit(), with the same `arg`. When several threads read all rows, n_bad may count a bad row twice. */
     struct row_consumers consumers;
-    /* `new_counts` receives the row counts of this sample's first pass. `counts` has those of an earlier sample,
-     * with which that pass is skipped. Both may be NULL, and must be NULL with takes_first_rows, filters or
-     * skips_bad_files. */
+    /* Sampling reads the files twice: to count rows, and to visit them. `new_counts` receives the counts. If
+     * `counts` gives those of an earlier sample, the counting is skipped. Both may be NULL, and must be NULL with
+     * takes_first_rows, filters or skips_bad_files. */
     struct row_counts *new_counts;
     const struct row_counts *counts;
 
     /* The members from here on are results. */
     uint64_t n_rows;     /* the rows that were visited */
-    uint64_t n_bad;      /* malformed rows, in proportion to n_rows */
+    uint64_t n_bad;      /* malformed rows, scaled to a sample of n_rows rows */
     char first_bad[512]; /* the place and the fault of the first malformed row */
     bool whole;          /* the files have no further rows */
     bool is_partial;     /* some rows were not even counted */

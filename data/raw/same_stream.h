@@ -1,5 +1,5 @@
-/* Standard input and the output of a command are no files, so raw_common_files() cannot see that
- * two sources share them, as those of data.holdout do. */
+/* Tells whether two data sources read the same stream, as the training and test rows of data.holdout may.
+ * raw_common_files() cannot see that, because standard input and a command's output are no files. */
 #ifndef MTPS_DATA_RAW_SAME_STREAM_H
 #define MTPS_DATA_RAW_SAME_STREAM_H
 

@@ -115,8 +115,8 @@ enum status assemble_graph(const struct settings *s, const struct schema *schema
 
 /* ---- a user's file ---- */
 
-/* Writes out the defaults of the blocks' options. A stored configuration then keeps its meaning, and one that spells
- * out a default equals one that does not. */
+/* Writes the default of each block option into the effective configuration. A stored configuration then keeps its
+ * meaning if a default changes, and it makes no difference whether the user has spelt a default out. */
 static enum status complete_options(struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->model.n_blocks; i++) {

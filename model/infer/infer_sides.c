@@ -33,7 +33,8 @@ struct side_tasks {
     size_t first, end;
 };
 
-/* Copies one row's vectors for these tasks to `vectors`, and returns the end of what it has written. */
+/* Copies one row's user or item vector for each of these retrieval tasks to `vectors`, and returns the end of what
+ * it has written. Each vector is followed by one float: 1 for a user, and the bias for an item. */
 static float *copy_vectors(const struct net *net, struct level_chunk *c, size_t row, struct side_tasks tasks,
                            float *vectors)
 {

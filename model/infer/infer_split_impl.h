@@ -19,7 +19,7 @@ struct role_weights {
     uint32_t *rounded; /* the weights rounded to bf16, for products in that format */
 };
 
-/* The buffer into which an input is gathered, and its columns there. */
+/* Where one of the model's inputs is copied to: a buffer of the net, and its columns there. */
 struct role_gathered {
     const struct net_part *part;
     const struct net_gathered *at;
@@ -36,7 +36,8 @@ struct role_plan {
     struct net_columns *kept; /* the user's or item's activations to store: logits, and inputs of per-pair nodes */
     size_t n_gathered, n_steps, n_kept;
     size_t n_early_steps; /* so many of `steps` run before the first layer */
-    /* Offsets in one ensemble member's partial result, and its width. Sums of the first layer, if any, come first. */
+    /* The layout of what one ensemble member precomputes for a user or an item: the first layer's sums, if any, then
+     * the `kept` activations from at_kept on, and the logits from at_logits on. It has `width` floats. */
     size_t at_kept, at_logits, width;
 };
 
@@ -46,8 +47,8 @@ struct infer_split {
     struct role_plan roles[N_ROLES];
     size_t n_members; /* the models of the ensemble; 1 without one */
     size_t n_sums;    /* the outputs of layer 1 (N); 0 without layer 1 */
-    /* When the first layer's output is complete: once for the user, once for each item, or only for each pair. Only
-     * with ROLE_PAIR do the user's and the item's partial results hold unfinished sums of that layer. */
+    /* Whether the first layer is computed once for the user, once for each item, or for each pair of them. With
+     * ROLE_PAIR, the user's and the item's parts of its sums are precomputed separately, and added for each pair. */
     enum infer_role x_role;
 };
 
@@ -56,7 +57,7 @@ struct infer_split {
  * s->roles. Defined in infer_split_nodes.c. */
 enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles, struct error *err) MUST_USE;
 
-/* The first of an input's rows of layer 1's weights, which have N columns. */
+/* Returns where an input's rows begin in the weight matrix of the model's first layer. */
 static inline const float *split_weights(const struct infer *f, size_t input)
 {
     const struct net_block *b = &f->m->net.blocks[f->m->net.x_block];

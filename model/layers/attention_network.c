@@ -400,8 +400,8 @@ void attention_network_forward(struct attention_network *t, const struct attenti
 
 /* ---- backward ---- */
 
-/* With d the gradient of the pooled vector, an item's weight gets e . d, and the item gets
- * its weight times d. */
+/* The backward pass of one example's weighted sum of items. With d the gradient of the pooled vector, the attention
+ * weight of an item e gets the gradient e . d, and e gets its weight times d. */
 VECTOR_CLONES static void pool_backward(const struct block *k, const struct segment *s)
 {
     const struct attention_network *t = k->t;
@@ -514,7 +514,8 @@ static void first_layer_backward(const struct block *k, const struct segment *s,
                                     .ld_start = t->ld});
 }
 
-/* Goes from the gradients of A, W_p and q B + b to those of W, b and the targets. */
+/* Finishes the backward pass of the first layer for a block of examples. From the gradients of its rearranged terms
+ * A, W_p and q B + b (see the top of the file), it computes those of the real weights W, the bias b and the targets. */
 static void end_block_backward(const struct block *k, float *grad, size_t first, float *target_grads)
 {
     const struct attention_network *t = k->t;

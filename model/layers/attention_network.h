@@ -38,7 +38,7 @@ struct attention_lists {
     struct attention_list {
         size_t length;
         const float *target;
-        const float *factors; /* [length] the items' own weights, or NULL */
+        const float *factors; /* [length] the items' weights from the data, which multiply the attention; or NULL */
         float *item_grads;    /* [length, dim] the items' gradients, for the backward pass */
     } of[NET_BLOCK];
     /* Copies some items of an example into rows with stride ld. */
@@ -54,7 +54,7 @@ struct attention_grads {
     const float *pooled; /* [n, dim] the gradient of the pooled vectors, with row stride ld */
     size_t ld;
     bool adds_to_items; /* otherwise item_grads are overwritten, as targets and params always are */
-    float *targets;     /* [n, dim] */
+    float *targets;     /* [n, dim] the gradients of the attention targets */
     float *params;      /* gradients of attention_mlp_params(), summed over the examples */
 };
 

@@ -10,7 +10,7 @@
 #include "model/layers/gather.h"
 
 enum { AHEAD = 16 }; /* occurrences between a prefetch and its use */
-enum { WIDE = 64 };  /* floats of a row that is worth a prefetch of all its lines */
+enum { WIDE = 64 };  /* embedding rows of at least so many floats are prefetched whole */
 /* So many floats of gradients are cleared, summed and checked at a time, while they are in the cache. */
 enum { PIECE = 32 * 1024 };
 
@@ -78,8 +78,8 @@ ALWAYS_INLINE void add_row(size_t n, float a, const float *x, float *y)
     for (; i < n; i++) y[i] += a * x[i];
 }
 
-/* Adds the gradients of a feature that has one id in an example. With all ids of the feature, the examples are read
- * in order; each row gets the same sum either way. */
+/* Adds the gradients of a single-valued id feature to the embedding rows of its ids `distinct`. If those are all its
+ * ids, it goes through the examples in order, and otherwise id by id. Both ways give the same sums. */
 ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s, const struct batch_id *id,
                                struct range distinct, struct row_target to)
 {

@@ -18,7 +18,8 @@ struct row_source {
     const struct model_input *input; /* an id feature */
     /* Adds the gradients of some of the feature's distinct ids. */
     void (*add)(const struct row_source *s, const struct batch_id *id, struct range distinct, struct row_target to);
-    uint64_t id_cost, occurrence_cost; /* in cycles, roughly */
+    uint64_t id_cost,
+        occurrence_cost; /* rough cycles for each distinct id and each occurrence, to balance the threads */
     /* The remaining members are the data that `add` works with, such as the gradients `d` that it adds to the rows. */
     const float *d;
     size_t ld, which;

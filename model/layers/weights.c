@@ -81,9 +81,9 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
     }
 }
 
-/* Decides which fused first layers (net_block) store their outputs as bf16. Such a block is one matrix product for
- * several stacks of dense layers, so they get bf16 only if all of them allow it. A block in which several tasks'
- * gradients meet stays in f32, which gradient surgery (surgery.h) needs. */
+/* Decides which net_blocks store their outputs as bf16. A net_block computes the first layers of several MLPs as one
+ * matrix product, so it uses bf16 only if all of them allow it. One in which several tasks' gradients meet stays in
+ * f32, which gradient surgery (surgery.h) needs. */
 static void choose_narrow_blocks(const struct net *net, struct weights *r)
 {
     for (size_t i = 0; i < net->n_blocks; i++) {

@@ -1,4 +1,5 @@
-/* Each metric summarises sorted parts of the examples, and joins those summaries (metric_parts.h). */
+/* Computes AUC, XAUC and the metrics by group. The examples are divided into sorted parts (metric_parts.h). Each
+ * part is summarised on its own, and the summaries are then combined. */
 #include "model/metrics/metric_rank.h"
 
 #include <assert.h>
@@ -111,7 +112,7 @@ struct xauc_summary {
 
 struct label_summary {
     struct xauc_summary counts;
-    double weights[]; /* the examples' weight in each range of scores */
+    double weights[]; /* the total weight of this part's examples in each range of scores */
 };
 
 struct xauc_total {
@@ -122,7 +123,8 @@ struct xauc_total {
 struct xauc_pass {
     struct xauc_total total;
     size_t n_parts;
-    double earlier[METRIC_MOST_PARTS]; /* the weight in each score range, of the lower labels merged so far */
+    double earlier
+        [METRIC_MOST_PARTS]; /* for each range of scores, the total weight of the examples with lower labels so far */
 };
 
 static double xauc_of(struct xauc_total t)
@@ -162,8 +164,8 @@ static void join_score_part(void *arg, const void *summary)
     total->reversed += s->reversed;
 }
 
-/* Counts the tied and the reversed pairs among the examples of one range of labels. An example's WORD_RANK is the
- * index of its range of scores. */
+/* For XAUC, counts two kinds of pairs among the examples in one range of labels: those with equal labels, and those
+ * whose scores are in the wrong order. An example's WORD_RANK tells in which range of scores it lies. */
 static void summarize_label_part(const void *arg, struct metric_part *p, void *summary)
 {
     const struct xauc_pass *pass = arg;
@@ -398,7 +400,8 @@ static bool add_group_top(struct metric_top *sums, size_t n_top, const struct me
     static_assert(sizeof(struct metric_top_row) <= sizeof(struct metric_row), "fits spare");
     struct metric_top_row *top = group->spare;
     for (size_t i = 0; i < group->n; i++) {
-        const struct metric_row *row = &group->rows[group->n - 1 - i]; /* backwards, since rows often ascend by score */
+        const struct metric_row *row =
+            &group->rows[group->n - 1 - i]; /* reversed, as the top-k metrics want the best first */
         top[i] = (struct metric_top_row){metric_value_of(row->word[WORD_SCORE]), metric_value_of(row->word[WORD_LABEL]),
                                          row->weight};
     }

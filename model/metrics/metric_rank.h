@@ -6,22 +6,23 @@
 #include "model/metrics/metric.h"
 #include "model/metrics/metric_parts.h"
 
-/* Sets out->auc and out->tenths. Labels must be in [0, 1]. */
+/* Sets out->auc, and out->tenths, the mean prediction and label in each decile of the scores. Labels must be in [0,
+ * 1]. */
 enum status metric_rank_auc(struct metric_share *s, bool with_error, struct metric_result *out,
                             struct error *err) MUST_USE;
 enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out, struct error *err) MUST_USE;
 
 struct metric_grouping {
     bool gauc, gxauc, top;   /* the metrics to compute; `top`: nDCG and recall, at the result's k */
-    const uint64_t *missing; /* the key of examples without a group, or NULL */
+    const uint64_t *missing; /* the group key that stands for a missing group, or NULL */
     bool has_classes;        /* every label is 0 or 1 */
     bool wide;               /* the scores are doubles, from metric_set_wide_score() */
 };
 enum status metric_rank_groups(struct metric_share *s, const struct metric_grouping *which, struct metric_result *out,
                                struct error *err) MUST_USE;
 
-/* Sorts one group's rows by their double scores (metric_set_wide_score()), and replaces those with floats in the
- * same order. group->rows and group->spare may be swapped. */
+/* Sorts one group's rows by their double-precision scores (metric_set_wide_score()), and replaces the scores with
+ * floats that keep their order. group->rows and group->spare may be swapped. */
 void metric_group_narrow(struct metric_part *group);
 
 /* The metrics of one group, such as a user's rows, computed without other workers. The rows may be in any order, and

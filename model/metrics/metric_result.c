@@ -9,8 +9,8 @@
 
 #define FIELD(name) (1 + offsetof(struct metric_result, name))
 
-/* The members of struct metric_result that hold these metrics, so that warnings and the guard can read them by name.
- * A new metric needs no member. */
+/* For the metrics that have a named member in struct metric_result, that member's offset. Warnings and the guard
+ * read those members. A new metric needs none. */
 static const size_t fields[N_METRICS] = {
     [METRIC_auc] = FIELD(auc),
     [METRIC_logloss] = FIELD(logloss),

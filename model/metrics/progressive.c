@@ -21,7 +21,7 @@ struct bin {
 };
 
 struct totals {
-    __int128_t label_logit;                             /* the sum of w y z */
+    __int128_t label_logit;                             /* the sum of weight * label * logit */
     struct exact_sum weight, label, entries[N_METRICS]; /* as in task_sums */
     bool is_undefined[N_METRICS];
     uint64_t rows;

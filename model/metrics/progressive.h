@@ -21,9 +21,9 @@ void progressive_destroy(struct progressive *p);
 void progressive_add(struct progressive *p, size_t n, const float *logits, const float *labels, const float *weights,
                      const float *durations, const double *factors);
 
-/* Collective. Sets out[n_tasks] at the leader, and forgets the rows. The results have rows and
- * label_mean; auc for binary tasks; and the task's metrics that have `of_example`.
- * The other metrics are NaN. */
+/* Collective. Gives the leader each task's metrics over the rows added so far, in out[n_tasks], and starts afresh.
+ * It sets rows, label_mean, auc for binary tasks, and the metrics that are computed example by example
+ * (`of_example`). The others are NaN. */
 enum status progressive_take(struct progressive *p, const struct team *team, struct metric_result *out,
                              struct error *err) MUST_USE;
 

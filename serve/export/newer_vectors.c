@@ -14,7 +14,7 @@ struct comparing {
     struct vector_source source;
     size_t dim;
     struct key_set keys;            /* the keys of the checkpoint's rows */
-    struct vector_sketch *sketches; /* [keys.n] */
+    struct vector_sketch *sketches; /* [keys.n] a short summary of each of the checkpoint's vectors */
     size_t max_sketches;
     float *mean;
     struct vector_counts counts;

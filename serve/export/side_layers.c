@@ -11,7 +11,7 @@
 
 /* A key of a side table, with the range of its rows. */
 struct table_key {
-    const struct side_table *table; /* the key's table; NULL: there is no such key */
+    const struct side_table *table; /* the layer that has the key; NULL if the key was not found */
     uint64_t hash;
     size_t first, end;
 };

@@ -39,8 +39,8 @@ struct open_keys {
     struct text *out[BLOCK];
 };
 
-/* Does what lookup_find_in() does, with hardly a branch. About half of the keys for a user and a candidate are
- * found, so the processor could not predict a branch. */
+/* Finds a key's index as lookup_find_in() does, but almost without branches. Only about half of the keys of
+ * user-item pairs exist, so the processor could not predict a branch. */
 static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
 {
     size_t first = k->directory[entry], end = k->directory[entry + 1];
@@ -50,8 +50,8 @@ static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
     return (first + (size_t)__builtin_ctz(equal | 1u << WINDOW)) | -(size_t)!equal;
 }
 
-/* Finds the counter states for those keys that one file of the chain has, and leaves the others in `open`. Each loop
- * prefetches what the next one reads. */
+/* Looks up the keys in `open` in one file of the bundle's chain. It stores the counter states that it finds, and
+ * leaves the other keys in `open` for older files. Each loop prefetches what the next one reads. */
 static void search_layer(const struct counter_states *layer, struct open_keys *open)
 {
     const struct lookup_keys k = layer->keys;
@@ -164,8 +164,9 @@ static enum status find_below(const struct mtps_model *m, const struct counter_c
     return error_set(err, ST_DATA, "%s: counter %s differs in this delta's base version", m->bundle->path, cfg->name);
 }
 
-/* Opens a counter's states in each file of the model that has some. In a published version, those are the parts with
- * embedding rows, unless a part holds only one hash range of the keys. Otherwise it is the bundle's own file. */
+/* Opens a counter's states in each of the model's files that has some. For a published version, these are its parts
+ * with embedding rows, except parts that cover only one hash range of the keys. If there is no such part, the states
+ * are in the bundle's own file. */
 static enum status open_layers(struct mtps_model *m, size_t counter, bool check, struct error *err)
 {
     const struct counter_cfg *cfg = &m->settings->data.counters[counter];

@@ -19,8 +19,8 @@
 #include "data/feature/schema.h"
 #include "serve/infer/bundle.h"
 
-/* The names of the header's members about counters, and of the section with the time up to which they have counted
- * the log. */
+/* The names that a bundle uses for counters: members of its JSON header, and the section with the time up to which
+ * the log was counted. */
 #define COUNTERS_MEMBER "counters"
 #define COUNTERS_COLUMNS_MEMBER "counter_columns"
 #define COUNTERS_COMPUTED_MEMBER "computed_counters"
@@ -36,8 +36,9 @@ struct counter_states {
     size_t n_bytes;
     bool is_checked;                   /* if false, each state is checked when it is found */
     const struct counter_states *base; /* the counter's states in the next older file, or NULL */
-    /* The states in the packed form (packed_states.h), or NULL if the newest file does not use it. If it is set, all
-     * groups' states are there, and this struct holds only the counter's prior, with which it smooths its values. */
+    /* The states in the packed form (packed_states.h), or NULL if the newest file does not use it. If it is set, it
+     * has the states of all groups. The other members then hold only the state of the counter's prior, which smooths
+     * its values. */
     const struct packed_family *packed;
     size_t slot; /* the counter's index among those in `packed` */
 };

@@ -15,7 +15,7 @@
 struct row_cell {
     struct field_room room;
     struct datum *items; /* a list's items, and then the ids and weights of its pairs */
-    struct text *texts;  /* the texts of a list in slot data */
+    struct text *texts;  /* a list's items, if they are passed on as separate texts */
     size_t max_items, max_texts;
 };
 
@@ -25,14 +25,14 @@ struct row_parser {
     struct raw_field *fields;        /* [n_columns] */
     size_t *side;                    /* [data.n_joins] row of each side table; SIZE_MAX: none */
     bool *needs_side;                /* [data.n_joins] the last row was looked up in this side table */
-    struct feature_scratch *scratch; /* names the column at fault, and collects warnings */
+    struct feature_scratch *scratch; /* for computing features; also records warnings and the column of an error */
     struct row_history history;
     struct meter meter; /* counts the work of the scorer's current request */
     size_t *chosen;     /* [n_columns] scratch for the indexes of the columns to parse */
     size_t *unsent;     /* [n_columns] scratch: the columns to fill from side tables and counters */
     /* The cells that the parsed fields point to. */
     struct row_cell *cells;      /* [n_columns] */
-    struct counter_cell *counts; /* [n_columns] the numbers that are sent for counters */
+    struct counter_cell *counts; /* [n_columns] holds the value of a counter that a request has sent */
     struct arena row_arena;      /* texts that were composed or escaped */
     struct mtps_value *event;    /* [inputs.n_places] the current event as a row */
     /* Scratch for the embedding keys of the feature that is being computed. */
@@ -58,7 +58,7 @@ struct row_part {
     size_t n_columns;
     const bool *features; /* [n_features] the features to parse; the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
-    bool keeps_times;     /* the row has the times of the one before, so they are not read again */
+    bool keeps_times;     /* the row's time columns equal the previous row's, and are not parsed again */
     bool is_timeless;     /* the row is an item or a made-up user, so its time is not compared with the counters' age */
 };
 /* Reads a row like row_parser_read(), but only the columns that `part` lists. */

@@ -136,9 +136,9 @@ size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature)
     return feature;
 }
 
-/* Reconstructs a raw vector that converts to the stored embedding row of a key. Centring and normalising have lost
- * its distance from the table's mean. Any distance gives the same row, and one that exceeds the mean's length keeps
- * the row's digits. */
+/* Reconstructs a raw vector that would convert to the key's stored embedding row. A centred table stores only the
+ * direction from its mean, so the original distance is lost, and any distance will do. One above the mean's length
+ * is used, so that adding the mean does not round away the direction's digits. */
 static enum status restore(const struct mtps_model *m, size_t feature, uint64_t key, float *v, struct error *err)
 {
     const struct table_cfg *cfg = table_of(m, feature);

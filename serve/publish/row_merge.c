@@ -77,14 +77,14 @@ static bool is_removal(const struct keyed_input *in, size_t at)
     return in->states ? !state_bytes(in, at) : in->removed && in->removed[at];
 }
 
-/* Returns hash_mix() of key `at`, or any value if `at` is past the last key. */
+/* Returns the hash by which the key at index `at` is sorted. Past the last key, the result means nothing. */
 static uint64_t mixed_at(const struct lookup_keys *k, size_t at)
 {
     return at < k->n ? hash_mix(k->keys[at]) : 0;
 }
 
-/* The next row of an input that has rows left. The hash of the row after it is computed a turn
- * ahead, so that choosing the next input does not wait for it. */
+/* The read position in one of the files to merge. It holds the hashes of the current key and of the following one,
+ * which is computed early so that the merge never waits for it. */
 struct cursor {
     uint64_t mixed, following;
     size_t input, at;

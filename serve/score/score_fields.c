@@ -10,7 +10,8 @@
 #include "data/feature/vector_tables.h"
 #include "serve/infer/sent_vectors.h"
 
-/* An empty list of missing values, for the columns where the model decides what is missing. */
+/* An empty list of missing-value markers. Columns that are read with it reach the model as they are, and the model
+ * applies its own markers. */
 static const struct list_cfg nothing;
 
 /* Adds a column to those that are read, and returns its index in a row's fields. `missing` lists the texts that mean
@@ -150,9 +151,9 @@ static enum status keep_stored_vectors(struct row_scoring *s)
     return ST_OK;
 }
 
-/* Adds the column of one of the model's inputs to those that are read. For a side table's vector column, it loads
- * the vectors that differ from the bundle's. If one of these is malformed, the column is joined as text instead, so
- * that only the rows with that vector fail. */
+/* Adds the column of one of the model's inputs to those that are read. If that is a side table's column of content
+ * vectors, the vectors that differ from the bundle's are loaded in advance. If one of them is malformed, the column
+ * is instead joined as text, so that only the rows with that vector fail. */
 static enum status need_input(struct row_scoring *s, size_t place, struct error *err)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -244,8 +245,8 @@ static enum status open_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* Returns the data source that a column comes from. A sparse file may have any column, even if its first rows do not
- * show it. */
+/* Returns where a column comes from: the scored files, a side table or a counter. An unknown column is taken to be
+ * in the scored files, since in a sparse format their first rows need not show it. */
 static struct loaded_origin origin_of(const struct row_scoring *s, const char *name)
 {
     const size_t i = name_index_find(&s->files.index, name);

@@ -16,7 +16,7 @@ struct score_warnings {
     struct vector_counts *vectors; /* [n_ids] how the rows' vectors compare with the bundle's */
 };
 
-/* Prepares the counts in the arena, where a failed allocation shows. */
+/* Allocates the counts in the arena. The caller checks the arena for a failed allocation. */
 void score_warnings_init(struct score_warnings *w, const struct mtps_model *model, struct arena *arena);
 /* Counts a row, after the scorer has accepted it. */
 void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *scorer, const struct mtps_value *row);

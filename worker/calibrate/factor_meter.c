@@ -23,8 +23,8 @@ static const double ENOUGH_PRECISION = 0.02;
 struct meter {
     struct session *session;
     struct scorer_spec scorer;
-    bool *is_due;                 /* [n_tasks] */
-    struct amount_tally *tallies; /* [n_tasks] */
+    bool *is_due;                 /* [n_tasks] whether the task's factor is measured now */
+    struct amount_tally *tallies; /* [n_tasks] the sums of labels and predictions so far */
     struct amount_sums *blocks;   /* [n_tasks, MOST_BLOCKS] each sampled block's sums, in the order of sampling */
     float *logits;                /* [ROUND_BLOCKS, SCORE_BLOCK, n_tasks] */
     struct arena arena;

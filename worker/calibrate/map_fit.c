@@ -22,7 +22,7 @@ struct problem {
     double centre, least[N];
 };
 
-/* Returns how much of one linear piece of the map lies below the logit z. */
+/* Returns the fraction, from 0 to 1, of one linear segment of the calibration map that lies below the logit z. */
 static double covered(size_t piece, double z)
 {
     double part = z + CALIBRATION_REACH - (double)piece;
@@ -102,7 +102,8 @@ static void hold_at_bounds(const struct problem *p, const double *x, struct deri
     }
 }
 
-/* Moves x as far along Newton's step as lowers *loss, and returns the gain. */
+/* Takes one Newton step from x, and halves its length until the loss does not rise. Updates *loss, and returns by
+ * how much it fell. */
 static double improve(const struct problem *p, double *x, double *loss)
 {
     struct derivatives d = {0};

@@ -32,8 +32,8 @@ static enum status place(const struct model_tensor *t, const struct named_array 
     return ST_OK;
 }
 
-/* Loads a tensor's weights for scoring. They also serve as the raw weights (not averaged), unless the checkpoint has
- * those in a later array. */
+/* Loads the weights with which a tensor scores, which may be a running mean. They are also copied to the weights for
+ * training. If the checkpoint has separate ones for that, a later array overwrites the copy. */
 static enum status take_weights(struct dense_loading *l, size_t tensor, const struct named_array *a, struct error *err)
 {
     const struct model_tensor *t = &l->tensors[tensor];

@@ -157,8 +157,8 @@ static enum status glance_at_file(struct comparison *c, struct present_file *f, 
     return ST_OK;
 }
 
-/* Reads the first rows of the new and changed files. Reads all their rows where that may decide whether old files
- * are skipped or recounted. */
+/* Reads the first rows of each new or changed training file, to learn its times. A file is read in full where that
+ * may decide whether the old files can be skipped or must be counted again. */
 static enum status glance_at_others(struct comparison *c, struct error *err)
 {
     bool is_any_gone = false;

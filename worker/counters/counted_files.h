@@ -23,8 +23,8 @@ enum status counted_files_plan(const struct settings *s, struct ckpt *hot, bool 
 /* Fills out->left_out for a resume: the files that the run has left unread, unless they have changed since. */
 enum status counted_files_recall(const struct settings *s, struct ckpt *resumed, struct counted_files *out,
                                  struct error *err) MUST_USE;
-/* Returns how the run has decided to read its files. Without a list of counted files, none is known to be lost. `c`
- * may be NULL. */
+/* Returns how the run whose stored state is `c` has read its files for the counters, such as all from zero. If it
+ * kept no list of counted files, no file is assumed lost. `c` may be NULL. */
 struct file_decision counted_files_decision(const struct data_cfg *data, const struct carried *c);
 
 #endif

@@ -17,7 +17,7 @@ struct table_room {
 /* One thread's keys and embedding rows, for its block of examples. */
 struct block {
     float **rows;               /* [n_tables] -> [keys, dim] */
-    struct table_room *rooms;   /* [n_tables] */
+    struct table_room *rooms;   /* [n_tables] each table's buffer sizes and cache misses */
     struct batch_table *wanted; /* [n_tables] the keys to pull; none outside a round */
     struct batch lane;          /* wraps `wanted` as a batch, so that training's code can merge the keys */
 };
@@ -28,7 +28,7 @@ struct block_rows {
     struct block *blocks;
     struct row_cache *cache;    /* or NULL */
     struct lanes *merged;       /* the threads' keys merged into one pull; NULL before the first pull */
-    const struct batch **lanes; /* [n_blocks] */
+    const struct batch **lanes; /* [n_blocks] each thread's keys as a batch, for merging */
     size_t *max_keys;           /* [n_tables] how many keys of each thread `merged` has room for */
     size_t *no_gradients;       /* [n_tables] gradient widths, all 0 */
     struct pulled_piece piece;  /* the piece of the pull that is being copied */

@@ -15,7 +15,7 @@ struct block_rows_spec {
     struct threads *threads;
     size_t n_tables;
     const size_t *dim;    /* [n_tables] */
-    const size_t *source; /* which tables share their keys, as in lanes_spec */
+    const size_t *source; /* [n_tables] or NULL; tables with equal numbers here always have the same keys */
     size_t cache_bytes;   /* for caching embedding rows from other ranks (row_cache.h); may be 0 */
 };
 

@@ -13,9 +13,9 @@
 struct column_groups {
     struct column_sources columns;
     struct importance_group *v; /* [columns.n] */
-    /* The columns that only group or order the rows for a feature, and belong to no group of features: those that
-     * counters read without being computed from them, and the time of a join with as_of. The model may need them,
-     * although permutation importance shows no loss for them. */
+    /* The columns that features use only to group or order rows, such as the `of` of a counter and the time of a
+     * join with as_of. They have no group of features here. So permutation importance shows no loss for them,
+     * although the model may need them. */
     struct column_sources other_uses;
     struct arena arena;
 };

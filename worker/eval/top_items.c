@@ -67,8 +67,8 @@ static bool any_above(const float *scores, float least)
     return any;
 }
 
-/* Enters the items from `first` on into a query's best k, if their scores[n] are good enough. The scores are padded
- * to a multiple of the number that are compared at once. */
+/* Updates a query's best k with the n items from `first` on, whose scores are scores[n]. That array is padded to a
+ * multiple of GROUP, since so many scores are compared at once. */
 static void offer(struct top_list *l, size_t k, const float *scores, size_t first, size_t n, size_t first_place)
 {
     float least = l->n < k ? -INFINITY : l->v[0].score;

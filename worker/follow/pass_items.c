@@ -120,8 +120,9 @@ static enum status remove_old_items(struct follow_run *f, struct error *err)
     return team_agree(s->team, st, err);
 }
 
-/* Returns the seconds after which the history of an idle user or other group is dropped, or 0 if it never is. What a
- * user has seen must stay for as long as an embedding row or a list with times may describe that user. */
+/* Returns after how many idle seconds the history of a user, or of another group, is dropped; 0 means never. It is
+ * the longest time for which any embedding table or timed list counter remembers an id, so that a user who is still
+ * known keeps the seen items. */
 static double history_period(const struct settings *s)
 {
     double period = 0;

@@ -18,12 +18,11 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "deleting old passes", sizeof(struct key_set));
 }
 
-/* Finds the passes whose prepared rows must stay: those after the journal position `covered`, and the newest of
- * those that were set aside or rolled back, which may still be accepted. More set-aside passes are kept while the
- * guard may yet accept them.
+/* Finds the passes whose prepared rows must be kept: all after the journal position `covered`, and the newest few
+ * that were set aside or rolled back, since those may still be accepted.
  *
- * The guard accepts them along with a new pass, and they are learnt before the next new one. So once two new passes
- * have been learnt after them, it no longer will. */
+ * More set-aside passes are kept while the guard may yet accept them by itself. It would do so together with the
+ * next new pass, so it no longer will once two newer passes have been learnt. */
 static enum status find_needed(const struct history *h, uint64_t covered, struct key_set *needed, struct error *err)
 {
     size_t left_out = 0, learnt_since = 0;

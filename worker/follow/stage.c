@@ -216,7 +216,7 @@ static enum status compare_newest(const struct history *h, const char *checkpoin
  * configuration. */
 struct rewriting {
     const struct follow_request *request;
-    char *config; /* the configuration to write; NULL: the records stay as they are */
+    char *config; /* the new configuration for the copied journal; NULL: its records stay unchanged */
     bool configured;
 };
 
@@ -344,8 +344,8 @@ static enum status find_undone(struct planning *p, bool deletes, struct error *e
     return st;
 }
 
-/* Takes the newest whole checkpoint of the run, if it has one. All hashes are checked now: a
- * fallback while loading would come too late for the plan. */
+/* Starts the stage from the run's newest undamaged checkpoint, if it has one. All its files are verified now,
+ * because the stage is planned for this checkpoint, and could not fall back to an older one while loading. */
 static enum status take_own_checkpoint(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -633,9 +633,9 @@ enum status stage_count_pass(struct stage *s, struct error *err)
     return join_state_count(s->log.joins, err);
 }
 
-/* Tells the thread that prepares passes which recorded passes the stage has. That thread restores the rows of those
- * that may be trained on, and repeats the joins of all. Passes before the stage's first are not trained on, but
- * their joins may have changed. */
+/* Gives the thread that prepares passes the journal's passes that this stage repeats. It restores the rows of those
+ * that may be trained on, and replays every pass's changes of side tables and events. Passes before the stage's
+ * first are not trained on, but their changes are applied here. */
 static enum status hand_out_passes(struct stage *s, struct intake_spec *spec, struct error *err)
 {
     struct pass_record *recorded, *later;
@@ -666,7 +666,7 @@ enum status stage_start(struct stage *s, const struct follow_request *r, const s
     struct run_parts state = {.settings = settings, .log = &s->log};
     TRY(state_start(STATE_BEFORE_INTAKE, &state, origin, err));
     TRY(read_columns(s, past, err));
-    /* If the last pass ended within a delivery, the next one is the delivery's next part. */
+    /* If the last pass ended in the middle of a delivery, the next pass continues that delivery. */
     bool is_within_delivery = last && last->pass.more;
     bool takes_new_files = s->start.then == THEN_FOLLOW;
     struct history_files files = {0};

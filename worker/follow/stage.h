@@ -16,14 +16,14 @@
 struct follow_request {
     const struct settings *settings;
     size_t lanes;
-    bool lanes_auto; /* `lanes` applies only to a new job, or to one with fewer lanes than workers */
+    bool lanes_auto; /* the lanes are `auto`, so a job keeps its own unless it has fewer than workers */
     size_t n_workers;
     const char *build;                  /* identifies the build of this program */
     const char *replay;                 /* the run directory whose journal is replayed, or NULL */
     struct postponed_change *change;    /* a postponed change of the configuration, which outlives a stage */
     bool follows;                       /* new files are wanted after the journal's end */
     bool requests_only;                 /* the job ends once it has served the user's requests (requests.h) */
-    struct first_file_check first_file; /* whether a new run's first file would change the settings */
+    struct first_file_check first_file; /* checks whether the log's first file changes a new run's inferred settings */
 };
 
 /* Opens the run's journal. For a replay, a run without one gets a copy. */
@@ -32,12 +32,12 @@ enum status stage_open_journal(const struct follow_request *r, struct journal **
 struct stage {
     struct start start;
     char *checkpoint; /* the path of the checkpoint that the stage starts from, or NULL */
-    bool borrowed;    /* the checkpoint is that of the replayed run */
+    bool borrowed;    /* the checkpoint belongs to the other run whose journal is being replayed */
     char *config;     /* the stage's configuration as text; NULL: the user's */
-    bool changes;     /* the user's configuration is to become the run's */
+    bool changes;     /* the stage switches the run to the user's changed configuration */
     struct history history;
     struct journal_position at; /* the journal position of the model as it is now */
-    size_t next;                /* the first event in `history` that the model has not reached */
+    size_t next;                /* the index in `history` of the next recorded pass to repeat */
     struct arena arena;
 
     /* The members below are valid from stage_start() on. */
@@ -45,7 +45,8 @@ struct stage {
     struct intake *intake;
     struct raw_columns columns;
     struct text_list column_texts; /* `columns` as a list of texts, the form that the journal stores */
-    /* If the stage builds the model: the pass that gives the statistics, once stage_await() has it. */
+    /* For a stage that builds a new model: the pass from which the feature statistics are computed. stage_await()
+     * sets it. */
     uint64_t first_pass;
     struct intake_item first_item;
     struct held_rows held; /* the rows that were waiting for a pass at the last stage_idle_reason() */
@@ -66,12 +67,12 @@ enum status stage_settings(const char *config, const struct settings *wanted, st
  * ST_DATA if the texts are no columns. */
 enum status stage_columns(struct text_list texts, struct raw_columns *out, struct error *err) MUST_USE;
 
-/* Starts the intake, which turns arriving files into passes. */
+/* Starts the thread that turns arriving files into passes (the intake). */
 enum status stage_start(struct stage *s, const struct follow_request *r, const struct settings *settings,
                         struct state_origin origin, const struct journal *journal, size_t threads,
                         struct error *err) MUST_USE;
-/* Waits up to `seconds` for the first pass, which the model is built from. *ready means that s->columns and the file
- * of s->first_pass are there, or that no pass will come (s->first_item is INTAKE_END). */
+/* Waits up to `seconds` for the first pass, whose rows are needed to build the model. *ready means that s->columns
+ * and the prepared rows of s->first_pass are available, or that no pass will come (s->first_item is INTAKE_END). */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds, bool *ready,
                         struct error *err) MUST_USE;
 /* Tells the joins and counters about a pass that the guard has judged. If the pass is `trained` on, its rows are
@@ -79,8 +80,8 @@ enum status stage_await(struct stage *s, struct journal *journal, double seconds
 enum status stage_note_pass(struct stage *s, const struct journal_record *record, bool trained,
                             struct error *err) MUST_USE;
 enum status stage_count_pass(struct stage *s, struct error *err) MUST_USE;
-/* Whether a stage that awaits its first pass should end, so that the earlier configuration can
- * serve a request (requests.h). */
+/* Whether to stop waiting for the first pass of a changed configuration, because a request of `mtps passes`
+ * (requests.h) is pending. The job then serves that under its old configuration. */
 bool stage_yields(const struct stage *s, const char *run_dir);
 /* Says why an idle job has rows but no pass yet, or gives "". Returns whether that has changed since the last call. */
 bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
@@ -91,7 +92,7 @@ bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
  * The user's hot_start settings are meant for other changes, and might discard weights. */
 enum status stage_adapt_hot_start(const struct ckpt *own, struct settings *s, struct error *err) MUST_USE;
 
-/* Whether a job with the stored configuration goes on under these settings without a hot start. */
+/* Whether a job whose stored configuration is `config` can continue under the settings `now` without a hot start. */
 enum status stage_is_same_config(const char *config, const struct settings *now, bool *out, struct error *err) MUST_USE;
 
 #endif

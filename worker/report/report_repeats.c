@@ -7,7 +7,7 @@ static const char SHARE[] = "repeats";
 
 struct contest_names {
     const char *feed, *rival,
-        *error; /* the metric names, up to K, of the model's recall, the baseline's and the error */
+        *error; /* the metric names, without their K: the model's recall, the baseline's, and the error */
     const char *title, *rival_title;
 };
 
@@ -50,7 +50,7 @@ bool report_repeats_has(const char *name)
 }
 
 struct found_metric {
-    double value; /* NaN if there is none */
+    double value; /* the metric's value; NaN if it was not found */
     const char *k;
 };
 

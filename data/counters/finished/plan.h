@@ -32,8 +32,8 @@ struct counter_plan {
      * empty. */
     struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
     /* The *families*: sets of counters with the same `of` and `time`, which are counted together. The first
-     * n_families entries are followed by one entry for each single counter. Those are for groups with rows that the
-     * stored states may already include, which must be counted one counter at a time. */
+     * n_families entries are followed by one for each single counter that has stored states. Those are for groups
+     * with rows that the stored states may already include, which must be counted one counter at a time. */
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
     const char *dir;     /* the folder for temporary files that do not fit on this host's own disk */

@@ -30,8 +30,8 @@ bool expr_column_is_number(const struct expr *e, size_t i)
     return !e->columns[i].is_string;
 }
 
-/* Whether the value just before instruction k is the list argument of n_items(), item() or has_item(). For the last
- * two, the other argument must be a constant or a column, possibly negated. */
+/* Whether the instructions from k on complete a call of n_items(), item() or has_item(), whose list and separator
+ * come just before k. The last argument of item() and has_item() must be a constant or a column, possibly negated. */
 static bool ends_list_function(const struct expr *e, size_t k)
 {
     if (e->code[k].op == OP_N_ITEMS) return true;

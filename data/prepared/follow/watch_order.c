@@ -30,8 +30,8 @@ void watch_expect_head(const struct log_watch *w, size_t i)
     if (i < w->n_queued) source_expect(w->queue[i].e->listed.path, 0, SOURCE_PEEK);
 }
 
-/* Finds the keys by which a queued file is sorted: whether its beginning has been read before, and if not, the time
- * of its first rows. That opens the file, so the result is kept until the file changes. */
+/* Finds what decides a queued file's place in the reading order: whether it continues a partly read file, and if
+ * not, the time of its first rows. That opens the file, so the result is kept until the file changes. */
 static void rank_entry(const struct log_watch *w, struct entry *e)
 {
     struct log_file f = file_of(e), known;

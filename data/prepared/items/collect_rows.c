@@ -17,9 +17,9 @@
 
 #define WHAT "collecting the catalogue"
 
-/* What is known of data.eval while a data set is read. */
+/* How the test data (data.eval) relates to the training data whose rows are being collected. */
 struct eval_rows {
-    const struct source_cfg *source; /* data.eval, if it has the very files of data.train; else NULL */
+    const struct source_cfg *source; /* data.eval, if it names exactly the files of data.train; else NULL */
     bool is_apart;                   /* data.eval shares no file with data.train */
     double first_time;               /* the time of data.eval's first row; INFINITY if it has none */
 };
@@ -36,7 +36,7 @@ struct collector {
     } givers[3];
     size_t n_givers;
     enum row_role unselected, roles[PAGE_ROWS];
-    uint64_t turn;        /* the serial number that marks the histories which these rows change */
+    uint64_t turn;        /* a serial number with which each history that these rows change is stamped */
     struct buffer shares; /* this worker's partial catalogues and histories, packed by share_end() */
     struct page page;
     struct filter shown; /* selects the rows whose item the user was really shown, if `where` tells that */
@@ -53,7 +53,7 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     if (!c->into->skips_learnt) overrides.excluded = NULL;
     if (!c->into->skips_learnt) overrides.ranges = NULL;
     if (use == USE_EVAL) overrides.tested = NULL;
-    /* Rows with an erased id are not filtered out here, because their other ids are still collected. */
+    /* The filter lets rows with an erased id pass, because the other ids in such a row must still be collected. */
     overrides.erased = NULL;
     TRY(filter_open(&c->d->inputs.layout, source, use, &g->filter, err));
     filter_override(&g->filter, overrides);
@@ -104,8 +104,9 @@ static void give_all(struct collector *c, enum row_role role)
     for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
 }
 
-/* Adds some rows of a page to the catalogue and the histories. It leaves out those whose item was never shown to the
- * user (c->shown), which must not count as seen, unless the training, validation or test data selects them. */
+/* Adds some rows of a page to the catalogue and the users' histories. A row whose item was never shown to the user
+ * (c->shown) is skipped, since the item must not count as seen. The exception is a row that is selected for
+ * training, validation or testing. */
 static enum status add_shown(struct collector *c, const struct page_slice *s, struct error *err)
 {
     bool is_shown[PAGE_ROWS] = {0};
@@ -208,7 +209,8 @@ static enum status merge_shares(struct collector *c, enum status st, struct erro
 
 /* ---- where the rows come from ---- */
 
-/* Builds one partial catalogue, with histories, from rows that slice_pack() has packed. */
+/* Builds a partial catalogue and partial user histories from a stretch of rows that slice_pack() has packed. They
+ * are merged with those of the other stretches later. */
 static enum status read_packed(struct collector *c, struct text slices, uint64_t position, take_slice *take,
                                struct error *err)
 {
@@ -273,9 +275,9 @@ static enum status read_all(struct collector *c, struct error *err)
     return merge_shares(c, read_prepared(c, err), err);
 }
 
-/* Whether the rows are certainly not in the catalogue yet, so that no repeats need be looked for. In a log without
- * times, that holds unless the run shares a file with the earlier one: rows of other files are new even if they look
- * the same. */
+/* Whether these rows certainly are not counted in the catalogue yet, so that duplicates need not be looked for. In a
+ * log without times, that holds unless this run shares a file with the run that it starts from: rows of other files
+ * are new even if they look the same. */
 static bool are_rows_new(const struct collector *c)
 {
     const struct earlier_rows *earlier = c->into->earlier;
@@ -284,9 +286,9 @@ static bool are_rows_new(const struct collector *c)
     return !earlier->learnt && !earlier->seen && !earlier->repeats_all;
 }
 
-/* Reads the rows into the catalogues, without listing any twice among their latest positive rows. A hot start or
- * another data source may have brought some already. So the existing lists are set aside while the rows are read,
- * and are then united with the new ones, which removes the duplicates. */
+/* Reads the rows into the catalogues, so that no row appears twice in their lists of recent positive rows. A hot
+ * start or another data source may have put some of the rows there already. So the new rows go into empty lists,
+ * which are then merged with the old ones without duplicates. */
 static enum status read_once(struct collector *c, struct error *err)
 {
     struct latest_rows earlier[SHARE_CATALOGUE + 1] = {0};

@@ -65,8 +65,8 @@ enum status twin_files_find(const struct input_file *inputs, const struct learnt
     enum status st = ST_OK;
     *out = (struct twin_files){0};
     for (size_t i = 0; st == ST_OK && i < n; i++) {
-        /* Files without rows are not compared, since they would all look like copies. data.one_pass does not count
-         * rows, so there every small file is left out. */
+        /* Files without rows are not compared, since they would all look like copies. With data.one_pass the rows
+         * are not counted, so any small file might be empty, and is skipped. */
         const bool has_rows = files[i].end_row == LEARNT_UNCOUNTED ? files[i].bytes > LEARNT_HEAD_BYTES
                                                                    : files[i].bytes && files[i].end_row;
         size_t original = i;

@@ -22,7 +22,7 @@ struct block_order {
     /* The rows that remain in each piece after block_order_remove(); NULL until that is called. Then [n]: their
      * indexes among the piece's own rows, or NULL if all or none remain. */
     uint16_t **left;
-    uint32_t *blocks; /* scratch */
+    uint32_t *blocks; /* scratch for the shuffled block numbers */
     size_t max_pieces, max_before, max_blocks;
 };
 void block_order_close(struct block_order *o);

@@ -25,8 +25,8 @@ struct latest_rows {
     struct latest_entry *v;
     size_t n, capacity;
     size_t n_sorted; /* so many first entries are distinct, and the newest first */
-    /* The users of the latest rows, which are added separately. latest_rows_sort(), _unite() and _limit_time() apply
-     * to them too. */
+    /* Which users these rows belong to, so that one user's repeats and crawlers do not make an item popular. The
+     * caller adds them separately, but latest_rows_sort(), _unite() and _limit_time() apply to them too. */
     struct latest_users users;
 };
 void latest_rows_close(struct latest_rows *l);
@@ -39,8 +39,8 @@ void latest_rows_sort(struct latest_rows *l);
 
 /* Whether there are rows of this item and time. */
 bool latest_rows_have(const struct latest_rows *l, double time, uint32_t place);
-/* Whether the list reaches back to this time, so that it has all positive rows of it. It drops its oldest rows when
- * it is full. */
+/* Whether the list of recent positive rows is complete for this time. It is not for an early time whose rows it has
+ * dropped to make room. */
 bool latest_rows_reach(const struct latest_rows *l, double time);
 
 /* Merges another list of latest positive rows into `l`. The two may come from the same log, so a row that both have

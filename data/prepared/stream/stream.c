@@ -1,4 +1,5 @@
-/* Chooses where the rows come from, and says how many steps of them are in memory. */
+/* The stream of training batches. It takes its rows from shuffle windows or in the order of the files, and builds
+ * batches ahead for the steps whose rows are in memory. */
 #include "data/prepared/stream/stream.h"
 
 #include <assert.h>

@@ -20,16 +20,16 @@ struct stream_spec {
     size_t n_lanes, lane_first, lane_end;
     size_t batch_size; /* the rows of all lanes together */
     uint64_t start_step, end_step;
-    /* The history of the run's batch settings, for a resume that has changed them before start_step. If it has no
-     * earlier settings, only its number of sweeps through the log (mixing.h) is used. */
+    /* All batch settings that the run has had, for a resume that has changed them before start_step. If they never
+     * changed, only one number is read from it: how often an epoch goes through the log to shuffle it (mixing.h). */
     struct step_shapes shapes;
-    size_t n_slots; /* steps whose batches are valid at the same time; 0: STREAM_SLOTS */
+    size_t n_slots; /* how many steps' batches are kept valid at once; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;
     const struct item_rows *items; /* the items from which a retrieval task draws its negatives; or NULL */
     struct threads *threads;       /* the caller's, which build the batches; NULL: it builds them alone */
-    struct lane_table lane_table;  /* read while the stream opens, and only in a team */
+    struct lane_table lane_table;  /* which worker has which lanes; only read on opening, with several workers */
 };
 
 struct stream;

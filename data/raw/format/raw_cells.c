@@ -84,7 +84,8 @@ static unsigned find_readers(const struct source_cfg *source, const char *column
     for (size_t i = 0; i < source->n_features; i++) {
         const struct feature_cfg *f = &source->features[i];
         bool numbers = f->kind == FEATURE_DENSE || f->bucketize;
-        several |= f->expr.text && strstr(f->expr.text, column); /* an expression may call item() on a list */
+        several |=
+            f->expr.text && strstr(f->expr.text, column); /* an expression may read the column as a list, with item() */
         enum match match = numbers && f->width <= 1 && !f->split ? MATCH_NONE : match_column(f, column);
         if (match == MATCH_NONE) continue;
         ids |= !numbers;

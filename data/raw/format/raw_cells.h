@@ -32,7 +32,7 @@ struct raw_cells {
     struct field_form *forms; /* [n] */
     struct field_room *rooms; /* [n] */
     struct arena row;         /* the memory of the current row's data */
-    const void *chunk;        /* the chunk of the arena `row` that later rows may go on filling */
+    const void *chunk;        /* the first memory block of `row`, to notice when that arena has outgrown it */
     bool no_memory;
 };
 

@@ -12,9 +12,9 @@
 /* The keys of a side table whose rows its filter `where` has dropped. A zeroed struct is empty. Files are identified
  * by the pointer that raw_reader_file() returns. */
 struct dropped_keys {
-    uint64_t n_harmless; /* dropped rows still to come that leave their keys' older rows valid (replace_rule.h) */
+    uint64_t n_harmless; /* so many next rows that fail `where` are later snapshots, and hide no older row */
     struct key_set hashes;
-    const char *file;   /* the file of the last dropped key */
+    const char *file;   /* the file in which `where` has last dropped a row */
     size_t n_of_others; /* the first so many of `hashes` come from other files than `file` */
 };
 

@@ -10,8 +10,8 @@ struct row_time {
     const struct data_cfg *data;
     const struct expr *expr; /* gives a row's time; NULL if no side table is dated */
     size_t n;                /* the number of columns that `expr` reads */
-    /* Whether a side table with `as_of` is read, which needs the row's time. The caller sets this and `places` once
-     * it knows which side tables it reads. */
+    /* Whether the row's time must be computed, because some side table is joined as of that time (`as_of`). The
+     * caller sets this and `places` once it knows which side tables it reads. */
     bool is_needed;
     size_t *places;     /* [n] where the time's columns are among a main row's fields */
     struct expr *owned; /* `expr` if this struct must free it; NULL if another thread's owns it */

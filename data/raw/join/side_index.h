@@ -24,7 +24,7 @@ struct side_rows {
     size_t n;
     const double *times; /* [n] each row's time; read only if the table is dated */
     bool is_dated;
-    const char *key_name; /* for messages */
+    const char *key_name; /* the name of the table's key, for messages */
     size_t threads;       /* the number of threads, as parallel_for() takes it */
 };
 

@@ -67,7 +67,7 @@ bool former_patterns_are_alike(const struct list_cfg *then, const struct list_cf
 
 /* ---- guessing ---- */
 
-/* How a pattern has found a file. */
+/* Which of a source's file patterns matches a file, and which part of its path the pattern leaves open. */
 struct finding {
     size_t pattern;
     bool is_named;
@@ -108,10 +108,10 @@ static void join(const struct pattern *p, const char *rest, char out[PATH_MAX])
     if (snprintf(out, PATH_MAX, "%s%s", p->fixed, rest) >= PATH_MAX) out[0] = '\0';
 }
 
-/* Guesses a file's former path by matching names. It finds the old pattern in `then` whose fixed part ends in the
- * most names in common with `path`, or with one of its folders that ends at byte `first` or later. That fixed part
- * then replaces the matched part of `path`. In a tie, the pattern with the index `likely` wins. False if none has a
- * name in common. */
+/* Guesses a file's former path by matching path components. Each old pattern in `then` has a fixed part, before its
+ * wildcards. The one wins that shares the most trailing components with `path`, or with a folder of `path` that ends
+ * at byte `first` or later; in a tie, pattern `likely`. Its fixed part then replaces that file or folder in `path`.
+ * False if no pattern shares a component. */
 static bool guess_by_names(const struct list_cfg *then, size_t likely, const char *path, size_t first,
                            char out[PATH_MAX])
 {
@@ -159,8 +159,8 @@ void former_path_guess(const struct list_cfg *then, const struct list_cfg *now, 
     split(then->v[own], &p);
     if (are_paired && !may_match(p.glob, f.rest) && guess_by_beginning(then->v[own], now->v[own], path, out)) return;
     if (!are_paired || !end_alike(then->v[own], now->v[own])) {
-        /* If the old and the new patterns correspond, match names only from the new pattern's folder on. A folder
-         * above it may have the old folder's name by chance. */
+        /* If each old pattern has its new counterpart, folders above the new pattern's own folder are not compared
+         * with the old patterns. One of them might have the old folder's name by chance. */
         const size_t first = are_paired ? (size_t)(f.rest - path) : 0;
         if (guess_by_names(then, own, path, first, out)) return;
     }

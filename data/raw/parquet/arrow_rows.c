@@ -35,11 +35,11 @@ struct plain_column {
 
 struct arrow_rows {
     struct raw_cells cells;
-    struct cell *v;         /* [cells.names.n] */
+    struct cell *v;         /* [cells.names.n] how each requested column is read */
     struct raw_names outer; /* the structs and maps that may contain a requested column, as "a" does for "a.b" */
     struct arrow_reading reading;
     struct buffer name; /* the dotted name of the column or member at hand */
-    /* The batch's columns whose members differ from row to row. */
+    /* The batch's nested columns, such as maps, whose member names must be looked up in each row. */
     struct varying_column {
         const struct arrow_column *column;
         size_t name; /* its name's index in `outer`, the names of structs and maps */
@@ -110,7 +110,8 @@ void arrow_rows_destroy(struct arrow_rows *r)
 
 /* ---- names ---- */
 
-/* Replaces what follows the first `outer` bytes of the current name. */
+/* Sets the dotted column name r->name to its first `outer` bytes, such as "user.", followed by `member`. Returns
+ * that name. */
 static struct text set_name(struct arrow_rows *r, size_t outer, struct text member)
 {
     r->name.n = outer;

@@ -30,8 +30,8 @@ typedef enum status vector_visitor(void *arg, const struct vector_batch *batch, 
 enum status vector_read(const struct vector_source *source, vector_visitor *visit, void *arg,
                         struct error *err) MUST_USE;
 
-/* Computes the mean of the files' vectors, which is stored as the row of VECTOR_MEAN_KEY. It is all zeros only if
- * the files have no vector. */
+/* Computes the mean of the vectors in the files, by which the table is centred. The table stores it as the row of
+ * VECTOR_MEAN_KEY. It is all zeros only if the files have no vector. */
 enum status vector_read_mean(struct vector_source source, float *mean, struct error *err) MUST_USE;
 
 #endif

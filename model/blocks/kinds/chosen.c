@@ -57,8 +57,9 @@ static enum status shape(struct shaping *s)
  * per-level biases (`offsets`). */
 struct chosen_layer {
     size_t in, out, n_levels;
-    size_t w, factors; /* the shared weights [in, out], and their factors [in, n_levels * out] */
-    size_t b, offsets; /* the shared bias [out], and what each level adds [n_levels * out] */
+    size_t w,
+        factors; /* offsets of the shared weights [in, out], and of their per-level factors [in, n_levels * out] */
+    size_t b, offsets; /* offsets of the shared bias [out], and of the per-level biases [n_levels * out] */
 };
 
 enum { IN_X, IN_LEVELS };
@@ -178,7 +179,8 @@ static void parameter_sums(const struct op_run *r, struct sums *s)
     }
 }
 
-/* Traces the op for export: every level's layer is computed, and the one-hot columns pick one of them. */
+/* Describes the op as a graph for export. The graph computes the layer for every level of the one-hot feature, and
+ * then selects the result of the row's own level. */
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
     const struct chosen_layer *l = op->spec;
@@ -213,8 +215,8 @@ static void plan_layer_tensors(struct plan *p, const char *name, const struct ch
     offsets.of_cols = levels;
     bool has_block = false;
     for (const struct plan_field *f = x.fields; f < x.fields + x.n_fields; f++) {
-        /* Each field of the input has tensors of its own, whose names end in /FIELD. As in an mlp, the first field
-         * that comes from a block and not from a feature gets no such suffix. */
+        /* Each field of the input, such as a feature, has tensors of its own, whose names end in /FIELD. The
+         * exception, as in an mlp, is the first field that is another block's output, whose tensors have no suffix. */
         bool is_first_block = f->input == NET_NONE && !has_block;
         has_block |= is_first_block;
         const char *suffix = is_first_block ? "" : plan_text(p, "/%s", f->name);

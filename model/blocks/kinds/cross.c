@@ -9,7 +9,7 @@
 
 struct cross_options {
     size_t layers, rank;
-    const char *prefix; /* of the names of the block's tensors; NULL: the block's name */
+    const char *prefix; /* what the names of the block's tensors begin with; NULL: the block's name */
 };
 
 static const struct option rows[] = {

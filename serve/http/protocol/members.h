@@ -14,7 +14,7 @@ struct member_spelling {
 
 struct request_form {
     const struct member_spelling *spellings;
-    const char *what, *known; /* for messages: "a request to rank", and its members */
+    const char *what, *known; /* for messages: the kind of request, as "a request to rank", and its valid members */
 };
 
 struct members {

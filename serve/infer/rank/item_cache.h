@@ -32,7 +32,8 @@ void item_cache_close(struct item_cache *c);
 /* Makes the memory of the next n items resident, so that adding them waits for no page. */
 void item_cache_touch(struct item_cache *c, size_t n);
 
-/* Gives the bytes that tell an id from others of its kind. False if the cache does not keep such an id. */
+/* Gives the bytes of an item's id, which with the id's type form its key in the cache. False if such an id cannot be
+ * cached. */
 bool item_cache_id_bytes(const struct mtps_value *id, struct text *out);
 
 /* Looks up the cached partial results of the items ids[0], ids[stride] and so on, and fills those of partials[n]

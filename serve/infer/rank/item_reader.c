@@ -32,7 +32,7 @@ struct item_reader {
 /* Whether a column is the item's id, or a cell of a side table to which that leads. */
 static bool follows_from(const struct loaded_column *c, size_t input)
 {
-    if (c->is_only_sent) return true; /* an item that is sent with this column does not go through this reader */
+    if (c->is_only_sent) return true; /* always missing here: items that send it go to the row parser */
     if (!c->join) return !c->counter && c->sent == input;
     for (size_t t = 0; t < c->join->n_chain; t++) {
         const struct loaded_join *table = c->join->chain[t];

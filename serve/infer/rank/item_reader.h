@@ -22,8 +22,8 @@ struct item_ids {
     double time; /* the time at which dated side tables are read */
 };
 
-/* Fills the empty chunk with the items' features, and spans[n] with the times at which they hold.
- * It borrows the parser's fields. If it returns false, the chunk is empty. */
+/* Fills the empty chunk with the items' features, and spans[n] with the period of request times in which each item's
+ * features are valid. It uses the parser's fields as scratch. If it returns false, the chunk is empty. */
 bool item_reader_fill(struct item_reader *r, struct row_parser *parser, const struct item_ids *ids, struct chunk *to,
                       struct valid_times *spans) MUST_USE;
 

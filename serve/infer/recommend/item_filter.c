@@ -223,7 +223,8 @@ static enum status evaluate(struct item_filter *f, struct row_history *history, 
         struct filter_input *in = &f->inputs[i];
         for (size_t k = 0; k < in->n_columns; k++) in->cells[k] = items_value(f->items, item, in->columns[k]);
         f->values[i] = value_of_text(in->cells[0]);
-        /* Further cells of an item cost less work, since they lie near the first in memory. */
+        /* An item's values after the first are charged less against the request's limit on work, since they lie near
+         * it in memory. */
         steps->taken += i ? ITEM_CELL_STEPS / 4 : ITEM_CELL_STEPS;
         if (!in->counter) continue;
         TRY(read_counter(f, in, history, &f->values[i], err));

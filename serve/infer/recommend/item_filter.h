@@ -13,14 +13,13 @@
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/row_parser.h"
 
-/* The work counted against a request's limit for finding a cell of an item, which waits for memory up to three
- * times. */
+/* What reading one of an item's values costs against a request's limit on work. It takes up to three cache misses. */
 enum { ITEM_CELL_STEPS = 220 };
 
 /* A compiled filter with its remembered results. A zeroed struct is closed. */
 struct item_filter {
     char *text;         /* the expression; NULL unless the filter is open */
-    const char *member; /* the request's member, for messages; it outlives the filter */
+    const char *member; /* the JSON member that had the filter, for messages; borrowed */
     /* This member and those after it are private. */
     const struct item_index *items;
     struct expr *expr;

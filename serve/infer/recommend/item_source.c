@@ -21,7 +21,7 @@ static size_t floats_of_item(const struct item_source *s)
 static enum status prepare(struct item_source *s, struct error *err)
 {
     struct mtps_model *m = s->asking->model;
-    arena_close(&s->arena); /* An earlier attempt may have run out of memory. */
+    arena_close(&s->arena); /* Frees what a failed earlier call has left. */
     ARENA_ARRAY(&s->arena, s->row, m->inputs.n_wide);
     ARENA_ARRAY(&s->arena, s->vectors, CHUNK_ROWS * floats_of_item(s));
     TRY(arena_status(&s->arena, "the vectors of items", err));

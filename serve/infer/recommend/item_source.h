@@ -10,11 +10,11 @@
 struct item_source {
     const struct item_index *items;
     struct mtps_scorer *asking; /* the scorer whose meter counts the work */
-    /* Private: a second scorer computes the vectors, because the asking one holds the time and the events of its
-     * request. */
+    /* Private: a separate scorer for computing item vectors. The request's own scorer cannot be used, because it
+     * holds that request's time and events. */
     struct mtps_scorer *scorer;
     struct row_part part;
-    struct mtps_value *row; /* [n_wide] */
+    struct mtps_value *row; /* [n_wide] an item's value for each input, optional ones included */
     float *vectors;         /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] */
     struct arena arena;
 };

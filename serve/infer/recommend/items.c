@@ -162,8 +162,8 @@ static enum status note_if_new(const struct item_index *items, struct text id, s
     return ST_OK;
 }
 
-/* Returns how many of the first rows of one of the items' side tables are unchanged from the version `earlier`,
- * because they lie in files that both versions share. */
+/* Returns how many leading rows of an item side table are the same as in the previous version `earlier`, because
+ * both versions read them from the same files. */
 static size_t shared_rows(const struct item_index *items, const struct item_index *earlier, size_t table)
 {
     if (!earlier) return 0;
@@ -174,8 +174,8 @@ static size_t shared_rows(const struct item_index *items, const struct item_inde
     return n;
 }
 
-/* Adds the items that their side table lists and the training catalogue lacks. They get the order that an export
- * would give them, however the table is divided into files. */
+/* Adds the new items: those that are in the side table of items, but not in the training catalogue. They are sorted
+ * as an export would sort them, so their order does not depend on how the table is divided into files. */
 static enum status add_new_items(struct item_index *items, const struct item_index *earlier, struct new_items *found,
                                  struct error *err)
 {

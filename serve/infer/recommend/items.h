@@ -28,7 +28,7 @@ struct item_numbers {
  * them. */
 struct item_store {
     _Atomic size_t holders;
-    float *vectors; /* [n, width], or NULL; rows that an older store holds stay untouched, and take no memory */
+    float *vectors; /* [n, width], or NULL; rows shared with an older version are never written, so take no memory */
     struct scan_index *index;
 };
 
@@ -44,14 +44,14 @@ struct item_index {
     uint32_t *popular;           /* [n - n_unfit] the valid items, in falling order of recent popularity */
     struct scan_items vectors;   /* the items' vectors, of model_retrieval_width() numbers; see item_source.h */
     float *biases;               /* [retrieval tasks, n]; the first task's is NaN for an item with an invalid value */
-    struct item_numbers *demand; /* [n_demand] the items, sorted by each counter in retrieve.candidates */
+    struct item_numbers *demand; /* [n_demand] for each counter in retrieve.candidates, the items sorted by its value */
     size_t n_demand;
-    /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
-    uint64_t network, *inputs; /* of the item tower; and [n] of each item's inputs, or NULL */
-    bool *lacks_row;           /* [n] if `inputs` is set: a table of vectors lacks the item's row */
+    /* Hashes by which the next version of the model tells which item vectors it can reuse (item_vectors.h). */
+    uint64_t network, *inputs; /* of the item tower's weights; [n] of each item's inputs, or NULL */
+    bool *lacks_row;           /* [n] the item has no entry in some table of vectors; only with `inputs` */
     size_t n_kept;             /* the number of vectors that were reused from the previous version */
     const struct scan_index *index;
-    struct item_store *own, *shared; /* `shared`: a previous version's store that has the trained items, or NULL */
+    struct item_store *own, *shared; /* this version's vectors; a previous version's for the trained items, or NULL */
     struct arena arena;
 };
 
@@ -64,7 +64,7 @@ static inline bool items_keep_vectors(const struct item_index *items)
 /* How a version's items follow from those of a previous version, to whose side tables it only adds keys. */
 struct item_extension {
     const struct item_index *earlier; /* the previous version's items; NULL if they cannot be reused */
-    struct item_numbers due;          /* the items that may differ from the earlier version's, in ascending order */
+    struct item_numbers due;          /* the items whose vectors may have to be computed again, in ascending order */
 };
 
 /* Gives the model's items. The first caller makes them with its scorer, and others wait for
@@ -90,9 +90,9 @@ struct text items_id(const struct item_index *items, size_t item);
 struct text items_value(const struct item_index *items, size_t item, size_t column);
 /* The item's positive training rows of the first retrieval task. */
 uint32_t items_count(const struct item_index *items, size_t item);
-/* The distance for prefetching items' cells. items_value() needs three dependent loads from memory. So a loop over
- * many items prefetches one of these loads for each of three later items (struct items_ahead), which are ITEMS_AHEAD
- * positions apart. */
+/* The prefetch distance in a loop over items. Reading an item's value takes three dependent memory loads. The loop
+ * prefetches each of them for a different later item (struct items_ahead), and those items are ITEMS_AHEAD positions
+ * apart. */
 enum { ITEMS_AHEAD = 6 };
 struct items_ahead {
     uint32_t near, middle, far;
@@ -102,7 +102,7 @@ void items_prefetch(const struct item_index *items, struct items_ahead next, siz
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
 /* Puts the item's values of the catalogue's own columns into a request's row, which includes the optional inputs. */
 void items_put_inputs(const struct item_index *items, size_t item, struct mtps_value *row);
-/* Puts the item's id before the text of an error. */
+/* Prefixes an error's message with the id of the item that caused it. */
 void items_blame(const struct item_index *items, size_t item, struct error *err);
 /* The item with this id, or SET_NONE. */
 uint32_t items_find(const struct item_index *items, struct text id);

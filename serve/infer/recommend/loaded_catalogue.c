@@ -97,8 +97,8 @@ static bool is_named_seen(const struct settings *s, const struct counter_cfg *cf
     return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
 }
 
-/* Whether retrieve.candidates names this counter. If it names the seen items, a list counter that replaces them
- * counts as named. */
+/* Whether this counter supplies candidates. It does if retrieve.candidates names it, or if that names the seen items
+ * and this list counter provides those. */
 static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg)
 {
     if (counter_adds_candidates(s, cfg->name)) return true;
@@ -138,8 +138,7 @@ static enum status find_lists(struct mtps_model *m, struct error *err)
     return ST_OK;
 }
 
-/* Drops those lists of a user's items that a request's rows do not have. The schema also has columns that only
- * training reads. */
+/* Drops the user histories that are no input of a request. The schema may have such columns for training only. */
 static void keep_readable_lists(struct mtps_model *m)
 {
     struct loaded_catalogue *c = &m->catalogue;

@@ -23,11 +23,11 @@
 /* The member of a bundle's header that names the catalogue's columns, and the prefix of its sections. */
 #define CATALOGUE_MEMBER "catalogue"
 
-/* A table that describes items: the catalogue, or a side table whose key follows from the item. */
+/* A table that describes items: the catalogue, or a side table that is joined by the item's columns alone. */
 struct item_table {
     const struct side_table *table;
     size_t join;                /* the side table's index in data.joins; SIZE_MAX for the catalogue itself */
-    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] the indexes of the table's key columns among the item's columns */
+    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] which of the item's columns form this table's key */
     size_t n_keys;
 };
 
@@ -37,7 +37,7 @@ struct item_cell {
     const struct source_cfg *source;
 };
 
-/* A list of the user's items, which a request sends or gets from the bundle. */
+/* A user's history of items, such as recent clicks. A request sends it, or the bundle supplies it. */
 struct user_list {
     size_t column; /* the list's index among the schema's columns */
     /* Whether the items in this list count as seen, and so are left out of recommendations. That holds for the list
@@ -45,36 +45,36 @@ struct user_list {
      * since a request may send that with newer items than the bundle has. */
     bool is_seen;
     bool adds_candidates;
-    bool is_unscored; /* only recommending reads it */
+    bool is_unscored; /* the history is used to recommend, but is no input of scoring */
 };
 
 struct loaded_catalogue {
     bool is_there;
     struct side_table cells; /* the items' cells, as a side table without keys */
     const uint32_t *counts;
-    const uint64_t *erased; /* [n_erased] */
+    const uint64_t *erased; /* [n_erased] hashes of erased ids, which must not become items */
     size_t n_erased;
-    const float *lately; /* items' recent popularity; if NULL, unknown users get an older release's lists */
+    const float *lately; /* each item's recent popularity; NULL in the bundles of older releases */
     size_t *places;   /* [cells.n_cells] each column's index in a request's row; SIZE_MAX: the model does not read it */
     size_t id_column; /* the item id's index among the schema's columns */
 
     struct item_table *tables; /* [n_tables] the tables that describe an item, the catalogue first */
     size_t n_tables;
-    /* With `catalogue: table` or `both`, the index in `tables` of the side table whose keys are the items; otherwise
-     * 0. Its last cell is the text of its key. */
+    /* With `catalogue: table` or `both`, the index in `tables` of the side table that lists all items, one for each
+     * key; otherwise 0. The last cell of each of its rows has the item's id as text. */
     size_t listing_table;
     struct item_cell *columns; /* [n_columns] the item's columns, those of the catalogue first */
     const char **names;
     size_t n_columns;
-    bool *is_item_input; /* [n_wide] the input has the name of one of the item's columns */
+    bool *is_item_input; /* [n_wide] whether each input of a request is one of the item's columns */
 
     /* The schema's column with the items that the user has seen; SIZE_MAX if a request can
      * neither send it nor get it from the bundle. */
     size_t seen_column;
-    struct user_list *lists; /* [n_lists] */
+    struct user_list *lists; /* [n_lists] the user's histories of items */
     size_t n_lists;
     bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
-    bool draws_ignore_id; /* exploration draws a known user's list by the user's vector alone, not the id */
+    bool draws_ignore_id; /* exploration's random seed leaves out a known user's id */
 
     /* The first scorer that recommends computes the items' vectors (items.h) under this lock. */
     pthread_mutex_t lock;
@@ -82,7 +82,8 @@ struct loaded_catalogue {
 };
 
 struct mtps_model;
-/* Opens the catalogue, and may add a column to m->schema. This first step comes after loaded_open_sources(). */
+/* Opens the bundle's catalogue, and may add a column to m->schema. Call it after loaded_open_sources(), and before
+ * loaded_catalogue_link(). */
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
 /* Links the catalogue to the model's inputs. This second step of opening comes once those have their indexes in a
  * request's row. */

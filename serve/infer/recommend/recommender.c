@@ -22,8 +22,8 @@
 
 enum {
     DEEPER = 8,         /* each further search of a request asks for so many times as many items */
-    SORTED_SHARE = 16,  /* to find more than one item in so many, all items are sorted */
-    RELATED_SHARE = 50, /* about one item in so many is related to a given one */
+    SORTED_SHARE = 16,  /* a search for over 1/16 of the items sorts all of them instead */
+    RELATED_SHARE = 50, /* about 1/50 of the catalogue counts as related to a given item */
     FEW_PLACES = 64,    /* up to this top_k, insertion is faster than sorting all candidates */
     /* The costs of operations in *steps*, the unit in which the work of one request is limited. */
     SCANNED_PER_STEP = 12, /* numbers of the items' vectors whose scan counts as one step of work */
@@ -47,7 +47,7 @@ struct recommender {
     size_t max_candidates;
     float *scores; /* [candidates of all rounds, mtps_n_scores] each candidate's scores, in the order of retrieval */
     size_t max_scores;
-    /* The inputs that the candidates bring when they are passed to the ranker. */
+    /* Which of the model's inputs are given with each candidate when it is passed to the ranker. */
     size_t *inputs, max_inputs;
     struct mtps_value *values;
     size_t max_values;
@@ -96,11 +96,11 @@ struct job {
     const float *sought; /* the query vector for the search of the catalogue */
     const struct asking_user *ranked_for;
     size_t by, width;      /* the index of the score to order by, and the number of scores */
-    bool is_popular;       /* the candidates are those that are popular lately */
+    bool is_popular;       /* the user is unknown, so recently popular items are the candidates */
     bool is_by_retrieval;  /* the list is ordered by the retrieval task that searches the catalogue */
     bool adds_counted;     /* the first round also takes items from the counters in retrieve.candidates */
     bool reorders_related; /* a list of related items is reordered by another score than that of its search */
-    bool keeps_order;      /* the list has the order in which the candidates come */
+    bool keeps_order;      /* the list is in the order of retrieval, and is not sorted again */
     size_t n_listed;       /* the items in the list so far */
     size_t n_earlier;      /* candidates from earlier rounds of retrieving and scoring */
     size_t n;              /* candidates from the current round of retrieving */
@@ -117,9 +117,9 @@ static struct candidate *round_of(const struct job *j)
 
 /* ---- retrieving ---- */
 
-/* Makes an item a candidate if the request allows it. If the list keeps the order of retrieval, an item within the
- * `max_per` limits is sure to be listed. It then counts towards them at once, so no item is retrieved and scored in
- * vain. */
+/* Makes an item a candidate if the request allows it. If the list keeps the order of retrieval, every such candidate
+ * will be listed. It then counts towards the `max_per` limits at once, so that no items beyond those limits are
+ * retrieved and scored. */
 static enum status offer(struct job *j, uint32_t item)
 {
     struct item_rules *rules = &j->r->rules;
@@ -290,8 +290,8 @@ static enum status run_ranker(const struct job *j, float *scores)
     return st;
 }
 
-/* Scores the current candidates. A list that the retrieval task orders shows the scores of the search, which differ
- * from the ranker's by rounding. A model without other scores needs no ranker. */
+/* Computes the scores of the current candidates. If the retrieval task orders the list, its score is taken from the
+ * search, since the ranker's would differ by rounding. A model with no other score does not run the ranker at all. */
 static enum status score(const struct job *j)
 {
     struct recommender *r = j->r;
@@ -376,9 +376,9 @@ static enum status take_best(struct job *j)
     return check_rules(j);
 }
 
-/* Returns the number of candidates for a list of related items (`:similar`). Any candidate may get into the list, so
- * all must be close to the request's items. Out of many, a score that blends in counters would pick the user's own
- * items and the best sellers. */
+/* Returns how many candidates to retrieve for a list of related items (`:similar`). They are kept few, because
+ * ranking may put any of them into the list, so all must be really similar. Among many, a score that blends in
+ * counters would pick the user's own items and the best sellers. */
 static size_t related_candidates(const struct job *j)
 {
     size_t n = smaller(j->items->n / RELATED_SHARE, MTPS_DEFAULT_CANDIDATES);
@@ -446,7 +446,8 @@ static enum status retrieve_new(struct job *j)
     TRY(meter_add(&j->s->parser.meter, METER_SEARCH, j->items->n * NEW_TEST_STEPS, j->err));
     TRY(scan(j, MTPS_NEW_CANDIDATES, allow_new));
     TRY(check_rules(j));
-    /* New items are drawn evenly for unknown users, who all have the same scores and would all get the same few. */
+    /* For an unknown user, exploration draws new items uniformly. All unknown users have the same scores, so drawing
+     * by score would give them all the same few. */
     enum draw_new draw = j->is_popular ? DRAW_NEW_EVENLY : j->s->model->settings->retrieve->draw_new;
     return sampler_set_new(&r->sampler, r->scan.hits, r->scan.n_hits, draw, j->err);
 }
@@ -562,9 +563,9 @@ static size_t searching_output(const struct mtps_model *m)
     return i;
 }
 
-/* Chooses the user whose vector is searched with, and the user for whom candidates are ranked. For related items,
- * the first is made up from the request's items (related.h). So is the second, unless the request is for a real user
- * whom the model knows. */
+/* Chooses the user whose vector searches the catalogue, and the user for whom candidates are ranked. Usually both
+ * are the request's user. For related items, the search uses a made-up user who has had only the request's items
+ * (related.h). So does the ranking, unless the request is for a real user whom the model knows. */
 static void choose_users(struct job *j, const struct mtps_related *related)
 {
     const struct asking_user *user = &j->r->user;

@@ -17,7 +17,7 @@
 
 #include "serve/infer/loaded.h"
 
-/* The part of a scorer that recommends. It is made by the first request. */
+/* A scorer's state for making recommendations. It is created by the first request for a list. */
 struct recommender;
 void recommender_destroy(struct recommender *r);
 
@@ -40,7 +40,8 @@ enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *quer
  * `max_per` limits. */
 enum status recommender_candidates(struct mtps_scorer *s, const struct mtps_query *query,
                                    struct mtps_recommendations *out, struct error *err) MUST_USE;
-/* Describes the page of the last request for a list; all zeros unless that has succeeded. `r` may be NULL. */
+/* Returns the paging information of the last request for recommendations, or zeros if that has failed. `r` may be
+ * NULL. */
 struct mtps_page recommender_last_page(const struct recommender *r);
 /* Turns the list that the scorer has just recommended into a ranking request for the same user and items. Its rows
  * include the model's optional inputs. It is valid as long as that list and its query. */

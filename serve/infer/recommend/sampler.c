@@ -8,7 +8,10 @@
 #include "common/base/hash.h"
 #include "common/math/fmath.h"
 
-enum { DRAWN_AMONG_STEPS = 8, WEIGHT_STEPS = 30 }; /* metered work for each item of a draw */
+enum {
+    DRAWN_AMONG_STEPS = 8,
+    WEIGHT_STEPS = 30
+}; /* work charged for each item of a pool: per draw, and for computing its weight */
 
 /* If the best remaining item's sampling weight falls below this, the weights are computed anew, before they lose
  * their precision. */
@@ -63,7 +66,7 @@ enum status sampler_set_new(struct sampler *s, const struct scan_hit *hits, size
 {
     struct sampler_pool *pool = &s->new_items;
     TRY(ARRAY_NEED(pool->v, pool->max, n + 1, "new items", err));
-    /* The weights start at 0, which makes the next draw compute them from the scores. */
+    /* For a draw by score, the sampling weights start at 0, which makes the next draw compute them. */
     for (size_t i = 0; i < n; i++)
         pool->v[i] = (struct pooled_item){{(double)hits[i].score, hits[i].item, CANDIDATE_UNSCORED},
                                           draw == DRAW_NEW_EVENLY ? 1 : 0,
@@ -79,7 +82,8 @@ enum status sampler_set_scored(struct sampler *s, const struct candidate *candid
     TRY(ARRAY_NEED(pool->v, pool->max, n + 1, "candidates", err));
     for (size_t i = 0; i < n; i++) {
         struct candidate c = candidates[i];
-        /* The square of a named score could overflow. */
+        /* Limits the score to the range of float, since squaring it for the standard deviation could otherwise
+         * overflow. */
         if (fabs(c.key) > (double)FLT_MAX) c.key = copysign((double)FLT_MAX, c.key);
         pool->v[i] = (struct pooled_item){c, 0, rules_group_bits(s->rules, c.item)};
     }

@@ -42,8 +42,8 @@ void user_close(struct asking_user *u)
  * row's largest value. It is 0 for f32. */
 static const float ROUNDING[SECTION_TYPES] = {[SECTION_F16] = 0x1p-9F, [SECTION_I8] = 0x1p-7F};
 
-/* Whether training has learnt one of the feature's ids. A feature that only a cross reads has no table, and so no
- * unknown id. */
+/* Whether training has learnt an embedding for one of the user's ids in this feature. A feature that is only used in
+ * a feature cross has no embedding table to check, so its ids count as learnt. */
 static bool has_learnt_id(struct asking_user *u, const struct mtps_model *m, size_t feature,
                           const struct chunk_ids *ids)
 {

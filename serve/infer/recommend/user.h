@@ -8,9 +8,9 @@
 
 /* The user of a request for a list. A zeroed struct is ready. */
 struct asking_user {
-    /* The user of the last request: */
-    struct mtps_value *row; /* [n_wide] */
-    float *vector;          /* [mtps_vector_width()] the user's, and then those of later retrieval tasks */
+    /* The next members describe the user of the last request. */
+    struct mtps_value *row; /* [n_wide] the user's value for each input, optional ones included */
+    float *vector;          /* the user's vector for each retrieval task, mtps_vector_width() floats each */
     /* Whether the model knows the user, as data/feature/list_rules.h defines it. */
     bool is_known;
     uint64_t identity; /* a hash that differs between users, even if their vectors are equal */
@@ -22,7 +22,7 @@ struct asking_user {
     struct row_part part;
     bool is_imagined;                /* the user is made up, to find related items; set by the caller */
     struct mtps_value *id_row;       /* [n_wide] a scratch row in which only an item's id is ever set */
-    float *stored_row, *initial_row; /* room for an embedding row */
+    float *stored_row, *initial_row; /* scratch to compare an id's trained embedding with its initial one */
     char *unquoted;
     size_t max_unquoted;
     struct arena arena;

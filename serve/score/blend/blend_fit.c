@@ -74,7 +74,8 @@ static double weight_at(const struct fitting *f, double time)
     return 3 * fmath_exp(-4 * M_LN2 * (double)n_earlier / (double)f->queries.rows.n);
 }
 
-/* Makes a user's query without time and events, for the rows up to end_row. The arena notes a lack of memory. */
+/* Makes a query from a user's first one, without its time and events, whose targets are the rows up to end_row. A
+ * failed allocation is recorded in the arena. */
 static struct list_query by_id_alone(struct fitting *f, struct list_query first, size_t end_row)
 {
     const size_t n = f->spec->model->inputs.n_wide;

@@ -1,6 +1,6 @@
-/* Warns of the old tasks that a changed funnel disturbs. ESMM multiplies a step's probability by those of the steps
- * before it, and AITM feeds it their vectors. So other earlier steps change a task's scores, even if it is frozen.
- * Any other model only shifts the task's output to the mean of its new labels. */
+/* Warns if a hot start changes the funnel in a way that disturbs old tasks. In ESMM and AITM a task's score depends
+ * on the tasks before it in the funnel, so changing those changes its scores even if it is frozen. In any other
+ * model, the task's output is only shifted to the mean of its new labels. */
 #include <math.h>
 
 #include "worker/hot/plan/hot_plan_impl.h"

@@ -56,8 +56,8 @@ enum status hot_source_forget_plans(const char *run_dir, struct error *err)
 
 /* ---- whether the source has changed ---- */
 
-/* Compares a checkpoint's manifest with the checkpoint that a hot start's plan names. A stored plan may have only
- * the step, or also the SHA-256. */
+/* Tells whether a manifest is that of the checkpoint from which the hot start began, as `plan` (RUN/hot_start.json)
+ * records it. If that record has no SHA-256, the step alone decides. */
 static enum likeness compare_manifest(const json_t *plan, const struct manifest *m)
 {
     char digest[33];
@@ -89,7 +89,8 @@ static bool lacks_erasure(const char *path)
     return lacks;
 }
 
-/* Whether a hot start would load another model today. It would skip a damaged or rolled back checkpoint. */
+/* Whether a hot start from `from` would now load another model than `plan` records. Like a real hot start, it skips
+ * damaged and rolled-back checkpoints. */
 static bool would_load_other(const json_t *plan, const char *from)
 {
     char *path;
@@ -101,9 +102,9 @@ static bool would_load_other(const json_t *plan, const char *from)
     return is_other;
 }
 
-/* Whether the checkpoint at `path` belongs to this run itself. With --fresh, a run may hot-start from the earlier
- * run in its own directory or mirror. The path of that source then leads to the new run's checkpoints, which is no
- * change of the source. */
+/* Whether the checkpoint at `path` belongs to this run itself. With --fresh, a run may hot-start from the previous
+ * run in its own directory or mirror. hot_start.from then leads to the new run's own checkpoints, which must not be
+ * mistaken for a changed source. */
 static bool is_own_checkpoint(const char *run_dir, const char *path)
 {
     char own_path[PATH_MAX];

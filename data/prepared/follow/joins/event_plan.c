@@ -21,8 +21,8 @@ static struct time_span window_of(const struct event_log *l, const struct time_s
     return (struct time_span){rows->first - l->cfg->events.early - 1, rows->last + l->cfg->events.wait + 1};
 }
 
-/* Whether the rows need some events of the file. With `by_many`, a few stray rows do not
- * count. */
+/* Whether these training rows need some events of the file for their labels. With `by_many`, the few rows with
+ * outlying times are ignored. */
 static bool is_needed(const struct event_log *l, const struct event_batch *b, struct time_stretches rows, bool by_many)
 {
     for (size_t i = 0; i < rows.n; i++)
@@ -63,7 +63,8 @@ static enum status recall_files(struct event_log *l, const struct event_request 
         if (!has_known_start || is_pending(l, &b->file)) continue;
         enum status st = log_file_check(&f, err);
         if (st == ST_OK) TRY(event_files_push(l, b, err));
-        /* The rows wait for an event file whose whole folder is missing, until r->gives_up is set. */
+        /* If the whole folder of an event file is missing, it may come back. So the rows wait for the file, until
+         * r->gives_up is set. */
         bool is_awaited = !r->gives_up && !source_exists(f.path) && !is_deleted(l, f.path);
         if (is_awaited) TRY(st);
     }
@@ -95,9 +96,9 @@ static enum status hold_file(struct event_log *l, struct pending_file *p, struct
     return ST_OK;
 }
 
-/* Loads a file's events, or gives the file up. It is given up at once only if it has been deleted from a folder that
- * is there, or if another file has taken its name. It is never given up because its copy in the run directory cannot
- * be written. */
+/* Loads a file's events, or skips the file for good, with a warning. A malformed file is skipped. A missing one is
+ * skipped once r->gives_up is set, or at once if it was deleted from a folder that still exists, or another file has
+ * taken its name. A failure to write its copy in the run directory never skips it. */
 static enum status hold_or_give_up(struct event_log *l, struct pending_file *p, const struct event_request *r,
                                    struct error *err)
 {
@@ -119,7 +120,7 @@ static enum status hold_or_give_up(struct event_log *l, struct pending_file *p, 
     return st;
 }
 
-/* Whether the file has events, and none of their times is believed. */
+/* Whether the file has events, and all their times are taken to be wrong. */
 static bool is_doubted(const struct event_batch *b)
 {
     for (size_t i = 0; i < b->stretches.n; i++)
@@ -127,9 +128,9 @@ static bool is_doubted(const struct event_batch *b)
     return b->stretches.n > 0;
 }
 
-/* Chooses the newly arrived event files that are entered in the ledger (ledger.h), and so in the journal. It loads
- * those that the rows need. Those that are too old to keep in memory are entered without loading. So is a file whose
- * times are taken to be wrong, because a restarted job could not find that out again. */
+/* Chooses which newly arrived event files are recorded as in use (ledger.h), and so enter the journal. Those that
+ * the rows need are loaded. Those that are too old to keep in memory are recorded without loading. So is a file
+ * whose times are taken to be wrong, because a restarted job could not reach that verdict again. */
 static enum status take_files(struct event_log *l, const struct event_request *r, struct time_span keep,
                               struct error *err)
 {
@@ -179,8 +180,8 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
         }
     }
     const struct time_spans rows = stretches_unlabelled(all, cfg->early, cfg->wait, arena);
-    /* The first of these spans is the time before the event log began. If the training log began within it, the span
-     * is extended to the first event: rows before that get no label, since their events may not have been logged. */
+    /* rows.v[0] is the span of unlabelled rows before the event log began. If the training log began within that
+     * span, it is extended up to the first event, since the events of earlier rows may not have been logged. */
     if (rows.n && all.n && began < rows.v[0].last) rows.v[0].last = all.v[0].first + cfg->early;
     for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
     if (unknown.v) stretches_unite(&unknown, period);
@@ -197,8 +198,8 @@ static void count_batch(struct event_log *l, struct pending_file *p)
     const struct event_batch *old = NULL;
     for (size_t i = 0; i < read.n; i++)
         if (ledger_is_same_file(&read.v[i].file, &p->batch.file)) old = &read.v[i];
-    /* If a file that was not in memory has only been renamed, and is not loaded now either, its events were reported
-     * as expired under the old name. They must not count again. */
+    /* A renamed file that was not in memory before, and is not loaded now, adds no events to the count. They were
+     * already reported as expired under its old name. */
     bool stays_dropped = old && !old->hash && !p->batch.hash;
     if (p->counted && stays_dropped) p->batch.n = 0;
     uint64_t before = old && old->hash ? old->n : 0;

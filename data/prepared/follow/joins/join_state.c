@@ -34,7 +34,7 @@ struct join_state {
     struct data_cfg data[2]; /* the settings that join_state_tables() returns, without and with events */
     struct arena arenas[2];
     _Atomic uint64_t covered, learnt;
-    _Atomic uint64_t *refusals; /* [n_joins] */
+    _Atomic uint64_t *refusals; /* [n_joins] a hash of each side table's last refused files */
 
     pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
@@ -89,7 +89,7 @@ enum status pass_note_write(const struct settings *settings, uint64_t pass, cons
 }
 
 struct note {
-    char *bytes; /* the note's bytes; the caller frees them, also after a failure */
+    char *bytes; /* the contents of a pass's note file; the caller frees them, also after a failure */
     struct pass_note says;
 };
 
@@ -219,9 +219,9 @@ static enum status commit_deferred(struct join_state *s, struct error *err)
     return ST_OK;
 }
 
-/* Applies a judged pass's changes of joined files to the ledger (ledger.h), and keeps its changes to the counters
- * for join_state_count(). For a pass that was set aside and is accepted later, the ledger has the first kind
- * already. Its changes to the counters are deferred until a delivery ends. */
+/* Records a judged pass's changes of side tables and event files in the ledger (ledger.h), and keeps its rows for
+ * join_state_count() to add to the counters. If the pass was set aside and is accepted only now, the ledger is up to
+ * date already, and its rows are counted when a delivery next ends. */
 static enum status commit(struct join_state *s, const struct pass_record *record, struct text changes,
                           struct error *err)
 {

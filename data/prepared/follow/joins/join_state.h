@@ -47,34 +47,36 @@ enum status join_state_erase(struct join_state *s, const char *column, const uin
 struct pass_time {
     double time;
     enum time_verdict verdict;
-    /* Whether the log's clock surely shows the present: it is not doubted, and the pass is not an old one that was
-     * first set aside and is accepted now. */
+    /* Whether the log's clock, the time that the job derives from its rows, can be trusted as the present. It cannot
+     * while it may have been misled by wrong times, nor for an old pass that was set aside and is accepted now. */
     bool is_present;
     /* Whether a pass whose time is far from the log's clock has an innocent reason for that. Either it follows
      * passes that the guard set aside, which did not advance the clock, or it is itself an old pass that was set
      * aside and is accepted now. */
     bool is_explained;
 };
-/* Applies a pass's changes of side tables and events to the state. Call it for every pass in turn as soon as the
- * guard has judged it, and again if one that was set aside is accepted later. Only a pass that is trained on enters
- * the counters, and advances the log's clock. */
+/* Records which side tables and event files a pass has begun or ceased to use. Call it for every pass in turn as
+ * soon as the guard has judged it, and again if one that was set aside is accepted later. Only a pass that is
+ * `trained` on is added to the counters, and advances the log's clock. */
 enum status join_state_pass(struct join_state *s, const struct journal_record *record, bool trained,
                             struct pass_time *out, struct error *err) MUST_USE;
-/* Adds the rows of the last pass to the counters. Call it after join_state_pass(). Until this call, the thread that
- * makes passes begins no other delivery, so followed_counts_find() can still look up the counter values of a new
+/* Adds the rows of the last pass to the counters. Call it after join_state_pass(). Between the two calls, the thread
+ * that prepares passes starts no new delivery, so followed_counts_find() still gives the counter values of this
  * pass's last delivery. */
 enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that older copies of side tables and events can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
-/* Gives the configuration with the side tables of the newest pass that is trained on. With `events`, its event logs
- * are the files that the last pass was joined with. Valid until the next such call. */
+/* Gives the data settings, with their joins pointing to the versions of the side tables that the newest trained pass
+ * has used. With `events`, the event logs point to the files that the last pass was joined with. Valid until the
+ * next such call. */
 enum status join_state_tables(struct join_state *s, bool events, const struct data_cfg **out,
                               struct error *err) MUST_USE;
 
 /* ---- for the joiner ---- */
 
-/* Returns a variable, shared by all watches of a side table, that keeps them from reporting the same refusal twice.
- * It has a hash of the files that were last refused (`reported` in side_watch.h). Any thread may use it. */
+/* Returns the variable with the hash of the last version of a side table's files that was refused (`reported` in
+ * side_watch.h). All code that watches that table for new versions shares it, so a refusal is reported only once.
+ * Any thread may use it. */
 _Atomic uint64_t *join_state_refusal(const struct join_state *s, size_t join);
 /* Returns the ledger of the side tables and event files in use, for the main thread. The joiner (joiner.h) copies it
  * before its own thread starts. */

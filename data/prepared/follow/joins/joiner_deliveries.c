@@ -129,9 +129,9 @@ static enum status add_file(struct file_list *l, const char *path, uint64_t from
     return ST_OK;
 }
 
-/* Begins a delivery while replaying passes that were recorded without joins, so that the journal does not list the
- * delivery's files. They are taken to be the remaining files of the current pass, and those of each following pass
- * while the one before says that its delivery goes on (`more`). */
+/* Begins a delivery while replaying passes that were recorded without joins. The journal then has no list of the
+ * delivery's files, so it is rebuilt: the remaining files of the current pass, and those of the following passes up
+ * to the first one whose record does not say `more`. */
 static enum status begin_recorded(struct joiner *j, struct file_list *l, struct error *err)
 {
     const struct pass_record *record = j->record;
@@ -212,7 +212,7 @@ enum status joiner_note_delivery(struct joiner *j, struct error *err)
 {
     struct delivery *d = &j->delivery;
     if (!j->cfg->n_counters) return ST_OK;
-    if (!j->is_loaded) { /* no row of the delivery was parsed for this pass: earlier passes have them all */
+    if (!j->is_loaded) { /* earlier passes have all rows of the delivery, so it was never loaded */
         TRY(joiner_update_sides(j, false, err));
         TRY(scan(j, ledger_delivery(j->ledger), err));
         if (j->counts_late_events) TRY(load_events(j, err));
@@ -273,8 +273,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
     }
     if (!j->is_loaded) {
         TRY(load_delivery(j, err));
-        /* If the journal's record did not begin the delivery just now, it began in an earlier pass, which has the
-         * files before this one. */
+        /* If no recorded change was replayed just now, the delivery began in an earlier pass. That pass has used the
+         * delivery's files before this one. */
         if (n_changes == j->next_change)
             for (size_t i = 0; i < file; i++) j->delivery.taken[i] = true;
     }

@@ -17,8 +17,8 @@
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/prepared/follow/joins/waiting.h"
 
-/* A delivery that is more than so many seconds from the others of its pass has a wrong time. One that is so far
- * behind the log's clock counts as old. */
+/* A delivery whose time is more than so many seconds from those of its pass's other deliveries is taken to be
+ * wrongly dated. One that is this far behind the log's current time counts as old. */
 enum { DELIVERIES_APART_S = 2 * 3600 };
 
 /* A join of a followed job: a watched side table or an event log, or neither if its rows come from a command alone. */
@@ -26,7 +26,7 @@ struct followed_join {
     struct side_watch *side;
     struct event_log *log;
     struct join_id id;
-    bool decides; /* the replayed passes predate this event log, so its files are chosen anew */
+    bool decides; /* the journal predates this event log, so a replay chooses the log's files itself */
 };
 
 struct joiner {
@@ -53,7 +53,7 @@ struct joiner {
     bool counts_late_events;
     struct row_scan *scan, *late_scan;
 
-    /* Whether the current delivery's events and counter values are in memory. The members from here to the next
+    /* is_loaded: the current delivery's events and counter values are in memory. The members from here to the next
      * blank line describe that delivery. */
     bool is_loaded, said_no_time;
     /* Whether the current delivery is replayed from passes that were recorded without joins. The journal then does
@@ -63,7 +63,7 @@ struct joiner {
     struct delivery delivery;
     size_t file;            /* the delivery's file that is being read */
     struct log_clock clock; /* the log's clock before the current delivery, if that is not replayed */
-    double said_far;        /* when times far from the log's clock were last reported, by clock_seconds() */
+    double said_far;        /* clock_seconds() at the last warning of times far from the log's current time */
     struct waiting waiting;
 
     /* The members of this group describe the pass that is being made. */
@@ -71,10 +71,11 @@ struct joiner {
     size_t entries;
     struct join_changes changes;
     size_t max_changes;
-    struct arena pass_arena, finished_arena; /* memory for the changes of joined files, in this pass and in the last */
+    struct arena pass_arena,
+        finished_arena; /* hold the recorded changes of side tables and events, of this pass and the last */
     struct buffer counted;
     struct time_list firsts, lasts; /* the first and last time of each delivery in the pass */
-    struct time_span bulk;          /* the time span of the pass's deliveries without late rows, if `firsts` has any */
+    struct time_span bulk; /* the time span of the pass's rows, without late ones; valid if `firsts` is not empty */
     const struct pass_record *record; /* the journal's record of the pass being replayed; NULL for a new pass */
     size_t next_change, next_record;
 };
@@ -91,24 +92,25 @@ bool joiner_acquire(struct joiner *j) MUST_USE;
 /* Deletes the run directory's copies of side tables and event files that no pass can need again. */
 void joiner_prune(struct joiner *j);
 
-/* Applies a new change of joined files to the ledger (ledger.h), and keeps a copy for the pass's journal record.
- * `expired` is as in ledger_change(). */
+/* Records a new change of the side tables or event files in use: applies it to the ledger (ledger.h), and keeps a
+ * copy for the pass's journal record. `expired` is as in ledger_change(). */
 enum status joiner_decide(struct joiner *j, struct join_change change, uint64_t *expired, struct error *err) MUST_USE;
-/* Replays the changes of side tables and event files in the current pass's journal record, up to those made before
- * the pass's file with the index `entries`. `parses` says that the pass's rows are being parsed again. */
+/* Replays the changes of side tables and event files that the current pass's journal record lists, as far as they
+ * were made before its data file number `entries`. `parses` says that the pass's rows are being parsed again. */
 enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, struct error *err) MUST_USE;
 
 /* Points j->data, the settings with which rows are parsed, at the current copy of each side table, and waits for
  * tables that have no files yet. Without `may_change`, a table is not checked for a new version if the run directory
  * has a copy of its present one. */
 enum status joiner_update_sides(struct joiner *j, bool may_change, struct error *err) MUST_USE;
-/* Marks j->data as outdated if a change gives a side table other contents. Call it before ledger_change(). */
+/* Marks j->data, the settings with which rows are parsed, as outdated if this change gives a side table other
+ * contents. Call it before ledger_change(). */
 void joiner_outdate_sides(struct joiner *j, const struct side_change *change);
 
 /* Closes the readers of the rows' times and counter inputs. They are opened again when they are needed, with the
  * side tables of that time. */
 void joiner_close_scans(struct joiner *j);
-/* Adds the delivery's rows to the counters' changes that the pass being made will store in its note file
+/* Saves what the current delivery's rows add to the counters. The pass being made will store that in its note file
  * (join_state.h). Files that gave no rows to any pass are left out. */
 enum status joiner_note_delivery(struct joiner *j, struct error *err) MUST_USE;
 
