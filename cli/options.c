@@ -28,7 +28,7 @@ enum {
     MAX_ROWS = 64,     /* the most options of a command, with the common ones */
     FIRST_KEY = 1000,  /* argp's key of option i is its letter, or else FIRST_KEY + i */
     COMMON_GROUP = -2, /* argp lists this group after the command's own options */
-    KEY_ROOM = 64      /* bytes that an assignment may need besides its value */
+    KEY_ROOM = 64      /* bytes to reserve for "KEY=" when an option's value becomes KEY=VALUE */
 };
 
 struct parser {
@@ -60,7 +60,8 @@ enum status cli_refuse(struct cli_parser *p, const char *format, ...)
 
 /* ---- assignments to configuration keys ---- */
 
-/* Allocates one block for the pointers of --set and, behind them, the texts that are not in argv. */
+/* Allocates the array of KEY=VALUE assignments (common->sets), large enough for one from each argument. The same
+ * allocation has room for the texts of assignments that other options than --set stand for, which must be composed. */
 static enum status make_room_for_sets(struct parser *p, int argc, char **argv)
 {
     size_t pointers = ((size_t)argc + 1) * sizeof(char *), text = 0;
@@ -453,7 +454,8 @@ static enum status explain(struct parser *p, int argc, char **argv, char *messag
 
     char word[64];
     snprintf(word, sizeof word, "%.*s", (int)strcspn(dashes + 3, "'="), dashes + 3);
-    /* `mtps launch` hands what follows "train" on to a command that takes --set. */
+    /* A usage line that begins with "train" is that of `mtps launch`. It passes its arguments on to `mtps train`, so
+     * a hint may suggest --set, although launch has no such option itself. */
     bool starts_train = p->syntax->usage && !strncmp(p->syntax->usage, "train ", 6);
     bool takes_set = starts_train;
     const char *known[MAX_ROWS];

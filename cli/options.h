@@ -66,18 +66,18 @@ struct cli_option {
 
     const char *missing; /* the error if this text or list stays empty */
     const char *needs;   /* the name of a flag, text or list that must be given too */
-    const char *sets;    /* KEY=VALUE, which the option also assigns */
+    const char *sets;    /* an assignment KEY=VALUE, as for --set, that using this option implies */
     const char *choices; /* "a|b|c", if `value` does not list them */
-    const int *codes;    /* what each choice stores, if not its position */
+    const int *codes;    /* the number to store for each allowed word; NULL: the word's index */
     bool value_optional;
     bool address; /* the value may be an address; all other options refuse one */
-    /* A list option also takes the words that follow its value. With CONFIG_WORD, further configuration files go to
-     * the next entry of the table, instead of being refused. */
+    /* For a list option: it takes several values at once, as in `--label a b`. For the positional configuration file
+     * (CONFIG_WORD): a second .yaml file is no error, and goes to the command's next positional argument. */
     bool several;
 
     /* The AS_ macros fill this and the following members. */
     enum cli_type type;
-    size_t at, count_at; /* offsets in struct args */
+    size_t at, count_at; /* offsets in the command's struct args: of the value, and of a list's length */
     uint64_t least, most;
     const char *what; /* for a list: what messages call its items; for AS_KEY: the configuration key */
     enum status (*read)(struct cli_parser *p, char *value);

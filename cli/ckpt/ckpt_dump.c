@@ -107,7 +107,8 @@ static enum status find_ids(struct dumping *d, struct error *err)
     return error_hint(err, st, "name the training data with --data FILE, or list the ids with --ids FILE");
 }
 
-/* Warns that the ids were guessed to be in the first column of --ids, or fails if that has no known id. */
+/* Handles a file of --ids in which no header names the column of ids, so that its first column was used. It warns of
+ * that guess, or fails if the embedding table has none of that column's values. */
 static enum status check_first_column(const struct ckpt_table_args *a, size_t n_found, struct error *err)
 {
     const char *name = model_tables_source(a->table);

@@ -32,7 +32,8 @@ static double metric_of(const json_t *metrics, const char *name)
     return compare_merit(name, json_number_value(value));
 }
 
-/* Returns the score of one validation, whose metrics are in `tasks` as {TASK: {METRIC: x}}. */
+/* Returns the score by which halving ranks one validation of a run: the metric that early stopping watches, or else
+ * AUC or XAUC, averaged over the watched tasks. `tasks` has the metrics as {TASK: {METRIC: x}}. */
 static double tasks_score(const struct compare_cell *cell, json_t *tasks)
 {
     const char *task;
@@ -181,7 +182,7 @@ static void drop(struct compare *c, size_t cell)
 {
     for (size_t k = 0; k < c->n_seeds; k++) {
         struct compare_run *r = &c->runs[cell * c->n_seeds + k];
-        if (r->state != RUN_PAUSED) continue; /* a finished run keeps its result */
+        if (r->state != RUN_PAUSED) continue; /* only paused runs are dropped; a finished one keeps its result */
         r->state = RUN_DROPPED;
         r->steps = trained_steps(r);
     }

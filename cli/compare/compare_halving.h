@@ -18,7 +18,8 @@ enum status halving_begin(struct compare *c, size_t round, struct error *err) MU
 /* Marks a run as paused at the end of its round, and reads its validation metrics. */
 enum status halving_paused(struct compare_run *r, struct error *err) MUST_USE;
 
-/* Whether so many other cells are already better that this one cannot survive the round. */
+/* Whether `cell` is sure to be dropped at the end of this round of halving, because enough other cells already have
+ * a better score. */
 bool halving_is_beaten(const struct compare *c, size_t round, size_t cell);
 
 /* Ends a round: the runs of all but the best cells become RUN_DROPPED. If a run has not reached

@@ -76,7 +76,8 @@ static bool is_same(const char *a, const char *b)
     return a && b && !strcmp(a, b);
 }
 
-/* Whether some other setting uses the column as an id. */
+/* Whether the settings treat the column `name` as an id: as the key of a join, the name of an embedding table,
+ * data.user, data.group, or the item of retrieval. */
 static bool identifies(const struct settings *s, const char *name)
 {
     for (size_t j = 0; j < s->data.n_joins; j++)
@@ -159,8 +160,9 @@ static enum status settle_loss(const struct settling *x, const struct task_cfg *
 
 /* ---- a share of the rows ---- */
 
-/* Whether the test split keeps the rows of one data.group together. A list of shown items must stay whole. A user's
- * rows must not, or the test rows would have only unknown users. */
+/* Whether an automatic train/test split keeps all rows with one value of data.group on the same side. It does if a
+ * group is a list of shown items, which must stay whole. It does not if a group is a user, because all test users
+ * would then be unknown to the model. */
 static bool splits_by_group(const struct settings *s)
 {
     const char *group = s->data.group.text;
@@ -180,8 +182,8 @@ static void put_operand(const struct raw_columns *columns, const char *text, str
     buffer_puts(out, "`");
 }
 
-/* Appends a column to the expression whose hash chooses the test rows. The column is wrapped in concat(), which does
- * not force it to be read as a text, because the source's `where` may read it as a number. */
+/* Appends a column to the expression whose hash chooses the test rows. concat() turns the column's value into a
+ * text, but accepts numbers too. That matters because the source's `where` may read the same column as a number. */
 static void put_hashed(const struct settling *x, const char *text, struct buffer *values)
 {
     buffer_puts(values, values->n ? ", '/', coalesce(concat(" : "coalesce(concat(");

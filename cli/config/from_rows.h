@@ -15,8 +15,9 @@ enum status from_rows_settle(struct settings *s, bool tells, struct error *err) 
  * Only the process that will read those rows calls it, and keeps their text for training. */
 enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err) MUST_USE;
 
-/* Whether the first file of a followed job, which may come after its start, has the column of a vector feature that
- * `s` still looks up by id. from_rows_settle_vectors() then makes that feature dense. */
+/* Whether the file at `path` has a column with the vectors of a feature that `s` still looks up by id in a table of
+ * vectors. from_rows_settle_vectors() then makes that feature read the column as dense numbers. Both are for the
+ * first file of a followed job, which may arrive after the job has started. */
 bool from_rows_has_own_vectors(const struct settings *s, const char *path);
 enum status from_rows_settle_vectors(struct settings *s, const char *path, struct error *err) MUST_USE;
 

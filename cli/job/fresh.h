@@ -11,7 +11,8 @@
  *
  * All functions here are for the leader, which has locked the run directory. */
 bool fresh_is_due(const struct settings *s, const char *id);
-/* Finds out whether --fresh may move an old run aside, so that the command should be checked first (dry_run.h). */
+/* Sets *out if --fresh may have an old run to move aside: the run directory has one, or a mirror is configured. The
+ * command is then first checked by a dry run (dry_run.h), so that a faulty command does not displace a good run. */
 enum status fresh_displaces(const struct settings *s, bool *out, struct error *err) MUST_USE;
 /* Checks the command of a followed job before --fresh displaces a run. It reads at most the first file of the log. */
 enum status fresh_check_followed(struct job *j, const char *replay, struct error *err) MUST_USE;

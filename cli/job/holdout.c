@@ -90,9 +90,9 @@ static enum status copy_options(struct settings *s, size_t i, const struct node 
     return st == ST_OK ? config_set_block_options(s, i, copy, err) : st;
 }
 
-/* Copies the stored first training's spelling of each unchanged model block into s->holdout. The stored options may
- * omit their defaults, whereas a resumed run has them written out, so equal blocks would otherwise compare as
- * different. */
+/* Makes the settings of data.holdout's first training (s->holdout) comparable with those that it has stored. The
+ * stored options of a model block may omit defaults that s->holdout spells out, and would then seem to differ. So
+ * each block that is equal once its defaults are filled in gets the stored options. */
 static enum status spell_blocks_as_stored(const struct settings *s, struct error *err)
 {
     const struct model_cfg *now = &s->holdout->model;
@@ -132,7 +132,7 @@ void holdout_warn_of_shape(const struct settings *s)
     struct settings *then = stored_settings(s);
     if (!then) return;
     struct run_shape measured = shape_of(then);
-    measured.lanes = s->train.lanes; /* other lanes get no warning: they change the bits, but not the quality */
+    measured.lanes = s->train.lanes; /* no warning for a changed train.lanes, which only affects rounding */
     if (!shape_equal(measured, shape_of(s)))
         log_line(LOG_WARN, "train",
                  "data.holdout: the metrics are from a training with %s, and the run now has %s; "
@@ -144,7 +144,7 @@ void holdout_warn_of_shape(const struct settings *s)
 /* How far a training has come. All is 0 if it has no checkpoint. */
 struct reached {
     uint64_t step;
-    uint64_t planned, last; /* the training's final step under the checkpoint's settings, and under the present ones */
+    uint64_t planned, last; /* the step at which training ends: by the checkpoint's settings; by today's */
     bool can_resume, has_other_hot_start;
     bool has_stopped_early;
 };
@@ -191,9 +191,10 @@ static enum status find_first_reached(const struct settings *s, struct reached *
     return st;
 }
 
-/* Whether data.holdout's first training should restart from step 0 instead of resuming. It should if the run's total
- * steps have changed in the middle of a cosine decay of the learning rate. The first training must imitate the run's
- * schedule, and one new decay does that better than extending a decay that has finished. */
+/* Whether data.holdout's first training should restart from step 0 instead of resuming. Its learning rates should
+ * resemble those of the main run. Suppose that the main run's total steps change in the middle of its cosine decay:
+ * it then still has one long decay. The first training has finished its own decay, so only a restart gives it such a
+ * schedule. */
 static bool follows_better_anew(const struct settings *s, const struct reached *run)
 {
     bool is_under_way = run->step < run->planned && !run->has_stopped_early;
@@ -209,8 +210,9 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     bool is_same = false;
     if (is_finished) TRY(give_same_result(then, s->holdout, &is_same, err));
     if (is_same) {
-        /* The stored first training stays valid if the run has a checkpoint. Otherwise it is resumed even though it
-         * has finished, because only a resume checks whether the data have changed. */
+        /* The first training of data.holdout has finished with equivalent settings. If the main run has a
+         * checkpoint, the stored test metrics are reused. Otherwise the first training is resumed once more, because
+         * only a resume checks whether the data files have changed. */
         *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
         return ST_OK;
     }
@@ -218,8 +220,9 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     TRY(find_first_reached(s, &first, err));
     if (first.step > first.last) return ST_OK;
     if (!run->can_resume && first.has_other_hot_start) return ST_OK;
-    /* An unfinished first training is always resumed. A finished one is resumed only if the run itself resumes too,
-     * so that both have the same schedule of learning rates. */
+    /* The first training of data.holdout is resumed if it is unfinished. If it has finished, it is extended only
+     * when the main run also resumes from a checkpoint. Otherwise it restarts, so that both have the same schedule
+     * of learning rates. */
     bool follows_run = run->can_resume && first.can_resume && !follows_better_anew(s, run);
     if (!is_finished || follows_run) *out = FIRST_RESUMES;
     return ST_OK;
@@ -297,8 +300,8 @@ enum status holdout_skip(const struct settings *s, struct error *err)
 
 /* ---- where both start ---- */
 
-/* Whether the plan of a hot start names this checkpoint as its source. In a plan without a SHA-256,
- * the step decides. */
+/* Whether a hot start began from this checkpoint, according to `plan`, the JSON that the hot start has stored. The
+ * checkpoint's SHA-256 is compared, or only its training step if the JSON has no SHA-256. */
 static bool began_from(const json_t *plan, const char *checkpoint)
 {
     struct ckpt *ckpt;

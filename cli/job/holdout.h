@@ -23,8 +23,9 @@ bool holdout_has_other_rows(const struct settings *s);
 void holdout_warn_of_shape(const struct settings *s);
 /* Warns if the run has changed its learning rates after its first training has finished. */
 void holdout_warn_of_rates(const struct settings *s);
-/* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first training
- * (data.holdout) will resume (mem_free), or NULL. It changes nothing. */
+/* With data.holdout, a run is preceded by a first training that leaves out the test rows. This sets *path (mem_free)
+ * to the checkpoint from which that training would resume, or to NULL, and changes no file. It is for a run that has
+ * no checkpoint itself, and will start from `hot`. */
 enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot, char **path,
                                     struct error *err) MUST_USE;
 
@@ -44,7 +45,8 @@ enum status holdout_drop_if_stale(const struct settings *s, const struct hot_sta
  * the run itself began, or warns that it is gone. */
 enum status holdout_start_like_run(const char *run_dir, struct hot_start *hot, struct error *err) MUST_USE;
 
-/* Warns that no rows were left for the first training, and removes its folder. */
+/* Gives up the preliminary training of data.holdout, because too few rows remain once the test rows are held out. It
+ * warns that the run will have no test metrics, and removes that training's folder. */
 enum status holdout_skip(const struct settings *s, struct error *err) MUST_USE;
 
 /* Deletes the checkpoints that a finished first training need not keep. Trouble is a warning. */
@@ -52,12 +54,13 @@ void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
 /* Deletes all checkpoints of the first training, for an erasure. */
 enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUST_USE;
 
-/* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
- * (mem_free), and otherwise NULL. It does not check that one for damage. */
+/* With data.holdout, a run is preceded by a first training that leaves out the test rows. Given the run's resulting
+ * checkpoint, this returns the path of that first training's checkpoint (mem_free), without checking it for damage.
+ * Returns NULL for any other checkpoint. */
 char *holdout_counterpart(const char *checkpoint);
-/* A member of a first training's result.json, which `mtps calibrate` adds when it writes calibrated copies of a run
- * and of its first training. It holds the SHA-256 of the copied run's checkpoint, and so shows that the two copies
- * belong together. */
+/* A key in the result.json of data.holdout's first training. `mtps calibrate` writes calibrated copies of a run and
+ * of its first training, and adds this key to the latter. Its value is the SHA-256 of the checkpoint in the run's
+ * copy, which shows that the two copies belong together. */
 #define HOLDOUT_STANDS_FOR "stands_for"
 
 #endif

@@ -34,9 +34,10 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     return hot_mode_choose(s, config, err);
 }
 
-/* Takes the settings that a run inherits from a stored configuration. `may_change` is set for a followed job that
- * continues its own run, perhaps with a changed configuration. It adds a task by a hot start from its own model, and
- * that task may then need private embeddings (own_dim). */
+/* Copies into `s` the settings that a continued run must keep, such as the defaults of retrieval, from the stored
+ * configuration `config`. `may_change` is set for a followed job that continues its own run, whose configuration may
+ * now have a further task. The job adds that task by a hot start from its own model, so the size of the task's
+ * private embeddings (own_dim) is decided here too. */
 static enum status inherit_from_config(struct settings *s, const char *config, bool may_change, struct error *err)
 {
     TRY(settings_inherit(s, config, INHERIT_RUN, err));
@@ -57,15 +58,15 @@ static enum status inherit_from_path(struct settings *s, const char *path, bool 
  * may have stopped. All trainings of the run then read the rows alike, even if a default has changed since. */
 static enum status inherit_from_earlier_training(struct settings *s, struct error *err)
 {
-    /* Prefers the checkpoint of data.holdout's first training, which has the run's own model. A pretraining may lack
-     * some of the list features, and so their defaults. */
+    /* The checkpoint of data.holdout's first training is preferred, because it has the same model as the run itself.
+     * A pretraining may use only some of the list features, and then stores no defaults for the others. */
     struct ckpt *ckpt = s->holdout ? ckpt_newest_of_run(s->holdout->run_dir) : NULL;
     if (!ckpt && s->pretrain.settings) ckpt = ckpt_newest_of_run(s->pretrain.settings->run_dir);
     if (!ckpt) return ST_OK;
     const enum status st =
         settings_inherit_apart(s, (struct inherited){NULL, ckpt_meta(ckpt)->config}, INHERIT_RUN, err);
     ckpt_close(ckpt);
-    return st == ST_NOMEM ? st : ST_OK; /* that training reports an invalid configuration itself */
+    return st == ST_NOMEM ? st : ST_OK; /* other errors are reported when the earlier training resumes */
 }
 
 enum status inherit_from_checkpoint(struct settings *s, const char *resume, const struct hot_start *hot,
@@ -75,8 +76,8 @@ enum status inherit_from_checkpoint(struct settings *s, const char *resume, cons
     return hot->ckpt ? inherit_from_hot(s, hot->ckpt, err) : inherit_from_earlier_training(s, err);
 }
 
-/* Takes the settings that a followed job inherits from its newest checkpoint, if its journal has lost the newest
- * configuration. */
+/* Copies the settings that a followed job must keep (inherit.h) from the newest checkpoint in run_dir, and sets
+ * *found if there is one. This is the fallback for a journal that no longer has the job's newest configuration. */
 static enum status inherit_from_newest(struct settings *s, const char *run_dir, bool *found, struct error *err)
 {
     char folder[PATH_MAX], *path = NULL;
@@ -100,8 +101,8 @@ static enum status inherit_from_run(struct settings *s, const char *run_dir, boo
     return st != ST_OK || *found ? st : inherit_from_newest(s, run_dir, found, err);
 }
 
-/* Gives a followed job the task weights of its checkpoint, unless its configuration has changed. A changed job makes a
- * hot start, which decides the weights anew. */
+/* Makes a followed job keep the tasks' loss weights that its checkpoint has, if its configuration is unchanged.
+ * After a change, the job makes a hot start, which chooses the weights anew. */
 static enum status keep_weights_if_same(struct settings *s, const struct ckpt *ckpt, struct error *err)
 {
     bool is_same;

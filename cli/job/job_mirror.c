@@ -27,9 +27,10 @@ static bool is_same_folder(const char *a, const char *b)
     return same_place(a, b) || same_place_name(a, b);
 }
 
-/* Lists the differences between the mirrored configuration and this job's. Even other data paths or learning rates
- * count, since they may mean a second job, which must not take the mirror from the first. They are allowed only if
- * the run has the same name and folder, and is not a followed job. */
+/* Lists the settings in which this job (`now`) differs from the run in the mirror (`then`), and which forbid it to
+ * take the mirror over. Even data paths and learning rates count, because they may indicate an unrelated job with
+ * the same mirror address. Those two may differ only if the run has the same name and folder, and is not a followed
+ * job. */
 static enum status list_differences(const struct settings *then, const struct settings *now, char **out, size_t *n,
                                     struct error *err)
 {
@@ -81,8 +82,8 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     TRY(parse_mirrored(config, &then, err));
     enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
     if (st == ST_OK) st = compare_jobs(then, c->settings, err);
-    /* The job has taken over settings from the mirror's configuration only to compare the two, so this undoes that.
-     * It takes them over for good once it has fetched the mirror's checkpoints. */
+    /* Drops the settings that this job has inherited from the mirror's configuration, which were needed only to
+     * compare the two configurations. The job inherits them again once it has fetched the mirror's checkpoints. */
     if (st == ST_OK) st = settings_inherit(c->settings, NULL, INHERIT_RUN, err);
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);
@@ -96,8 +97,8 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
                                  : "undo the change");
 }
 
-/* Checks that --fresh may retire the mirrored run. An address that was copied from another job's file must not end
- * that job. */
+/* Checks that the run in the mirror has this job's name, before --fresh moves that run aside. Otherwise a user who
+ * copied checkpoint.mirror from another job's configuration would end that other job. */
 static enum status accept_retiring(void *settings, const char *config, struct error *err)
 {
     const struct settings *now = settings;

@@ -16,8 +16,9 @@ struct job_mirror_spec {
 enum status job_mirror_open(struct job *j, struct job_mirror_spec spec, struct mirror **out,
                             struct error *err) MUST_USE;
 
-/* Retires the mirror's old run for --fresh, before job_mirror_open(). A requeued job keeps the run that it has
- * written on another host. */
+/* For --fresh: moves the old run in the mirror aside, so that the job starts from scratch. Call it before
+ * job_mirror_open(). If Slurm has requeued this job, and the mirror has the run that the job itself wrote before,
+ * that run stays. */
 enum status job_mirror_retire(struct settings *s, struct job *j, struct error *err) MUST_USE;
 
 /* Completes the mirror's copy of the run if `outcome` says that the job has finished or has been stopped, and fails

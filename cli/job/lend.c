@@ -46,7 +46,9 @@ static bool may_use(const cpu_set_t *cores)
     return !sched_setaffinity(0, sizeof before, &before) && has_all;
 }
 
-/* Gives the cores of this host's ranks, or ST_USAGE with the reason why sleeping ranks could not lend theirs. */
+/* Sets *cores to the CPU cores of all ranks on this host, which the remaining ranks get if surplus ones sleep.
+ * Returns ST_USAGE with the reason if no rank may sleep: the user has configured the layout, or the ranks cannot use
+ * each other's cores. */
 static enum status find_cores(const struct job *j, size_t n_servers, cpu_set_t *cores, struct error *err)
 {
     const char *written = written_layout(&j->settings->cluster, n_servers);

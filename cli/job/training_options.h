@@ -17,7 +17,7 @@ struct training_options {
     const char *fresh_id; /* identifies a `mtps launch --fresh` across its restarts (fresh.h); or NULL */
     const char *replay;
     uint64_t until;           /* the step to stop at; 0: the end */
-    uint64_t pause_fd;        /* the descriptor through which `mtps compare` pauses the run; 0: none */
+    uint64_t pause_fd;        /* a socket on which the run awaits `mtps compare` at step `until`; 0: none */
     bool is_earlier;          /* a pretraining or first training: it neither prints nor publishes */
     struct run_sequel sequel; /* what the caller does with the trained model; the training then prints no result */
     /* A callback, or NULL, that may cancel a new run by setting *is_skipped, once its training rows have been

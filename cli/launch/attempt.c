@@ -150,7 +150,7 @@ static bool is_new(const struct job_status *s, const struct job_status *before)
 /* ---- mpirun's output ---- */
 
 struct relays {
-    struct stderr_relay errors, out; /* out.from is -1 if mpirun has our own stdout */
+    struct stderr_relay errors, out; /* forward mpirun's stderr and stdout; out.from is -1 if stdout is inherited */
 };
 
 /* Makes a pipe for forwarding mpirun's output, and gives the end into which mpirun writes. */
@@ -199,8 +199,9 @@ static bool waits_for_reader(const struct stderr_relay *relay)
     return relay->sent < relay->size && !stop_requested;
 }
 
-/* Forwards mpirun's last output, and closes the pipes. A result on stdout always waits for its reader. The log of a
- * job that may be restarted does so only for a few seconds. */
+/* Forwards mpirun's last output, and closes the pipes. Whatever reads our own output may be slow. For stdout, which
+ * has the result, this waits as long as needed. For the log on stderr it does so only with `log_waits`, and
+ * otherwise gives up after a few seconds, so as not to delay a restart. */
 static void end_relayed(struct relays *r, bool log_waits)
 {
     daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
@@ -316,7 +317,9 @@ static void add_earlier_training(struct attempt *a, const char *folder, bool own
     if (own && a->checkpoint == 0 && read_status(dir, &first)) a->trained |= first.step > 0 || checkpoint > 0;
 }
 
-/* Whether a job that has left no final status was cut off, whatever mpirun says. */
+/* Whether a job that wrote no final status has ended because a host was lost. That is so if a host was reported lost
+ * and mpirun had to be killed. It is also assumed if mpirun exited with 0, since some versions do that after losing
+ * a host. */
 static bool was_cut_off(const struct attempt *a, bool killed)
 {
     if (host_lost && killed) return true;
@@ -330,8 +333,8 @@ static void conclude(struct attempt *a, const struct job_status *s, const char *
     a->step = own ? s->step : 0;
     uint64_t previous = a->checkpoint;
     a->checkpoint = attempt_checkpoint(a->run_dir);
-    /* Takes the step of the newest checkpoint if that is ahead, since status.json is updated only when a line of
-     * progress is logged. */
+    /* Raises the attempt's last training step to that of the newest checkpoint. The step from status.json may be
+     * behind, because that file is updated only when progress is logged. */
     if (own && a->step < a->checkpoint && (a->step || previous < a->checkpoint)) a->step = a->checkpoint;
     a->trained = a->step > 0;
     a->earlier_checkpoints = 0;

@@ -40,7 +40,7 @@ struct attempt {
     char message[600];            /* why the attempt ended */
     bool message_printed;         /* the job has already printed `message` */
     bool host_left;               /* the job stopped because a host was shutting down */
-    bool hosts_join;              /* the job was asked to stop, so that further hosts can join */
+    bool hosts_join;              /* mtps launch has stopped the job to restart it with further hosts */
     bool owned_run_dir;           /* this attempt locked the run directory */
     char owner[OWNER_SIZE];       /* the current or last owner of the run directory's lock */
 };
@@ -55,12 +55,12 @@ bool attempt_stopping(void);
  * job has ended but mpirun still waits for a lost host, mpirun is killed. */
 enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
 
-/* Runs any command on ranks of this host, once, and passes the signals of attempt_signals() on to them. *code is
- * mpirun's exit code, or 128 + signal.
+/* Runs a command once under mpirun, with n_ranks ranks on this host, and passes the signals of attempt_signals() on
+ * to them. *code gets mpirun's exit code, or 128 + signal. Returns ST_IO if the ranks' output could not be written.
  *
- * `watch` is NULL unless the ranks report their own exit code to it (rank_watch.h). That code then takes precedence,
- * and an mpirun that outlives the ranks is killed. In that case *code is ATTEMPT_HUNG if the ranks have reported no
- * code, or if their output has not arrived. ST_IO if their output could not be written. */
+ * With `watch` (rank_watch.h; may be NULL), the ranks report their exit code directly, and *code gets that one
+ * instead. If mpirun then fails to exit after the ranks, it is killed. *code is ATTEMPT_HUNG in that case if the
+ * ranks have reported no code, or if their output has not arrived. */
 enum { ATTEMPT_HUNG = -1 };
 enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
                               int *code, struct error *err) MUST_USE;

@@ -88,8 +88,8 @@ static bool note_rank(pid_t pid, pid_t daemon)
     return true;
 }
 
-/* Whether the daemon still has a rank. A search reads a file for each process of the host, so it is repeated only
- * once the rank that it found has gone. */
+/* Whether any rank that mpirun's daemon has started is still running. Finding one takes a read in /proc for each
+ * process of the host. So the rank found is remembered, and the search is repeated only after it has exited. */
 static bool has_ranks(pid_t daemon)
 {
     return (known_rank && note_rank(known_rank, daemon)) || processes_signal(note_rank, daemon, 0);
@@ -120,7 +120,8 @@ int daemon_guard_run(char **argv)
     daemon_guard_adopt_orphans();
     /* The connection that started this supervisor may break before the job ends. */
     signal(SIGHUP, SIG_IGN);
-    /* Slurm sends these signals to this supervisor, as it does to any task. */
+    /* Blocks the signals that would otherwise kill this supervisor, which Slurm sends to all processes of a job. The
+     * daemon inherits only the blocking of SIGTERM. */
     sigset_t own, inherited;
     sigemptyset(&inherited);
     sigaddset(&inherited, SIGTERM);

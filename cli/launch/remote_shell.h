@@ -15,7 +15,8 @@ enum { REMOTE_SHELL_LOST = SIGURG }; /* tells of a lost host; SIGURG is ignored 
 bool remote_shell_is_srun(void);
 /* Sets up our environment for every srun that follows, also the one inside mpirun. */
 void remote_shell_prepare_srun(void);
-/* Gives the remote shell's command, which a host and the words to run there have to follow. */
+/* Writes the command that runs programs on other hosts, such as ssh or srun with its options. The caller appends the
+ * host's name, and the program to run there. */
 void remote_shell_text(char text[REMOTE_SHELL_SIZE]);
 /* Returns our LD_LIBRARY_PATH if a command on another host needs to be given it, or else NULL. It needs no quotes.
  * ssh does not carry the environment, in which modules name their libraries. */

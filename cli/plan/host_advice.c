@@ -4,7 +4,7 @@
 
 enum {
     MOST_HOSTS = 4096,
-    EXACT_HOSTS = 64 /* each number of hosts up to this is tried; then the steps grow */
+    EXACT_HOSTS = 64 /* the search tries each number of hosts up to this; above, it skips some */
 };
 
 /* Tries the numbers of hosts from `hosts` up or down to `last`, until the job fits into memory. It does nothing once

@@ -11,7 +11,8 @@ struct memory_layout {
     size_t workers, servers;
     size_t senders; /* the workers and relays that send to the servers (common/net/topology.h) */
 
-    /* The remaining members describe the host whose memory is asked for. */
+    /* Whether the leader runs on the host whose peak memory is to be estimated. The members below also describe that
+     * one host. */
     bool has_leader;
     size_t own_workers, own_servers, own_sleepers;
     size_t threads, server_threads; /* of each worker, and of each server */

@@ -13,8 +13,9 @@
 
 enum {
     MIB = 1 << 20,
-    /* Measured in jobs with almost no data: a process before its model, what MPI adds, the small buffers
-     * of a training, those of a rank that writes checkpoints, and a thread that parses. */
+    /* Fixed memory overheads, measured in jobs with almost no data. In order, they are those of a process before it
+     * builds its model, of MPI, of a training's small buffers, of a rank that writes checkpoints, and of a thread
+     * that parses rows. */
     PROCESS_BYTES = 2 * MIB,
     MPI_BYTES = 4 * MIB,
     TRAINING_BYTES = 3 * MIB,
@@ -38,7 +39,8 @@ struct job_sizes {
 
 /* ---- the ranks in each phase ---- */
 
-/* The dense parameters at all servers, with all that these keep for each (ps/server.c). */
+/* Returns the bytes that all servers together need for the dense parameters. That includes the extra arrays that
+ * some settings add for each parameter, such as averaged weights or copies in bf16 (ps/server.c). */
 static uint64_t served_dense_bytes(const struct session *s)
 {
     const struct settings *c = s->spec.settings;
@@ -64,7 +66,8 @@ static uint64_t transfer_bytes(const struct job_sizes *z)
     return smaller(dense_bytes(z->e->session) + z->step.stale, TRANSFER_BYTES);
 }
 
-/* Counts a server's shards: one for each thread that a step has work for. */
+/* Returns into how many shards a server divides its embedding tables. Each of its threads has one, and it starts no
+ * more threads than a training step can keep busy. */
 static size_t count_shards(const struct session *s, const struct memory_layout *l)
 {
     const struct settings *c = s->spec.settings;
@@ -77,7 +80,7 @@ static void fill_server(const struct job_sizes *z, const struct table_bytes *tab
 {
     const struct memory_layout *l = z->layout;
     const uint64_t rows = (tables->learnt + tables->vectors) / l->servers;
-    /* Adds the unused rest of the last huge page in each shard's heap. */
+    /* Each shard of the embedding tables allocates whole huge pages, so up to one page of it is unused. */
     const uint64_t unused = smaller(count_shards(z->e->session, l) * MEM_HUGE_PAGE, rows / 2);
     const uint64_t process = l->is_one_process ? 0 : PROCESS_BYTES;
     out[JOB_PREPARING] = process;
@@ -99,8 +102,9 @@ static uint64_t parsing_bytes(const struct job_sizes *z)
     const size_t parsers =
         smaller(l->threads, dataset_expected_rows(z->e->session->train) / l->workers / (8 * PAGE_ROWS));
     const size_t more = parsers - smaller(parsers, facts->threads);
-    /* Each further thread opens a connection to the Parquet reader. But if the measured run had fewer connections
-     * than threads, the files cannot be split further, and more threads add none. */
+    /* Each parsing thread opens its own connection to the process that decodes Parquet. But if the run that was
+     * measured opened fewer connections than it had threads, the files cannot be split any further. More threads
+     * then add no connections. */
     const size_t seen = facts->parquet.connections;
     const size_t connections = smaller(seen, l->threads) + (seen < facts->threads ? 0 : more);
     return larger(facts->preparing, facts->kept) - facts->kept + more * PARSER_BYTES +
@@ -115,7 +119,8 @@ static void fill_worker(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     const uint64_t mpi = facts->has_mpi ? smaller(MPI_BYTES, facts->kept) : 0;
     const uint64_t kept = facts->kept - mpi + facts->parquet.library + facts->parquet.connection;
     const uint64_t always = kept + TRAINING_BYTES + z->step.worker_messages;
-    /* With data.one_pass, a worker parses during its steps, and prepares the test rows after them. */
+    /* With data.one_pass, a worker parses the training files while it trains, and the test files afterwards. So the
+     * memory for parsing counts in those phases too. */
     const uint64_t parsing = c->data.one_pass ? parsing_bytes(z) : 0;
     out[JOB_PREPARING] = kept + parsing_bytes(z);
     out[JOB_LOADING] = always + z->step.stale;

@@ -34,7 +34,7 @@ struct peak_memory {
     uint64_t limit;                  /* for a scheduler, in whole MiB: `host` with a margin */
     /* `host` and `limit` once the tables have grown to train.table_memory; 0 without that key. */
     uint64_t full_host, full_limit;
-    uint64_t stale, traffic; /* bytes: of a checkpoint's lagging parameters (staleness); of a step's messages */
+    uint64_t stale, traffic; /* bytes that staleness adds to a checkpoint; bytes sent in one step */
 };
 
 /* Estimates the host's peak memory for the batch settings that the session has now. */

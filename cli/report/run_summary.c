@@ -153,8 +153,8 @@ static void mix(json_t *into, const json_t *from, double share)
     }
 }
 
-/* Merges the previous training line into this one. Each averages the steps since the line before it, so they are
- * weighted by steps. */
+/* Merges `before`, the previous training record of metrics.jsonl, into `line`. A record has the mean loss and speed
+ * of the steps since the record before it, so the two are averaged with their numbers of steps as weights. */
 static void merge_lines(json_t *line, const json_t *before, double first_step)
 {
     double own = number_at(line, "step") - number_at(before, "step");
@@ -226,7 +226,9 @@ static bool has_finding(const json_t *pass)
     return json_object_get(pass, "why") || json_object_get(pass, "model_why");
 }
 
-/* Reads the lines of the passes, and takes the guard's findings before the lines are thinned. */
+/* Reads a followed job's log records, one for each pass, into `passes`, and downsamples them for the report. Before
+ * that, it copies the newest records in which the guard has found a problem to `findings`, since downsampling could
+ * drop them. */
 static enum status read_passes(const char *run_dir, json_t *passes, json_t *findings, struct error *err)
 {
     json_t *found, *line;

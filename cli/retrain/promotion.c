@@ -75,9 +75,9 @@ static enum status write_file(const struct work *w, const char *name, struct buf
 
 /* ---- whether anything is new ---- */
 
-/* Whether the run's model only repeats the served one, so that there is nothing to publish. That is so for a hot
- * start that has learnt no new row, as after files were only deleted, renamed or compressed. It never is with joins,
- * since a side table may have changed. */
+/* Whether the run's model is the same as the served one, so that there is nothing to publish. That is so for a hot
+ * start that has learnt no new row, for example because files were only deleted, renamed or compressed. A hot start
+ * with data.joins never counts as the same, since a side table may have changed. */
 static bool repeats_served_run(const struct work *w)
 {
     const struct run_series *runs = w->p->runs;
@@ -117,8 +117,8 @@ static void detach_test(const struct work *w)
     w->settings->data.eval_counters = w->trained.eval_counters;
 }
 
-/* Whether the model has learnt some test rows, but at most a tenth. That happens without a fault if a late label
- * arrives as a row of its own, which repeats a view that was already learnt. */
+/* Whether some of the test rows, but at most a tenth, were also training rows of the model. That can be harmless: a
+ * late label may arrive as a row of its own, which repeats an impression that the model has already learnt. */
 static bool has_learnt_few(struct learnt_share test)
 {
     enum { FEW_ONE_IN = 10 };
@@ -240,8 +240,9 @@ static void keep_for_inspection(const struct work *w)
         log_line(LOG_WARN, "retrain", "the refused version is not kept: %s", why.text);
 }
 
-/* Whether the test rows look sound. They must, since the version whose counters include them is published without a
- * test of its own. */
+/* For --count-test: whether the test rows may be added to the published counters. They may not if some task's labels
+ * are far from the model's predictions, which suggests faulty rows. Nothing would catch those later, because the
+ * version with these counts is published without another test. */
 static bool trusts_test_rows(const struct work *w)
 {
     const char *task = findings_doubted_task(w->p->comparison);
@@ -280,9 +281,9 @@ struct folders {
     bool is_shared; /* all workers share the comparison of the models */
 };
 
-/* Whether all workers should share the comparison of the models, instead of the leader alone. Each would have to
- * read most of both versions, which for large ones takes longer than scoring a sample of rows. It pays with a
- * retrieval task, where each recommendation searches the whole catalogue. */
+/* Whether all workers, rather than the leader alone, should score the test rows to compare the new version with the
+ * served one. Each worker would have to read most of both bundles, and for large ones that costs more time than
+ * sharing saves. Retrieval always gains, because each recommendation searches the whole catalogue. */
 static bool is_worth_sharing(const struct mtps_model *version)
 {
     return version->info.bytes <= BUNDLE_SMALL || version->settings->retrieve;

@@ -24,9 +24,9 @@ struct promotion {
     struct job *job;
     struct run_series *runs;      /* the series of runs; open only at the leader */
     struct scratch_facts scratch; /* what decides on a training from scratch (from_scratch.h), at the leader */
-    /* The callback that logs memory needs while the models are compared (cli/plan/memory_notice.h). The training's
-     * callback would not do: it skips the needs that `mtps plan` has estimated, and that estimate omits the
-     * comparison. */
+    /* The callback that logs large memory needs while the new model is compared with the served one
+     * (cli/plan/memory_notice.h). Training has its own callback, which stays silent about needs that `mtps plan`
+     * should have foreseen. That would hide these, because the plan omits the comparison. */
     memory_listener *memory_listener;
 
     /* ST_OK, or the error of testing or publishing, on which all workers have agreed. The training itself still

@@ -9,15 +9,15 @@ enum { NOTE_SIZE = 80 };
 /* ---- runs_folder.c ---- */
 
 const char *runs_path_of(char out[PATH_MAX], const struct run_series *r, uint64_t number);
-/* Removes a run. It is renamed first, because a run that has lost only the files that mark it as ours would stay for
- * ever. */
+/* Deletes a run directory, after renaming it. If an interrupted deletion removed just the files by which `mtps
+ * retrain` recognises its runs, the rest would otherwise never be deleted. */
 enum status runs_remove(const struct run_series *r, const char *run, struct error *err) MUST_USE;
 /* Lowers *number to that of the newest run before it, or to 0. */
 enum status runs_step_back(const struct run_series *r, uint64_t *number, struct error *err) MUST_USE;
 enum status runs_link_to_current(const struct run_series *r, const char *name, struct error *err) MUST_USE;
 /* Gives the run that a link leads to. `out` is empty if there is no such link. */
 void runs_follow_link(const struct run_series *r, const char *name, char out[PATH_MAX]);
-/* Whether the run was meant for today's --publish. */
+/* Whether the run was made for the same folder or address of versions that the current command's --publish names. */
 bool runs_is_published_here(const struct run_series *r, const char *run);
 bool runs_has_todays_note(const struct run_series *r, const char *run);
 
@@ -28,8 +28,8 @@ enum status runs_settle_announcement(const struct run_series *r, struct error *e
 uint64_t runs_version_of_run(const struct run_series *r, const char *run);
 bool runs_has_reissued(const char *run, const struct served_version *v);
 bool runs_has_published(const struct run_series *r, const char *run, const struct served_version *v);
-/* Whether the run's version is gone from a folder of versions that still has its shared files, or another version
- * has taken its number. */
+/* Whether the version that this run has published has been removed, or replaced by another with the same number. A
+ * local folder of versions counts only if it still has its subfolder of parts, the files that versions share. */
 bool runs_has_lost_version(const struct run_series *r, const char *run);
 /* Removes the versions to which the run's model was exported again (reissue.h). publish.keep never removes exported
  * versions, so they would stay for ever, even with users who are erased later. */
@@ -40,9 +40,10 @@ enum status runs_remove_reissues(const struct run_series *r, const char *run, st
 /* Refuses the retraining if the list of erased ids cannot be read from an earlier run, since it would learn those
  * ids again. `mtps forget` writes that list to all runs, so r->source is enough if there is one. */
 enum status runs_check_erasures(struct run_series *r, struct error *err) MUST_USE;
-/* Sets r->source, the run that a new one starts from. If the user has rolled back by removing the newest version,
- * that version's run is passed over, so that later models do not build on it. The link `served` still names it, so
- * that a retraining on unchanged files does not publish it again. */
+/* Chooses the earlier run from which the next retraining starts, and sets r->source to it. A user may roll back by
+ * deleting the newest published version. The run that made this version is then not chosen, so that later models do
+ * not build on it. The symbolic link `served` still points to that run, so that a retraining on unchanged files does
+ * not publish the same model again. */
 enum status runs_choose_source(struct run_series *r, struct error *err) MUST_USE;
 enum status runs_verify_source(struct run_series *r, struct error *err) MUST_USE;
 void runs_warn_of_source(const struct run_series *r);

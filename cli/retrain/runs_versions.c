@@ -121,8 +121,9 @@ bool runs_has_published(const struct run_series *r, const char *run, const struc
            (run_note_begins_with(run, "version", name_version(note, v)) || runs_has_reissued(run, v));
 }
 
-/* Does not reuse the number of a version that was rolled back, because in object storage only the number tells which
- * run a version belongs to. */
+/* Returns the number for a version that exports the served model again. It is also above the number of a version
+ * that the user has deleted to roll back. That number is not reused, because in object storage only the number tells
+ * which run has published a version. */
 uint64_t runs_next_reissue(const struct run_series *r)
 {
     const uint64_t of_served = *r->served ? runs_version_of_run(r, r->served) : 0;
@@ -168,12 +169,13 @@ bool runs_has_lost_version(const struct run_series *r, const char *run)
     return *there.id ? !runs_has_published(r, run, &there) : !presence_may_exist(parts);
 }
 
-/* Searches from the newest run back, because a version's number may have been reused after a rollback. */
+/* Finds the run that has published this version. The newest runs are tried first, because after a rollback an older
+ * run may have published a version with the same number. */
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX])
 {
     struct served_version v;
     served_read(d->folder.dir, version, &v);
-    v.number = version; /* a damaged version keeps its number too */
+    v.number = version; /* needed if the version is damaged, and could not be read */
     for (uint64_t number = UINT64_MAX; runs_step_back(r, &number, NULL) == ST_OK && number;)
         if (runs_has_published(r, runs_path_of(out, r, number), &v)) return true;
     return false;
@@ -188,7 +190,8 @@ static bool is_exported(const struct destination *d, uint64_t version)
     return presence_is_found(sums, "remove this old version yourself");
 }
 
-/* Removes a version if this run has published it. Only its id tells that, so one at an address is fetched. */
+/* Removes a published version, but only if `run` has published it. That is told by the id inside the bundle, so a
+ * version in object storage is downloaded first. */
 static enum status remove_if_of_run(const struct run_series *r, struct destination *d, uint64_t version,
                                     const char *run, struct error *err)
 {

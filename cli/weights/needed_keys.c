@@ -23,8 +23,9 @@ static void put_task(struct buffer *b, const char *name)
     if (!is_plain) buffer_puts(b, "`");
 }
 
-/* Appends the options for a score that adds the goal's task to the first other one. It
- * appends nothing if there are no two such tasks. */
+/* For a hint, appends --set options that define a named score whose weight `mtps weights` can search. The score is
+ * "OTHER + goal_weight * TASK", where TASK is the task to optimise, and OTHER the model's first other task. Appends
+ * nothing if the model lacks two such tasks. */
 static void put_score(struct buffer *b, const struct goal_args *goal, const struct settings *s)
 {
     const char *task = task_of_goal(s, goal->goal);

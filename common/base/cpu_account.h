@@ -16,20 +16,21 @@ enum cpu_use {
 /* How a kind of work scales in a larger job on more hosts. A pool's threads inherit the value from their caller. */
 enum cpu_growth {
     CPU_DIVIDED,  /* the work grows with the job, and is divided among hosts; a thread's default */
-    CPU_LOCAL,    /* like CPU_DIVIDED, and known to move no data between the hosts */
+    CPU_LOCAL,    /* the work is divided among hosts, and needs no messages between them */
     CPU_REPEATED, /* the work grows with the job, and is not divided: each host repeats all of it */
-    CPU_CAPPED    /* the work does not grow with the rows, or a large job skips it or takes a sample */
+    CPU_CAPPED    /* the work has a bounded size: it is fixed, or a large job samples or skips it */
 };
 
 struct cpu_account {
-    double serial_s, capped_s; /* seconds of serial work: what grows with the job, and what does not (CPU_CAPPED) */
+    double serial_s, capped_s; /* single-threaded seconds: of work that grows with the data; of the rest */
     double pooled_s, waiting_s;
-    /* The parts of serial_s and pooled_s that were marked CPU_LOCAL, CPU_REPEATED or CPU_CAPPED, as their names say. */
+    /* Subtotals of the seconds of single-threaded (serial) and of multi-threaded (pooled) work, by how that work
+     * scales with more hosts: CPU_LOCAL, CPU_REPEATED or CPU_CAPPED. */
     double local_serial_s, repeated_serial_s, repeated_pooled_s, capped_pooled_s;
     /* The seconds of the longest *piece*: one iteration of parallel_for(), which no threads can share. */
     double longest_s;
     double unbounded_s; /* seconds of the longest parallel_for() iteration that has no size limit */
-    double bounded_s;   /* the longest size-limited iteration's seconds, scaled up to its full size */
+    double bounded_s;   /* the longest parallel_for() iteration that has a size limit, scaled to that limit */
 };
 
 void cpu_account_open(void);
@@ -45,8 +46,8 @@ enum cpu_growth cpu_account_growth(void);
 /* Time one piece, which is an iteration of parallel_for(). Pass the first call's result to the second. */
 double cpu_account_begin_piece(void);
 void cpu_account_end_piece(double began);
-/* Says that the current iteration of parallel_for() has this fraction of the largest size that such an iteration can
- * have. */
+/* Reports that the running iteration of parallel_for() has a size limit, of which it uses the fraction `share`. The
+ * account can then extrapolate how long such an iteration takes in a larger job. */
 void cpu_account_bound_piece(double share);
 
 #endif

@@ -102,8 +102,8 @@ double exact_sum_value(const struct exact_sum *s)
 
 double exact_sum_deviations(const struct exact_sum *sum, const struct exact_sum *squares, double n, double mean)
 {
-    /* Computes squares - 2 mean sum + n mean^2. The sum and mean^2 are each split into two doubles, so that no
-     * digits are lost. */
+    /* The sum of (x - mean)^2 is squares - 2 * mean * sum + n * mean^2. Its terms nearly cancel, so `sum` and mean^2
+     * are each added as a rounded double plus its rounding error. */
     struct exact_sum rest = *sum, total = *squares;
     double high = exact_sum_value(sum), square = mean * mean;
     exact_sum_add(&rest, -high, 1);

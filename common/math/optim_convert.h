@@ -1,6 +1,6 @@
-/* Converts the state of an optimiser (optim.h) to other settings of the same optimiser, or to gradients of another
- * size. A sum of squares may also come from another optimiser, and `slot` is then the index of the state array that
- * gets it. The weights never change. */
+/* Converts an optimiser's stored state (optim.h) so that it fits changed settings of that optimiser, or gradients of
+ * another magnitude. A sum of squared gradients can also be taken over from a different optimiser; the argument
+ * `slot` then names the new optimiser's state array for it. The model's weights never change. */
 #ifndef MTPS_MATH_OPTIM_CONVERT_H
 #define MTPS_MATH_OPTIM_CONVERT_H
 
@@ -24,7 +24,8 @@ struct optim_conversion optim_conversion_make(const struct optimizer_cfg *now, c
 /* Converts one saved value of the optimiser's state array `slot`. With ftrl, optim_anchor() must follow. */
 float optim_convert(const struct optimizer_cfg *now, const struct optim_conversion *c, size_t slot, float saved);
 
-/* Returns the z with which FTRL keeps the weight w, since it computes each weight anew from z and n. */
+/* FTRL computes each weight anew from its two accumulators z and n. This returns the value that z must have for that
+ * computation to give the existing weight w. */
 float optim_anchor(const struct optimizer_cfg *cfg, float w, float z, float n);
 
 /* Returns the learning rate of a step of cfg->batches base batches, without a schedule. Adam raises its rate for a

@@ -9,8 +9,8 @@
 #include "common/net/copies.h"
 #include "common/net/wire.h"
 
-/* The most replies that a sender may be awaiting from one server. A rank buffers two unread messages of a peer; with
- * a third, server and sender could deadlock. */
+/* The most requests that a sender may have outstanding at one server. The transport buffers only two unread messages
+ * from each peer. With a third, the server and the sender could each block while sending to the other. */
 enum { LINK_MAX_AWAITED = 2 };
 
 /* The settings that a sender's connections to all servers share. */
@@ -33,8 +33,8 @@ struct link {
     struct range buckets, dense;
     struct wire_answer answer; /* The last reply, valid until link_release() or the next one. */
 
-    struct wire_part *parts; /* [max_parts] the server's slice of each summed gradient of a message */
-    struct wire_run *runs;   /* [max_parts, n_tables] the embedding gradients of those slices */
+    struct wire_part *parts; /* [max_parts] this server's slice of each partial sum of lanes' gradients */
+    struct wire_run *runs;   /* [max_parts, n_tables] the embedding gradients of each entry of `parts` */
     struct wire_keys *pulls; /* [n_tables] */
     struct wire_step share;  /* the server's part of the message that is being sent */
     struct wire_pieces pieces;
@@ -68,8 +68,9 @@ enum status link_send_packed(struct link *links, size_t n, size_t first, struct 
 enum status link_receive(struct link *l, uint64_t step, uint32_t half, struct error *err) MUST_USE;
 void link_release(struct link *l);
 
-/* Adds to `c` a memory copy that writes the dense parameters of the server's reply, as floats, to its range of the
- * whole vector `after`. `before` holds those of the previous reply, or zeros at first, and may be the same array. */
+/* Queues in `c` a copy of the dense parameters from the server's reply into that server's range of the float vector
+ * `after`. A reply may hold only the differences from the previous one, so `before` must have the previous
+ * parameters, or zeros at first. It may be the same array as `after`. */
 void link_copy_dense(const struct link *l, const float *before, float *after, struct copies *c);
 /* Adds to `c` a memory copy that writes a table's rows [first, first + n) of the server's reply to `to`, as floats. */
 void link_copy_rows(const struct link *l, size_t table, size_t first, size_t n, float *to, struct copies *c);

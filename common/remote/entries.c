@@ -76,7 +76,8 @@ static struct text read_entry(struct jsonin *r, enum remote_tags tags, struct re
     return path;
 }
 
-/* Parses one entry, and appends it to the listing. False when memory is short. */
+/* Parses one object or folder from rclone's JSON listing, and appends it to `out`, without the first `skipped` bytes
+ * of its path. Returns false if memory is short. */
 static bool add_entry(struct jsonin *r, size_t skipped, enum remote_tags tags, struct remote_listing *out)
 {
     struct remote_entry e = {0};

@@ -93,7 +93,7 @@ static enum status call_on(const struct remote_location *l, const char *function
 enum {
     HAS_BUCKETS = 1,        /* an object store with buckets; other stores have real folders, and show partial files */
     COMPUTES_CHECKSUMS = 2, /* the store reads a whole file for each checksum, as a disk or SFTP does */
-    IS_ALL_OF_S3 = 4,       /* a path begins with the name of a bucket of S3 */
+    IS_ALL_OF_S3 = 4,       /* the remote is the root of an S3 store, so each path begins with a bucket */
     ALL_TRAITS = 7
 };
 

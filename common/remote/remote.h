@@ -39,7 +39,8 @@ struct remote_info {
     uint64_t tag;
 };
 bool remote_info_equal(const struct remote_info *a, const struct remote_info *b);
-/* Whether the time of an object says when it has arrived in the store. It makes no request. */
+/* Whether the store at this address gives the time of an object's upload as its modification time, rather than the
+ * time that the file had at its writer. It sends no request to the store. */
 bool remote_times_are_arrivals(const char *address);
 /* Whether the address is in a store of objects, and not in a file system. False also if that cannot be found out. */
 bool remote_has_buckets(const char *address);
@@ -113,8 +114,8 @@ struct remote_patience remote_set_patience(struct remote_patience patience);
  * remote_patience.stop, it lets running requests finish. */
 void remote_give_up_when(bool (*gives_up)(void));
 
-/* This process's totals of requests to object stores. While calls have been failing for several seconds, the notice
- * NOTICE_STORE_UNAVAILABLE lasts. */
+/* Counts of this process's requests to object stores. Apart from these counts, the notice NOTICE_STORE_UNAVAILABLE
+ * is raised while calls have been failing for several seconds. */
 struct remote_counts {
     uint64_t requests; /* attempts, including the repeated ones */
     uint64_t retries;  /* attempts that failed, were throttled or stalled, and were repeated */

@@ -1,4 +1,5 @@
-/* Reads the journal from its beginning. All passes are kept, which follow.journal_size limits. */
+/* Builds a followed job's history by reading its whole journal. Every pass is held in memory; follow.journal_size
+ * bounds how many there are. */
 #include "common/store/history.h"
 
 #include <inttypes.h>
@@ -259,8 +260,9 @@ bool history_undoes(const struct history *h, struct journal_position at)
     return false;
 }
 
-/* Every `mtps forget` that precedes a checkpoint's last pass has been applied to it. Later ones may have been
- * applied too, and its training state then names the newest of those. So the search begins after both. */
+/* Finds the first `mtps forget` in the journal that has not been applied to the checkpoint. All that precede the
+ * checkpoint's last pass have been applied. Some later ones may have been too, and the checkpoint's training state
+ * then names the newest of them. So the search begins after that pass, or after that newest erasure if it is later. */
 enum status history_lacked_erasure(const struct history *h, struct ckpt *c, const struct journal_record **out,
                                    struct error *err)
 {

@@ -12,7 +12,7 @@
  * record, which repeats that of a pass that was left out at first. */
 struct pass_event {
     const struct journal_record *record;
-    uint64_t n, pass; /* the numbers of the record and of the pass */
+    uint64_t n, pass; /* the number of the pass's record in the journal, and the pass's own number */
     size_t lanes;
     bool accepted, aside;
     bool dropped;    /* a later rollback has dropped the pass */
@@ -28,8 +28,8 @@ static inline bool pass_event_trains(const struct pass_event *e)
     return !e->aside && !e->dropped;
 }
 
-/* Whether a pass has affected the model: it was trained on, or it is the first pass of a configuration. That one
- * supplies the features' statistics even if it is not trained on. */
+/* Whether a pass has affected the model. It has if it was trained on. The first pass under a new configuration
+ * always has, even if it was not trained on, because the features' statistics are computed from its rows. */
 static inline bool pass_event_shapes_model(const struct pass_event *e)
 {
     return pass_event_trains(e) || e->configures;

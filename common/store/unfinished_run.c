@@ -58,9 +58,9 @@ static bool has_last_step(const json_t *status, uint64_t newest)
     return newest && newest == count_of(status, "total_steps") && newest == count_of(status, "step");
 }
 
-/* Whether result.json is still valid: the run had finished, and no later command has begun to train it further. A
- * later command that only repeats the evaluation does not count. It is told from one that trains by the message in
- * status.json, which a running job has only after its last step. */
+/* Whether the run's result.json is still valid: the run has finished, and no later command has begun to train it
+ * further. A later command that only repeats the evaluation leaves it valid. status.json tells the two apart,
+ * because a running job's `message` there is empty until it has made its last training step. */
 static bool has_valid_result(const char *run_dir, const json_t *status, uint64_t newest)
 {
     json_t *result = read_object(run_dir, RUN_RESULT);
@@ -79,8 +79,9 @@ static const char *cause_in(const json_t *status)
     return "it was killed, or is still running";
 }
 
-/* Whether the preliminary training of data.holdout has begun and is not done. That shows that a finished run has
- * been asked for more steps, because such a command repeats this training before it touches the run itself. */
+/* Whether the preliminary training of data.holdout has begun and is not done. In a run that had finished, this shows
+ * that the user has since asked for more steps: such a command repeats the preliminary training first, before it
+ * changes the run's own status. */
 static bool has_begun_holdout(const char *run_dir)
 {
     json_t *status = read_object(run_dir, RUN_HOLDOUT "/" RUN_STATUS);

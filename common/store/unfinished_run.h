@@ -6,9 +6,9 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-/* Parts of the message in status.json, which is parsed to learn why a run has stopped. A run that stops early with a
- * checkpoint has UNFINISHED_RUN_STOPPED in it. If a signal was the cause, and not --until, the message ends with
- * UNFINISHED_RUN_SIGNALLED. The cause is recorded nowhere else. */
+/* Phrases in the message of a run's status.json, which is the only record of why the run has stopped. The message
+ * contains UNFINISHED_RUN_STOPPED if the run has stopped early with a checkpoint. It also ends with
+ * UNFINISHED_RUN_SIGNALLED if a signal, rather than --until, was the cause. */
 #define UNFINISHED_RUN_STOPPED "stopped at step"
 #define UNFINISHED_RUN_SIGNALLED ", because of a signal"
 
@@ -29,7 +29,8 @@ void unfinished_run_warn(const char *given, const char *folder, const struct ckp
 
 /* Makes a folder with a copy of checkpoints count as an unfinished run. */
 enum status unfinished_run_mark(const char *run_dir, struct error *err) MUST_USE;
-/* Marks the folder `copy` as an unfinished run if the run at this path or address is one. */
+/* For checkpoints that were copied to the folder `copy` from the run at `path`, which may be an address: if that run
+ * has not finished its training, marks the copy as unfinished too. */
 enum status unfinished_run_pass_on(const char *path, const char *copy, struct error *err) MUST_USE;
 
 #endif

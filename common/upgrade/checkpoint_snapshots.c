@@ -75,7 +75,7 @@ enum status upgrade_counter_past(const struct released_past *released, size_t ar
     for (size_t i = 0; i < released->data->n_counters; i++) {
         const struct counter_cfg *cfg = &released->data->counters[i];
         struct text rest = released->arrays[array];
-        bool is_by_key = false; /* some group lacks the hashes of its `of` values, so all are stored by key */
+        bool is_by_key = false; /* set if some group has only its key, not a hash for each `of` column */
         for (size_t k = 0; k < 2; k++)
             if (!check_released(cfg, released->arrays[k], &is_by_key))
                 return error_set(err, ST_DATA, "the states of counters are malformed");

@@ -123,8 +123,8 @@ bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text 
     return columns.n && columns.n == s->columns.n && !memcmp(columns.s, s->columns.s, columns.n);
 }
 
-/* Rows that begin at the same time as an earlier run's rows are assumed to include all of those, so none of that
- * run's events is missing. */
+/* New rows that begin exactly where an earlier run's rows began are assumed to contain all of that run's rows. They
+ * can be counted again without missing an event, so the result is false for them. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time)
 {
     return time <= s->times.folded && time != s->times.first && time != s->times.origin;

@@ -31,14 +31,15 @@ struct snapshot_times {
     double origin; /* the time of the earliest row that the snapshot holds */
     double first;  /* the time of the earliest row read by the run that wrote the snapshot */
     double latest; /* the time of the latest row that the snapshot holds */
-    double folded; /* when the last event in the states' totals became known; -INFINITY: they have none */
-    /* The smallest fingerprint among the rows at the time `origin`, and among those at `first`; 0: not known. They
-     * tell whether a later run's files begin with the same rows. */
+    double folded; /* when the newest event in the groups' totals became known; or -INFINITY */
+    /* Identify the earliest row of the snapshot (at time `origin`), and the earliest row read by the run that wrote
+     * it (at time `first`). Each is the smallest row fingerprint at that time, or 0 if unknown. They show whether a
+     * later run's files begin with the same row. */
     uint64_t origin_row, first_row;
 };
 
-/* The position of one block in a file of counter states. It has the states, for one or more counters, of the groups
- * whose hashes' upper halves are from `first` to `last` (stored/group_table.h). */
+/* Where one block of counter states is stored. The block has the states, for one or more counters, of a range of
+ * groups: those for which the upper 32 bits of the group's hash lie from `first` to `last` (stored/group_table.h). */
 struct snapshot_block {
     uint64_t file, offset, bytes, checksum;
     uint32_t first, last;
@@ -54,21 +55,21 @@ struct snapshot_period {
 struct snapshot_totals {
     uint64_t n_groups, state_bytes, n_marks;
     uint64_t n_pending; /* events up to times.latest that are stored one by one, to recognise repeats */
-    uint64_t n_latest;  /* those of n_pending whose time is exactly times.latest */
-    double unmarked;    /* the time of the last event stored without its row's fingerprint, or -INFINITY */
-    double reach;       /* the latest time of a row, or of an event in the totals; may exceed times.latest */
+    uint64_t n_latest;  /* how many of the n_pending events have the time of the latest row */
+    double unmarked;    /* the time of the newest event whose row is unknown (no fingerprint); or -INFINITY */
+    double reach;       /* the latest time of any counted row or summed event; may exceed times.latest */
 };
 
 struct counter_snapshot {
     uint64_t definition; /* the counter's counter_definition() */
     struct snapshot_times times;
     struct snapshot_totals totals;
-    size_t slot;    /* which of the states that the files store for each group is this counter's */
-    bool is_by_key; /* the files store only each group's combined hash, and not that of each `of` value */
+    size_t slot;                         /* which of the states that the files store for each group is this counter's */
+    bool is_by_key;                      /* groups are stored by their key alone, without a hash for each `of` column */
     const struct snapshot_block *blocks; /* [n_blocks] in the order of their groups' hashes */
     const struct snapshot_period *periods;
     size_t n_blocks, n_periods;
-    struct text prior;   /* the prior's state, if the counter learns one */
+    struct text prior;   /* the state of the learnt prior, towards which means are smoothed; or empty */
     struct text columns; /* the columns that the stored row fingerprints cover, each name ended by a zero byte */
 };
 
@@ -101,18 +102,19 @@ bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text 
 /* Returns the latest time that a counter's stored states cover. A row after it has not been counted yet, and its
  * value may use the states' totals without seeing its own future. */
 double counter_snapshot_end(const struct counter_snapshot *s);
-/* Whether rows that begin at this time neither continue the stored states nor repeat all their rows. Their counter
- * values are then inexact: the stored totals include later events, and counting from nothing misses earlier ones. */
+/* Whether new rows that begin at `time` start in the middle of the period that the stored counter states have summed
+ * up. Their counter values are then inexact either way: continuing from the states would count later events, and
+ * starting from zero would miss earlier ones. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time);
 
-/* Whether it cannot be told which of a run's rows the stored states have counted. That is so if the rows begin at
- * the same `time` as the counted ones but with a different row, and cannot be matched with the stored events one by
- * one. `row` is the smallest fingerprint of the rows at that time. */
+/* Whether it is unclear which of a new run's rows the stored counter states include. That is so if the new rows
+ * begin at the same `time` as the counted ones, but with a different row, and the states no longer list their events
+ * one by one. `row` identifies the first new row: it is the smallest row fingerprint at that time. */
 bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double time, uint64_t row);
 
-/* Whether rows from this time on overlap with stored events whose rows cannot be recognised, because they have no
- * fingerprints, or those of other columns than `columns`. Such events can only be matched by their group, time and
- * value, so a new row may be mistaken for a repeat. */
+/* Whether new rows that begin at `time` overlap with stored events that cannot be traced to their rows. That is so
+ * for events without a row fingerprint, and for all if the fingerprints hash other columns than `columns`. Such
+ * events are matched only by group, time and value, so a new row may be mistaken for a repeat. */
 bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text columns, double time);
 
 /* ---- writing ---- */
@@ -120,7 +122,8 @@ bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text 
 /* Appends a snapshot to the serialised series of snapshots in `past`. If memory is short, the buffer is marked as
  * failed. */
 void counter_past_add(const struct counter_snapshot *s, struct buffer *past);
-/* Joins one counter's snapshots in `parts`, which have different groups, and appends them to `past` as a single one. */
+/* Merges the snapshots in `parts`, each of which has one counter's states for a different set of groups. It appends
+ * the result to the series of snapshots `past`. */
 enum status counter_past_unite(struct text parts, const struct counter_cfg *cfg, struct text prior, struct buffer *past,
                                struct error *err) MUST_USE;
 

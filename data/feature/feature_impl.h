@@ -20,7 +20,8 @@ static inline size_t column_at_fault(const struct feature_plan *p)
 
 enum status feature_evaluate(const struct schema *s, const struct schema_expr *e, const struct raw_field *fields,
                              struct feature_scratch *x, struct value *out, struct error *err) MUST_USE;
-/* The id of a text that an expression has made. An empty one is missing. */
+/* Converts the text `t` that a feature's expression has computed into the canonical text of an id, which may be
+ * written to `buf`. An empty text gives a missing id. */
 struct text feature_result_id(const struct values_cfg *values, struct text t, char *buf);
 /* Gives the id of a single-valued feature in this row. out->s is NULL if it is missing. */
 enum status feature_text(const struct schema *s, size_t feature, const struct raw_field *fields,

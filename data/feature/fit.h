@@ -17,7 +17,8 @@ void fit_destroy(struct fit *f);
 /* Makes placeholder statistics without reading rows, so that a model's structure can be checked. Each one_hot
  * feature has this many levels, without keys. */
 enum status fit_assume(const struct schema *s, size_t levels, struct fit **out, struct error *err) MUST_USE;
-/* The task's presence rate: the sum of the weights of rows with a label (funnel.h), divided by all rows. */
+/* Returns the share of the training rows that have a label for the task (its presence rate). Each labelled row
+ * counts with its weight (funnel.h). */
 double fit_presence(const struct fit *f, size_t task);
 /* The weighted mean target (common/math/target.h): a rate, or the mean label. */
 double fit_base(const struct fit *f, size_t task);
@@ -28,7 +29,7 @@ void fit_set_label_scale(struct fit *f, size_t task, struct label_scale scale);
 /* Returns the scale of the task's loss: roughly the loss of a prediction that is off by one standard deviation of
  * the labels. For a task without a label scale, it is loss_unit() or 1. */
 double fit_loss_unit(const struct fit *f, size_t task);
-/* The size to which the loss of a standardised regression is weighted, for an error of one standard deviation. Its
+/* A regression with standardised labels is weighted so that an error of one standard deviation has this loss. Its
  * gradients are then about as large as those of a binary task with equally frequent classes. */
 #define FIT_EVEN_LOSS 0.25
 /* The weight of the task's loss in training: its `weight`, adjusted so that the unit of its label
@@ -45,7 +46,7 @@ enum fit_labels fit_labels(const struct fit *f, size_t task);
  * INFINITY. */
 struct fit_limits {
     float label, weight;
-    bool were_reached; /* a training row has reached a limit; false if the statistics were loaded */
+    bool were_reached; /* some training row is such an outlier; always false after loading a model */
 };
 const struct fit_limits *fit_limits(const struct fit *f, size_t task);
 /* Whether a label that reaches the outlier limit stands for "unknown", rather than for a rare large value. */
@@ -84,8 +85,9 @@ bool fit_input_range(const struct fit *f, size_t k, double *low, double *high);
 struct fit_spread {
     double count;    /* the number of values that were not missing */
     double extreme;  /* the raw value that is farthest from the mean */
-    double distance; /* how far `extreme` is from the mean, after the earlier transforms */
-    /* How many values like `extreme` would account for the whole variance. If they are few, outliers decide it. */
+    double distance; /* that value's distance from the mean, after any transforms before `standardize` */
+    /* How many values as far from the mean as the most extreme one would make up the column's whole variance. A
+     * small number means that outliers dominate the variance. */
     double values;
 };
 /* Gives the spread of dense column k. Returns false if it is not standardized, is constant, or its values were not

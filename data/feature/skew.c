@@ -13,7 +13,8 @@
 
 enum { SUMS_COLUMNS = SKEW_MEASURES * sizeof(struct skew_sums) / sizeof(double) };
 
-/* What a feature of one value is on a row without any columns. */
+/* The key or number that a single-valued feature gets in a row that lacks all its columns. A feature with this value
+ * counts as missing. */
 struct skew_blank {
     bool has_key;
     uint64_t key;
@@ -43,8 +44,8 @@ static enum status find_blank(const struct schema *s, size_t feature, const stru
     } else if (plan->store == STORE_NUMBER && plan->width == 1) {
         st = feature_numbers(s, feature, none, x, &blank.number, &why);
     }
-    /* If a row without any columns is a bad row for this feature, *out stays unset. That does no harm, because bad
-     * rows are never measured. */
+    /* The feature may reject a row that lacks all columns as a bad row, and *out then stays unset. That does no
+     * harm, because bad rows never enter the statistics. */
     if (st == ST_OK) *out = blank;
     return st == ST_NOMEM ? mem_error(err, WHAT, sizeof blank) : ST_OK;
 }

@@ -15,8 +15,8 @@
 
 /* What is measured of each feature or task. The order is part of the stored form. */
 enum skew_measure {
-    /* The share of rows in which a feature is what it would be without any of its columns: a
-     * missing value, an empty list, or what its expression makes of missing values. */
+    /* The share of rows in which a feature is missing. That means that it has the value that it would have if the
+     * row lacked all its columns: no value, an empty list, or what its expression gives for missing inputs. */
     SKEW_MISSING,
     SKEW_UNKNOWN,   /* the share of the present ids that have no embedding row or level */
     SKEW_ZERO,      /* the share of the present numbers that are 0 */
@@ -51,7 +51,7 @@ static inline double skew_mean(struct skew_sums s)
 double skew_deviation(struct skew_sums s);
 
 enum { SKEW_ARRAYS = 2 };
-enum { SKEW_FEWEST_PLACES = 8 }; /* stretches of the data from which training takes its sample */
+enum { SKEW_FEWEST_PLACES = 8 }; /* training samples rows at this many or more places in the data */
 
 struct skew_profile {
     const struct schema *schema;
@@ -74,7 +74,8 @@ static inline size_t skew_task(const struct skew_profile *p, size_t task)
     return p->schema->n_features + task;
 }
 
-/* Whether this is the value that the feature has without any of its columns. */
+/* Whether `key`, or the number `x`, is the value that the feature gets in a row that lacks all its columns. Such a
+ * value counts as missing. */
 bool skew_is_blank_key(const struct skew_profile *p, size_t feature, uint64_t key);
 bool skew_is_blank_number(const struct skew_profile *p, size_t feature, float x);
 

@@ -17,8 +17,8 @@ double task_boost_slope(double rate)
     return sqrt(rate * (1 - rate));
 }
 
-/* The boost is rounded to a whole number, so that it stays the same when the rates of positives drift a little from
- * day to day. */
+/* The boost is `largest` / `own`, the ratio of the strongest task's typical gradient to this task's. It is rounded
+ * to a whole number, so that it stays the same when the rates of positives drift a little from day to day. */
 double task_boost_beside(double own, double largest)
 {
     if (!(own > 0) || largest < LEAST_BOOST * own) return 1;
@@ -39,9 +39,9 @@ static bool may_boost(const struct settings *s, size_t task)
            !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
 }
 
-/* Whether a task in a hot start has embeddings of its own, and so needs no boost. A boost helps a task to shape the
- * shared embeddings. Those that a hot start has loaded barely move, and this task learns about its ids in its own.
- * So a boost would only disturb the other tasks. */
+/* Whether a task needs no boost because, in a hot start, it has private embeddings (own_dim). A boost exists to let
+ * a task influence the shared embeddings. But those barely change once a hot start has loaded them, and this task
+ * learns about ids in its private ones. So a boost would only disturb the other tasks. */
 static bool learns_by_itself(const struct settings *s, size_t task)
 {
     return s->hot_start.from && s->hot_start.mode != HOT_COLD && s->tasks[task].own_dim > 1 &&
@@ -54,9 +54,9 @@ static bool is_learnt_binary(const struct fit *f, size_t task)
     return loss_is_binary(t->loss) && t->weight > 0;
 }
 
-/* Returns the largest typical derivative of any binary task's loss. Boosts raise the gradients of the other tasks to
- * this size. A configured weight above 1 is ignored here: it is meant to favour its task, so the others must not
- * catch up with it. */
+/* Returns the typical gradient of the binary task whose loss has the largest one. Boosts scale the other tasks'
+ * gradients up to this size. A task's configured weight counts only up to 1: a higher weight is meant to favour that
+ * task, so the others must not be boosted to match it. */
 static double largest_slope(const struct fit *f)
 {
     const struct settings *s = f->schema->settings;
@@ -66,10 +66,10 @@ static double largest_slope(const struct fit *f)
     return largest;
 }
 
-/* Returns the typical derivative of the task's loss; the smaller it is, the larger is the boost. The loss is a mean
- * over the labelled rows, so each has a larger gradient if they are few. The result is raised for that only if under
- * a quarter of the rows have a label. The boosted gradients would otherwise be over twice those of the strongest
- * task. */
+/* Returns the typical gradient of the task's loss for one row; the smaller it is, the larger is the task's boost.
+ * The loss is a mean over the labelled rows only, so each row's gradient grows if few rows have a label. The result
+ * accounts for that once under a quarter of the rows have one. Otherwise the boosted gradients would be over twice
+ * those of the strongest task. */
 static double own_slope(const struct fit *f, size_t task)
 {
     const double labelled = fmin(4 * f->label_facts[task].labelled, 1);
@@ -87,7 +87,8 @@ void task_boost_decide(struct fit *f)
         weakest = fmin(weakest, s->tasks[k].weight * f->boosts[k] * task_boost_slope(f->base[k]));
         if (learns_by_itself(s, k)) f->boosts[k] = 1;
     }
-    /* A regression's loss was scaled down to suit the rarest binary task, so it rises when that task is boosted. */
+    /* A regression's loss weight was lowered to match the small gradients of the rarest binary task. Boosts enlarge
+     * those gradients, so the regression gets a matching boost. */
     for (size_t k = 0; k < s->n_tasks; k++)
         if (f->weight_caps[k] != FIT_NO_CAP && may_boost(s, k)) f->boosts[k] = label_rules_rise(f, k, weakest);
 }

@@ -20,9 +20,9 @@ double task_boost_as_weight(double own, double largest);
 void task_boost_decide(struct fit *f);
 double task_boost(const struct fit *f, size_t task);
 
-/* The three phases of a run with boosts: a boost first multiplies its task's loss, then divides it if the task is
- * binary, and then ends. It does not last, because a boosted task memorises its rows sooner, and would overfit in
- * later epochs. */
+/* The three phases of training in which a task's boost has different effects. The task's loss is first multiplied by
+ * the boost, then divided by it (binary tasks only), and finally left as it is. A lasting boost would make the task
+ * memorise its rows sooner, and overfit in later epochs. */
 enum boost_phase { BOOST_MULTIPLIES, BOOST_DIVIDES, BOOST_ENDED };
 double task_boost_in_phase(const struct fit *f, size_t task, enum boost_phase phase);
 /* Returns for how many epochs a boost multiplies a task's loss, and for how many it then divides it (enum

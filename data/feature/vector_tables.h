@@ -50,9 +50,9 @@ enum { VECTOR_MAX_DIM = 4096 };
 /* Whether the feature is a *vector feature*: it looks up one id in a table of vectors, and has the name of that
  * table's column. To whoever scores with the model, it looks like a dense feature of that column. */
 bool vector_feature_is(const struct schema *s, size_t feature);
-/* Whether the input rows carry the feature's vector in a column of their own, so that it is not only looked up by id
- * in the table of vectors. The schema then treats the feature as an expression with two inputs, the vector and the
- * id. */
+/* Whether the input rows may supply this feature's vector themselves, in a column, instead of having it looked up by
+ * id in the table of vectors. The schema then treats the feature as an expression that reads both columns, the
+ * vector and the id. */
 bool vector_feature_is_brought(const struct schema *s, size_t feature);
 bool vector_table_is_brought(const struct schema *s, size_t table);
 /* Returns the key of a vector that came with a scored row, as vector_of_sent_field() has read it. */

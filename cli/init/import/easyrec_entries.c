@@ -218,8 +218,9 @@ static const char *dim_of(struct easyrec *e, const struct easyrec_feature *f)
 
 static void put_table(struct easyrec *e, const struct easyrec_feature *f)
 {
-    /* A list of numbers with quantile buckets gets no shared embedding table. The buckets are fitted for each
-     * feature, so the same bucket id would stand for other numbers in another feature. */
+    /* A list of numbers with quantile buckets does not share an embedding table, even if the imported file asks for
+     * that. Each feature gets its own quantiles, so one bucket id would mean different ranges of numbers in two
+     * features. */
     bool is_fitted = f->form == IMPORT_BUCKETS && f->stage != INPUT_ENCODED && has_several_values(e, f);
     const char *table = is_fitted ? NULL : proto_text(f->own, "embedding_name");
     const char *dim = dim_of(e, f);
@@ -246,7 +247,7 @@ static void put_embedded(struct easyrec *e, const struct easyrec_feature *f)
     else
         put_column(e, f);
     if (is_list) put_list(e, f);
-    if (!is_list || f->has_encoder) { /* Mean pooling counts as imported, since it leaves a single value as it is. */
+    if (!is_list || f->has_encoder) { /* Nothing is pooled here, so an imported `mean` is not reported as lost. */
         proto_agree(f->own, "pooling", "mean");
         proto_agree(f->own, "combiner", "mean");
     }

@@ -42,7 +42,8 @@ void easyrec_entries(struct easyrec *e);
 bool easyrec_type_has(const struct easyrec_feature *f, const char *word);
 /* Returns the column without its prefix. TorchEasyRec writes a column as "user:age". */
 const char *easyrec_without_side(const char *expression);
-/* The number of values of one example or item, if it is written and above 1; or NULL. */
+/* Returns the feature's `raw_input_dim` or `value_dim` as text: how many numbers it has for each example, or for
+ * each item of a sequence. NULL if that is 1 or not given. */
 const char *easyrec_width(const struct easyrec_feature *f);
 /* The separator between the items of a sequence, or else between the values of a cell. */
 const char *easyrec_separator(struct easyrec *e, const struct easyrec_feature *f);

@@ -312,8 +312,9 @@ static void mark_kept_layers(struct easyrec *e, const char *type)
     if (!strcmp(type, "fm") || !strcmp(type, "deepfm")) proto_agree(e->model, "class_name", "FM");
 }
 
-/* Checks whether the draft's networks, which read all features, read more than a DEEP feature group of the original
- * does. A feature that belongs to the attention of a sequence does not count. */
+/* Reports each feature group of the imported model that lacks some imported feature. The draft then differs from the
+ * original, because all its networks read all features. Sequence groups, an imported wide group, and sequences that
+ * have an encoder are not checked. */
 static void check_groups(struct easyrec *e)
 {
     for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g)) {

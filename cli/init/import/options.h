@@ -1,5 +1,5 @@
-/* The options of mtps init, for an import that takes its columns from the imported file. An import
- * that guesses them from the rows leaves all options to guess_read(). */
+/* Applies the command-line options of `mtps init` when it imports another tool's configuration that lists the data's
+ * columns. If the columns must be guessed from the data instead, guess_read() applies the options. */
 #ifndef MTPS_CLI_INIT_IMPORT_OPTIONS_H
 #define MTPS_CLI_INIT_IMPORT_OPTIONS_H
 

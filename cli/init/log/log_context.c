@@ -98,8 +98,8 @@ static const char *sort_column(struct log_reading *l, struct guess_retrieval *r,
 
 /* ---- side tables ---- */
 
-/* Returns why a column of a side table is no feature, or NULL. The two towers add up embeddings, so they take only
- * ids. */
+/* Adds a column of a side table to the item's features and returns NULL, or returns the reason why it cannot be one.
+ * Numbers and times cannot, because the drafted towers only add up the embeddings of ids. */
 static const char *sort_joined(struct guess_retrieval *r, struct guess_column *c)
 {
     if (c->join != r->items) return "its side table is not that of the items";

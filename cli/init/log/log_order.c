@@ -111,8 +111,9 @@ void log_find_positions(struct log_reading *l)
 {
     LOG_COLUMNS (c, l) {
         if (!may_count(l, c)) continue;
-        /* If the column is a position within groups, such as users, its commonest value occurs about once in each
-         * group. That count so estimates how many values the grouping column must have. */
+        /* Estimates how many groups, such as users, the log has if this column numbers the rows within each group.
+         * Its commonest value, such as 1, then occurs about once for each group. Only a column with about that many
+         * distinct values can be the groups' id. */
         double owners = (double)pattern_commonest(c);
         LOG_COLUMNS (owner, l) {
             bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
@@ -237,14 +238,15 @@ static bool starts_again(struct log_reading *l)
     return 2 * n > users->n;
 }
 
-/* Whether the column that orders the events is a clock that all users share, and no position within each user's
- * rows. Regular users all appear in the first days or weeks, so day and week numbers can look like positions. */
+/* Whether the column that orders the events is a time that can be compared between users, rather than a count of
+ * each user's own rows (1, 2, 3 ...). A column named like a day or a week is judged by its name. Its values could
+ * mislead, because regular users all begin at day 1 or 2, as a count does. */
 static bool is_shared_by_users(struct log_reading *l)
 {
     enum { FIRST_WITH_YEAR = 190001 };
     const struct guess_column *c = l->time.c->column;
-    /* A period that includes the year is no clock: the jump from 202412 to 202501 would make all decaying counts
-     * fade. */
+    /* A month or week that includes the year, such as 202412, cannot serve as a clock. The next one is 202501, and
+     * that jump of 89 would decay all counters to almost nothing. */
     if (name_tells_period(c->name)) return c->profile->low < FIRST_WITH_YEAR;
     return guess_hints(c->name) & HINT_DAY || !starts_again(l);
 }
@@ -321,9 +323,10 @@ static bool is_creation_of_item(struct log_reading *l, const struct guess_column
     return own && is_fixed_by(l, &l->item, own);
 }
 
-/* Decides whether a date column other than the rows' time stays a feature. It does only in a log without a time, if
- * it is a constant of the item or the user, and cannot leak the label. The date of a last visit may leak it, and so
- * may a date with gaps: only buyers have the date of a first purchase. */
+/* Leaves a date column out of the features, unless it is safe. This is for dates other than the row's own time. One
+ * is safe only if the log has no time, and the date is a constant of the item or the user that cannot leak the
+ * label. The date of a last visit may leak it. So may a date that some rows lack: only buyers have the date of a
+ * first purchase. */
 static void settle_other_time(struct log_reading *l, struct guess_column *c, bool has_time)
 {
     if (!has_time && !name_tells_future(c->name) && (times_cover_rows(c) || name_tells_origin(c->name)) &&

@@ -7,9 +7,9 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* The terms that add an item's recent popularity (*demand*) to the feed's named score. Each counts the item's rows
- * with another half-life, given as a multiple of period_of(): usually the time that the newest tenth of the log
- * spans. The default weights are near the middle of those fitted on public logs. */
+/* The terms that add an item's recent popularity (*demand*) to the feed's named score. Each is a decaying count of
+ * the item's rows. Its half-life is `periods` times period_of(), which is usually the time that the newest tenth of
+ * the log's rows spans. `weight` is the term's default weight, near the middle of those fitted on public logs. */
 static const struct {
     const char *name;
     double periods, weight;
@@ -32,8 +32,9 @@ static double period_of(const struct guess *g)
     const struct guess_retrieval *r = g->retrieval;
     if (!r->order || !r->log.is_interleaved) return 0;
     if (g->feed->is_short_lived) return 2 * r->log.lifetime;
-    /* Measures the span of the newest tenth between two quantiles, so that a few wrong times do not matter. With a
-     * coarse time, such as days, that span may be 0, and a tenth of the whole log's span is used. */
+    /* Measures the time that the newest tenth of the rows spans. It uses the quantiles 0.895 and 0.995, so that a
+     * few wrong times at the end do not matter. If times are coarse, such as days, that span may be 0. A tenth of
+     * the whole log's span is then used instead. */
     const double end = guess_time_before(&r->log, 0.995);
     const double tenth = end - guess_time_before(&r->log, 0.895);
     const double period = tenth > 0 ? tenth : (end - guess_time_before(&r->log, 0.005)) / 10;
@@ -72,8 +73,9 @@ static void add_demand(struct guess *g, double period)
     }
 }
 
-/* Adds a term that counts pairs of user and item, and returns the count's expression. Counts are missing without a
- * user, and in a bundle without their states. */
+/* Adds to the named score a term with the number of the user's earlier rows with the item, and returns the
+ * expression for that number. The expression reads a missing count as 0. It is missing if a request has no user, or
+ * if the bundle was exported without the counters' states. */
 static const char *add_pair(struct guess *g, struct blend_term term)
 {
     struct blend_term *t = add_term(g, term);
@@ -83,9 +85,9 @@ static const char *add_pair(struct guess *g, struct blend_term term)
     return count;
 }
 
-/* Adds terms to the named score that count the user's earlier events with the item, one for each behaviour, such as
- * cart or purchase. The least important behaviour needs none, since its count is that of all events minus the
- * others. */
+/* Adds to the named score a term for each of the most important behaviours, such as cart or purchase. It counts the
+ * user's earlier events of that kind with the item. The least important behaviour gets no term: another term counts
+ * all events, so its count follows from the others. */
 static void add_ways(struct guess *g, double half_life)
 {
     enum { MOST_BEHAVIOURS = 2 };
@@ -238,7 +240,8 @@ static size_t terms_of_tasks(const struct guess *g, struct blend_term *terms)
     return 1 + f->n_tasks;
 }
 
-/* Appends `ranking`. The scores of retrieval tasks are logarithms, so the named score's sum stands for a product. */
+/* Appends the draft's section `ranking`, whose named score is a weighted sum of terms. A retrieval task's score is a
+ * logarithm, so adding a term to it multiplies the item's predicted probability. */
 void blend_write_ranking(struct guess *g, struct buffer *b)
 {
     const struct feed_blend *blend = &g->feed->blend;

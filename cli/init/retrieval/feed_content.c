@@ -13,8 +13,9 @@
  * vectors; beyond it, they get projections. `mtps serve` holds 5 bytes for each such number, and each request scans
  * 1 byte of them. */
 static const double MOST_SEARCHED_NUMBERS = 4e7;
-/* The weight of an item's predicted popularity in the score, and the default softmax temperature. The popularity
- * term is divided by the temperature, as the cosine is, so that their ratio stays the same. */
+/* POPULARITY_WEIGHT weighs an item's popularity, as predicted from its content, against the cosine of the user's and
+ * the item's vector. The score divides both by the softmax temperature, whose default is USUAL_TEMPERATURE, so their
+ * ratio does not depend on it. */
 static const double POPULARITY_WEIGHT = 0.1, USUAL_TEMPERATURE = 0.12;
 
 static struct guess_vector_size size_of(const struct guess *g)
@@ -45,9 +46,9 @@ static struct lengths lengths_of(const struct guess *g)
 {
     if (g->feed->is_short_lived) return (struct lengths){2, 2};
     if (is_projected(g)) return (struct lengths){6, 0.45};
-    /* The user's vector normally sums three means of the history's item embeddings, but only one if the log's events
-     * have no order. The content then gets a smaller norm. Otherwise it would dominate the vector, and new items
-     * would crowd out the others. */
+    /* In the user's vector, the content is added to means of the embeddings of the user's past items. There are
+     * three such means if the log's events have an order, and otherwise only one, so the content's norm is then 0.3
+     * instead of 0.7. A larger one would dominate the vector, and new items would crowd out the others. */
     return (struct lengths){12, g->retrieval->order ? 0.7 : 0.3};
 }
 

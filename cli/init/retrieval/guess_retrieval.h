@@ -23,13 +23,14 @@ enum { GUESS_BEHAVIOURS = 16 }; /* the most kinds of events in a draft */
 /* One kind of event, such as "cart". */
 struct guess_behaviour {
     const char *value; /* the kind of event, as the log mostly writes it */
-    const char *label; /* a task's label: true for the behaviour's rows, unless they have failed */
-    const char *test;  /* selects its rows for a counter: `label` and guess_retrieval.usable */
+    const char *label; /* an expression that is true for successful events of this kind */
+    const char *test;  /* `label`, but false for guests, bots and placeholder items */
     const char *name;  /* a valid task name that no column or other behaviour has */
-    double rows;       /* the rows of --data that pass `test` and have an item */
+    double rows;       /* how many rows of --data pass the filter `test` and name an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
-    /* Whether this event makes its item a seen item, which the feed no longer recommends to the user. It is false if
-     * users often go on to a more important behaviour on that item, as from cart to purchase, or often repeat items. */
+    /* Whether the feed stops recommending an item to a user after an event of this kind. It does not if users often
+     * go on to a more important behaviour with that item, as from cart to purchase, or often come back to the same
+     * items. */
     bool makes_seen;
     /* after[k] is the share of this behaviour's rows whose user had the same item in a
      * strictly earlier row of behaviour k. */
@@ -40,8 +41,9 @@ struct guess_behaviour {
 
 enum { GUESS_QUANTILES = 1000 };
 
-/* Facts about the rows of --data, without those of guests, bots and placeholder items. Large logs are measured on an
- * even sample of their users, and the counts are then scaled. Times are values of guess_retrieval.seconds. */
+/* Statistics of the interaction log that --data names, without the rows of guests, bots and placeholder items. A
+ * large log is measured on a sample of its users, and the counts are scaled up. Times have the unit of the
+ * expression guess_retrieval.seconds. */
 struct guess_log {
     double rows, users, items;
     double sessions; /* the number of sessions; 0 without a session column */
@@ -54,13 +56,14 @@ struct guess_log {
     bool is_interleaved;
     /* The share of rows whose user had the same item in an earlier row of any kind. */
     double repeat_share;
-    /* The share of a user's distinct items in the newest tenth of the rows that the user had
-     * before, as a mean over the users with earlier rows. Without a common clock, and for
-     * sessions, it is the newest tenth of each user's own rows. */
+    /* How often users return to items. Of the distinct items that a user has in the newest tenth of the log, it is
+     * the share that the same user also had earlier, averaged over the users with earlier rows. For sessions, and
+     * for a log whose times cannot be compared between users, the newest tenth of each user's own rows is taken
+     * instead. */
     double return_share;
-    /* The typical lifetime of an item in seconds: the median age of the items in the log's newer rows. An age counts
-     * from the time by which the item had a tenth of its earlier rows. It is INFINITY without a real time, and if
-     * the items last, so that the newer rows mostly have those of the log's beginning. */
+    /* For how many seconds an item typically stays in use: the median age of the item over the log's newer rows. An
+     * item's age counts from the time by which it had collected a tenth of its earlier rows. The value is INFINITY
+     * if the log has no real timestamps, or if the newer rows mostly have items that were there when the log began. */
     double lifetime;
 };
 
@@ -75,7 +78,7 @@ struct guess_retrieval {
 
     struct guess_role time; /* the event's own time, or its position */
     const char *order;      /* the column `time` as data.time names it; NULL: the rows have no order */
-    bool is_real_time;      /* durations such as "12 h" apply to `order` */
+    bool is_real_time;      /* rows are ordered by real timestamps, so "12 h" has a meaning */
     /* `order` as a number for arithmetic and comparisons: seconds since 1970 if is_real_time,
      * and otherwise the column's own units. NULL without an order. */
     const char *seconds;
@@ -94,9 +97,9 @@ struct guess_retrieval {
      * writes it as the `where` of the data sources and of every counter. It cannot be part of the label, which must
      * not read ids. */
     const char *usable;
-    bool has_false_users; /* the filter `usable` drops guests or bots, and so does `seen` */
+    bool has_false_users; /* some user ids are guests or bots, whose rows the filters drop */
     const char *label;    /* a task's label: true for positive rows; NULL: all rows are */
-    const char *positive; /* the filter `label` and `usable`, for counters of positive rows; NULL: all rows */
+    const char *positive; /* a counter's filter for positive rows of real users and items; NULL: all */
     bool repeats;         /* users come back to the same items, so none is left out as seen */
     /* A filter for the rows after which their item counts as seen, and is no longer recommended to the user. NULL
      * means all rows, or no row if `repeats` is set. */

@@ -15,7 +15,7 @@ struct first_lines {
     struct text v[MAX_LINES]; /* [n] the lines, without their newline */
     size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
-    size_t skipped; /* the number of the last dropped comment above the lines, or 0 */
+    size_t skipped; /* lines dropped from the start of a long comment at the file's top, or 0 */
     /* Lines that contain \", for testing whether a backslash escapes quotes. They come from `v` and from later in
      * the file, and each ends with a newline. The caller closes the buffer. */
     struct buffer escaped;

@@ -72,7 +72,8 @@ static enum status collect(struct source_lines *source, const char *path, struct
                              "%s: the file contains binary data; expected a text format "
                              "such as CSV or JSON Lines, or Parquet; for text in UTF-16, add --encoding utf-16",
                              path);
-        /* The beginning of a JSON array is enough to recognise it. */
+        /* An overlong line is left out or is an error. The exception is a first line that begins with [: its start
+         * is kept, because that is enough to recognise the file as a JSON array. */
         if (kind == LINE_TOO_LONG && (l->n || line.s[0] != '[')) {
             if (!l->n || (++n_long > l->n && n_long > 1)) return too_long(path, source_lines_number(source), err);
         } else if (!is_empty_row(line)) {

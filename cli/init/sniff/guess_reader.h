@@ -1,6 +1,6 @@
-/* Lets init read files as training will. The reader finds the header, the delimiter and the
- * capitals of each file by the columns that a configuration names, so a draft writes only what
- * the reader cannot find. A written value would hold for every later file. */
+/* Lets `mtps init` read files as training will. Training detects each file's header line, its delimiter and the
+ * letter case of its column names, by looking for the columns that the configuration names. So a draft sets these
+ * keys only where that detection fails, because a key would also be forced on every later file. */
 #ifndef MTPS_CLI_INIT_SNIFF_GUESS_READER_H
 #define MTPS_CLI_INIT_SNIFF_GUESS_READER_H
 
@@ -9,14 +9,14 @@
 /* Init compares the header lines of at most so many files of a table. */
 enum { GUESS_MOST_HEADERS = 32 };
 
-/* Lets training detect each file's header line by itself, by removing the explicit list of columns from the source.
- * Training then takes the line that has the column names `names`, which must be the line that lists source->columns.
- * skip_lines is cleared too, if training would skip those lines anyway. */
+/* Removes the explicit list of columns from the source, so that training finds each file's header line by itself. It
+ * will look for a line with the column names `names`, so these must lead to the line from which source->columns
+ * came. skip_lines is cleared too, if training would skip those lines anyway. */
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source, struct list_cfg names,
                                   struct error *err) MUST_USE;
 
-/* Call it after replacing the settings of data.train, which were `before`. It carries over the column names that
- * training's reader searches for to find the header line (guess_leave_to_reader()). */
+/* Carries over from `before`, the old settings of data.train, the column names by which training finds each file's
+ * header line (guess_leave_to_reader()). Call it after replacing those settings. */
 enum status guess_keep_names(struct guess *g, const struct source_cfg *before, struct error *err) MUST_USE;
 
 /* Returns the index of `name` in `names`, or else of the only one that differs from it just in its capitals, or

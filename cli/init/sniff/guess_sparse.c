@@ -176,7 +176,7 @@ struct item_counts {
     size_t rising, queries, comments; /* lines with ascending names, qid:, a # comment */
     size_t odd;                       /* lines of another form than the first */
     size_t fixed;                     /* unnamed values at the start of the first line */
-    size_t all, numbers, triples;     /* items; name:number; field:id:number */
+    size_t all, numbers, triples;     /* counts of all items, of name:number, and of field:id:number */
     size_t clocks, whole, large;      /* times of day; integer values; values above 1000 */
 };
 

@@ -90,7 +90,8 @@ static void join_files(struct search *x, bool has_old, bool has_new)
             both->v[both->n++] = arena_strdup(x->arena, lists[k]->v[i]);
 }
 
-/* Whether the new run's condition lets all old rows pass. */
+/* Whether the new run's data.train.where passes all rows that the old model was trained on, as far as a sample of
+ * them shows. */
 static bool keeps_old_rows(const struct search *x, bool is_same_where)
 {
     const char *own = x->now->data.train.where.text, *old = x->old.where.text;

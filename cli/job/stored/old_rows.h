@@ -1,5 +1,6 @@
-/* The rows on which the source of a hot start was trained, beside those of the new run. If they have the label of an
- * added task too, learning it there gains more than any choice of what is loaded. */
+/* Compares the training rows of a hot start with those that its old model was trained on. If the old rows also have
+ * the label of an added task, the user should train on them too: that improves the task more than any choice of
+ * which weights to load. */
 #ifndef MTPS_CLI_JOB_STORED_OLD_ROWS_H
 #define MTPS_CLI_JOB_STORED_OLD_ROWS_H
 
@@ -9,11 +10,11 @@
 /* How the rows of a hot start's old run relate to those of the new run. All texts are in the caller's arena. */
 struct old_rows {
     bool are_gone;        /* the old run names files that cannot be listed any more */
-    bool are_left_out;    /* the run does not train on all old rows; only then are the next members set */
+    bool are_left_out;    /* the new run omits some old training rows; else the members below are unset */
     struct list_cfg old;  /* the patterns of the old files, as seen from the current folder */
     struct list_cfg both; /* the patterns of the old and the new files */
     const char *where;    /* chooses the old and the new rows in `both`; NULL for all rows */
-    bool is_loose;        /* `where` may also select rows that neither run trains on */
+    bool is_loose;        /* the filter `where` may pass rows that neither the old nor the new run uses */
     const char *labelled; /* an added task that has positive labels in the old rows, or NULL */
 };
 

@@ -36,8 +36,8 @@ static void anchor_source(const struct anchor *a, const char *key, const struct 
 {
     if (!key) return;
     anchor_list(a, key, "files", &source->files, present_paths_pattern);
-    /* The paths in data.command are not rewritten if another user has stored that command. A rewritten command would
-     * count as typed by the current user, and so would be trusted. */
+    /* The paths in data.command are not rewritten if the command comes from another user's stored run. mtps trusts a
+     * command that the current user has typed, and the rewritten one would look like such a command. */
     if (!foreign_command_is(source)) anchor_list(a, key, "command", &source->command, present_paths_word);
 }
 

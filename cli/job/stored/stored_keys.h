@@ -10,7 +10,8 @@ void stored_keys_anchor_sources(const struct settings *s, const char *folder, st
  * meaning after a change of the working folder. */
 void stored_keys_anchor_typed(const struct settings *s, const char *folder, struct key_changes *out);
 
-/* Lets each condition with newest() find its cutoff again, in place of the one that the run has found. */
+/* A stored configuration has the fixed time that its run has computed for each newest() in a row filter. This
+ * appends to `out` the changes that make a later run compute these cutoffs again, from its own files. */
 void stored_keys_unresolve(const struct settings *s, struct key_changes *out);
 
 #endif

@@ -36,7 +36,7 @@ struct shared_plan {
 /* What the leader tells all ranks when a stage (worker/follow/stage.h), a period with one configuration, can begin.
  * It has then waited for the first data, from which the model is built. */
 struct shared_start {
-    bool ready, postponed, over; /* train now, plan again, or end the job; none: still waiting for data */
+    bool ready, postponed, over; /* at most one is set: start training; plan the stage anew; end the job */
     bool settles;                /* the stage ends early, to infer settings from the log's first file */
     struct text_list columns;
     uint64_t pass;
@@ -342,7 +342,8 @@ static void close_stage(struct following *g)
 static bool changes_settings(void *following, const char *path)
 {
     struct following *g = following;
-    /* A pretraining has already fixed how the features are read, so the log's first file changes nothing then. */
+    /* The log's first file changes the settings if it has a column of vectors that the model would otherwise look up
+     * by id. After a pretraining it cannot, because the pretrained model has fixed how each feature is read. */
     if (g->wanted->pretrain.settings || !from_rows_has_own_vectors(g->wanted, path)) return false;
     snprintf(g->first_file, sizeof g->first_file, "%s", path);
     return true;
@@ -378,8 +379,9 @@ static enum status open_journal(struct following *g, struct error *err)
     TRY(train_check_job(g->wanted, err));
     TRY(stage_open_journal(&g->request, &g->journal, err));
     TRY(prometheus_open(g->wanted, g->f->run.publisher, &g->prometheus, err));
-    /* Lets the job raise its lanes for more workers only if it was last stopped in order. Other lanes change the
-     * bits, and a job that was killed must give the same model as one that was not. */
+    /* The job may raise train.lanes to use more workers only if the journal shows a clean stop after its last pass.
+     * Another number of lanes changes the rounding, and a job that was killed and restarted must give the same bits
+     * as one that ran through. */
     const struct journal_record *stop = journal_last(g->journal, RECORD_STOP),
                                 *pass = journal_last(g->journal, RECORD_PASS);
     if (stop && (!pass || stop->n > pass->n)) g->request.n_workers = j->crew.n_workers;

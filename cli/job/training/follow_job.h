@@ -13,11 +13,11 @@ struct follow_job {
     bool follows;        /* after repeating the journal's passes, the job waits for new files */
     bool requests_only;  /* the job ends once it has carried out the requests of `mtps passes` */
     struct run_spec run; /* the run's options that all stages share */
-    /* The job's report and its hot start. Both are reopened for each stage, a stretch of passes with one
-     * configuration (worker/follow/stage.h). The caller closes those of the last stage. */
+    /* Where the job keeps its open report and hot start. It reopens both whenever its configuration changes, which
+     * begins a new stage (worker/follow/stage.h). The caller closes the last ones. */
     struct report **report;
     struct hot_start *hot;
-    struct settings **settings; /* gets the journal's settings if a stage trains with those; the caller destroys them */
+    struct settings **settings; /* receives any settings loaded from the journal; the caller destroys them */
     /* Runs the pretraining of job->settings, and opens *hot at the leader. */
     enum status (*pretrain)(void *arg, struct error *err);
     void *arg;

@@ -7,8 +7,9 @@
 #include "common/config/seen.h"
 #include "common/upgrade/config.h"
 
-/* The least `gap`, the pause after which a list starts anew, for the list counter of retrieve.seen. Evaluation
- * ignores the gap of that list, so it must be long enough to affect only users who have left. */
+/* The smallest `gap` that the list counter of retrieve.seen may have. A list starts anew after its user has paused
+ * for that long. Evaluation ignores this restart, so the gap must be so long that it only affects users who have
+ * left. */
 static const double LEAST_GAP_S = 30 * 86400;
 
 const struct counter_cfg *seen_items(const struct data_cfg *data)

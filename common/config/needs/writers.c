@@ -109,11 +109,13 @@ enum writer writers_of(const struct writers *w, const struct option *o, const st
         return is_empty_list || is_default(w, o, value) ? WRITER_NOBODY : writer_by_place(w, value);
     }
     enum writer latest = WRITER_NOBODY;
-    /* For an option that chooses among kinds, such as an optimiser, naming another kind than the default counts as
-     * written by the user, even without any keys, as in {sgd: {}}. */
+    /* Some options choose among kinds, such as optimisers. Naming a kind other than the default is a deliberate
+     * choice, even if it has no keys of its own, as in {sgd: {}}. So the file or option that names it counts as the
+     * value's source. */
     if (o->type == OPTION_CHOICE && !strstr(o->def, value->keys[0]->text)) latest = writer_by_place(w, value);
-    /* model.bias_tower counts as written even if it has only default values, because a user who writes it asks for
-     * that tower. That does not hold in a file that mtps has printed, which always has the key. */
+    /* A user who writes model.bias_tower asks for that tower, so the key counts as deliberately set even if all its
+     * values are defaults. The exception is a configuration file that mtps itself has written, because those always
+     * have the key. */
     if (o->needs[0] == NEED_TRAINING_ONLY && writer_by_place(w, value) != WRITER_PRINTED)
         latest = writer_by_place(w, value);
     const struct option element = {.type = OPTION_GROUP, .group = o->group};

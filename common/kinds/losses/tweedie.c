@@ -7,8 +7,8 @@
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 
-/* If p is this close to 1, dividing by 1 - p is inexact, so the first quotient is
- * replaced by its limit, log y - z. */
+/* If the power p is this close to 1, the term (y^(1-p) - m^(1-p)) / (1 - p) of the loss is inexact. It is then
+ * replaced by its limit log y - z, where y is the label, z the logit and m = e^z. */
 static const double NEAR_POISSON = 1e-8;
 
 static double value(double power, double z, double y, double *dz)

@@ -26,15 +26,15 @@ struct erased_ids {
     /* [n] For each erased id, the time after which its data rows are new, and count again. NULL: it is INFINITY for
      * all. */
     const double *until;
-    /* [n_rows] In a log without times, `until` cannot tell an erased id's old data rows from new ones, so this lists
-     * hashes of the old ones (data/prepared/rows/erased_rows.h). The first number identifies the columns that are
-     * hashed. The rest is sorted. Each id has one entry of erased_listing(), and for each old row one more: that
-     * value plus the row's 16-bit hash. */
+    /* [n_rows] Hashes of the data rows that the erased ids had when they were erased
+     * (data/prepared/rows/erased_rows.h). In a log without times, only these can tell an id's old rows from new
+     * ones. rows[0] identifies the columns that are hashed, and the rest is sorted. Each erased id has the entry
+     * erased_listing(id), and for each of its old rows an entry of that value plus the row's 16-bit hash. */
     const uint64_t *rows;
     size_t n_rows;
 };
-/* The mask of the hash by which an erased id's old data rows are recognised. It is short on purpose: somebody who
- * tries all items, to learn which ones an erased user had, gets mostly false matches. */
+/* The mask that cuts the hash of an erased user's data row to 16 bits. The hash is short for privacy: an attacker
+ * who hashes the user with every item, to learn which ones that user had, gets mostly false matches. */
 enum { ERASED_ROW_CODES = 0xffff };
 static inline uint64_t erased_listing(uint64_t fingerprint)
 {

@@ -14,7 +14,7 @@ json_t *ckpt_shapes_json(const struct step_shapes *shapes);
  * list is sound and leads to the step, the lanes and the batch size of `meta`. */
 enum status ckpt_shapes_read(json_t *list, struct arena *arena, struct ckpt_meta *meta, struct error *err) MUST_USE;
 
-/* A step's batch settings as text for people, without their first step. */
+/* The batch size, lanes and other batch settings as text for messages. It omits the step from which they apply. */
 struct step_shape_text {
     char text[160];
 };

@@ -1,8 +1,8 @@
 /* Deletes a mirror's unused objects and uploads a checkpoint, on a background thread.
  *
- * Deleting is safe even if this job was suspended and a later job has taken the mirror over meanwhile. The later
- * job's own objects are never deleted. And it began from this job's list of files or a newer one, so it needs no
- * older object that this list lacks. */
+ * Deleting is safe even if this job was suspended, and a later job has taken the mirror over meanwhile. Objects that
+ * the later job has written are never deleted. Nor does that job need an older object that is deleted here, because
+ * it began from this job's list of files or from a newer list. */
 #include "common/store/mirror/haul.h"
 
 #include <inttypes.h>
@@ -41,8 +41,8 @@ static uint64_t hash_object(const char *object, uint64_t bytes)
 bool haul_has_missed(const struct haul *h, const struct mirror_file *f)
 {
     if (!h->has_listed || !f->object) return false;
-    /* Only an object that was known to be stored when the clean-up began can count as missing. Any other may have
-     * been uploaded after the store was listed. */
+    /* A file counts as missing only if it had been uploaded before the clean-up began, and so is in `needed`. Any
+     * other file may be absent from the store's listing just because it was uploaded afterwards. */
     const struct text name = {f->object, strlen(f->object)};
     if (text_set_find(&h->sweep.needed, name) == SET_NONE) return false;
     return key_set_find(&h->listed, hash_object(f->object, f->bytes)) == SET_NONE;

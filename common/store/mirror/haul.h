@@ -15,11 +15,12 @@ struct haul {
     struct transfer transfer;
     struct mirror_files upload; /* the files to upload, as transfer_upload() takes them */
     struct sweep {
-        /* The version of the mirror's index (its list of files) that decides which objects are unused. After
-         * uploading it, the job must have confirmed that it still owns the mirror. If it is "", nothing is deleted. */
+        /* Names the uploaded index, the mirror's list of files, on which the clean-up relies: objects that it does
+         * not list are unused. The job must have confirmed after that upload that no other job has taken the mirror
+         * over. If the name is "", nothing is deleted. */
         struct index_name index;
         struct text_set needed; /* the objects to keep, including all that the mirror's index lists */
-        uint64_t next_object;   /* this job's objects from this number on are newer than `needed`, and are kept too */
+        uint64_t next_object;   /* objects that this job numbers from here on are too new for `needed`; never deleted */
     } sweep;
     void (*ended)(void *arg); /* called by the background thread, once its work is over */
     void *arg;
@@ -33,8 +34,8 @@ struct haul {
 };
 
 enum status haul_start(struct haul *h, struct error *err) MUST_USE;
-/* Whether the background job's listing of the mirror has shown that this file's object is missing or has another
- * size. */
+/* Whether the mirror lacks a sound copy of the file `f`: when the background thread listed the store, the file's
+ * object was missing or had the wrong size. */
 bool haul_has_missed(const struct haul *h, const struct mirror_file *f);
 /* Waits for the background work on the mirror to end, and frees and zeroes `h`. */
 void haul_close(struct haul *h);

@@ -15,7 +15,8 @@ bool counter_lists_same_files(const struct source_cfg *a, const struct source_cf
     if (a->files.n != b->files.n) return false;
     for (size_t i = 0; i < a->files.n; i++)
         if (strcmp(a->files.v[i], b->files.v[i]) != 0) return false;
-    /* All streams have the file name "-", so for them it must also be the same command or standard input. */
+    /* Rows from a command or from standard input all have the file name "-". So two such sources are equal only if
+     * they also have the same command, or both read standard input. */
     bool is_stream = a->files.n && !strcmp(a->files.v[0], SOURCE_STREAM);
     return !is_stream || raw_is_same_stream(a, b);
 }

@@ -17,9 +17,9 @@ enum { COUNTER_MOST_EARLIER = 2 };
 size_t counter_earlier_sources(const struct data_cfg *data, const struct source_cfg *source,
                                const struct source_cfg *out[COUNTER_MOST_EARLIER]);
 
-/* Returns the stored states of earlier runs that a source's counters continue from (data/counters/snapshots.h).
- * Those states lead up to the training files. So the result is empty for a source, such as the test files, that is
- * counted on its own instead of after the training files. */
+/* Returns the counter states that earlier runs have stored (data/counters/snapshots.h), from which counting
+ * continues for the rows of `source`. These states end where the training files begin. So the result is empty for a
+ * source that is counted from zero, and not after the training files, as the test files may be. */
 struct text counter_earlier_runs(const struct data_cfg *data, const struct source_cfg *source);
 
 /* Whether no file is listed twice, under whatever name. */
@@ -28,13 +28,13 @@ bool counter_files_are_distinct(const struct raw_ranges *all);
 struct counter_history {
     const struct source_cfg *const *sources; /* [n] */
     size_t n;
-    /* The files whose rows need counter values, and their assignment to processes. The same processes take part in
-     * this scan. It skips those files, since their own scan counts them. It calls the assignment's progress callback
-     * with 0 bytes. */
+    /* The evaluated files, whose rows need counter values, and the processes to which they are assigned. The scan of
+     * the earlier files runs on the same processes. It skips any file that is also listed here, since that file is
+     * counted when it is evaluated. It calls this assignment's progress callback, but reports 0 bytes. */
     const struct raw_assignment *counted;
     bool whole_files;              /* read each file as one range, so that none can be split within a row */
     const double *before;          /* points to a time: only rows before it are counted; NULL: all rows */
-    const struct text_cfg *where;  /* selects the rows of the first source that count; or NULL */
+    const struct text_cfg *where;  /* in sources[0], only rows that pass this filter are counted; or NULL */
     struct counter_copies *copies; /* collects the rows' hashes, to find evaluated rows that repeat them; or NULL */
 };
 /* Scans the files of h's sources into `records`. A file that is counted already, even under another name, is

@@ -1,6 +1,8 @@
-/* The threads work in *turns*. In a turn, each thread reads rows until its buffers are full. It stores the rows
- * whose groups this process counts, and compresses the others for the processes that count them, one parcel for each
- * bin. Then the first thread, the only one that may talk to other processes, sends the parcels. */
+/* Reads a log's rows, and sends each to the process that computes the counters of its group, such as its user.
+ *
+ * The threads work in *turns*. In a turn, each thread reads rows until its buffers are full. It stores the rows that
+ * belong to this process. It compresses the others into *parcels*, one for each bin (range of group hashes). Then
+ * the first thread, the only one that may talk to other processes, sends the parcels. */
 #include "data/counters/finished/scan.h"
 
 #include <math.h>
@@ -26,10 +28,10 @@ struct scan {
     struct data_cfg data; /* the data settings without counters, so that the raw reader computes none */
     struct arena arena;
     struct counter_reader *reader;
-    const char **columns; /* [n_columns] the reader's columns, then those of `where` */
+    const char **columns; /* [n_columns] the columns to parse: the counters', then those of `where` */
     size_t n_columns;
     struct expr *where;      /* selects the rows that count; or NULL */
-    bool *repeated, *cut;    /* [n_files] the file is listed earlier too; it was split within a row */
+    bool *repeated, *cut;    /* [n_files] whether each file is listed twice; and was split in mid-row */
     bool *learns_prior;      /* [plan->n] whether each counter learns its prior */
     struct bad_rows ignored; /* bad rows; not reported here, since the later read of the rows does that */
     struct raw *raw;
@@ -45,7 +47,7 @@ struct scan {
 /* One thread that reads rows for counting. */
 struct scanner {
     struct scan *scan;
-    struct counter_lines *lines; /* numbers the rows; or NULL */
+    struct counter_lines *lines; /* numbers the rows, so that they can get their counter values; or NULL */
     struct counter_reading *reading;
     struct counter_row *rows; /* [plan->n] what each counter reads from the current row */
     struct text *where_inputs;
@@ -55,7 +57,7 @@ struct scanner {
     const struct raw_range *range; /* the range that is being read, or NULL */
     uint64_t checked_file;
     double range_done;
-    struct counter_records seen; /* this thread's time spans, and its first events for the priors; it stores no rows */
+    struct counter_records seen; /* only statistics of this thread's rows: time spans, and events for priors */
     struct counter_timeline timeline;
     struct buffer listed; /* this thread's row hashes, for finding repeats (spec->copies) */
 
@@ -159,9 +161,9 @@ static enum status read_row(struct scanner *t, const struct raw_row *row, struct
     return ST_OK;
 }
 
-/* Drops the current row's events for the counters in `f` if the row is a repeat or has an erased id. Events that
- * count are also noted for the priors, the values towards which means are smoothed. Returns how many of these
- * counters still have an event. */
+/* Decides which events the current row adds to the counters in `f`, which group rows alike, and returns how many of
+ * them get one. The row adds none if it repeats a counted row or has an erased id. Its events are also noted for
+ * counters that learn a prior, the value towards which a mean is smoothed. */
 static size_t choose_events(struct scanner *t, const struct planned_family *f, uint64_t tag, bool is_repeated)
 {
     const struct scan *s = t->scan;
@@ -188,9 +190,9 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag, bo
     struct buffer *out = &t->bins[family * n_bins + positions_part_of(ALL_POSITIONS, rows->key, n_bins)];
     const size_t at = out->n;
     counter_record_add(f->family, rows, tag, out);
-    /* The record gets the row's fingerprint if the row has events. It also gets it if the row is old enough for an
-     * earlier run to have counted it: the row may have had an event then, and the fingerprint finds that event in
-     * the stored states. */
+    /* The row's fingerprint, a hash of its columns, is stored in its record if the row adds events. It is also
+     * stored if the row is old enough to have been counted by an earlier run. The row may have added an event in
+     * that run, and only the fingerprint can find this event in the stored states. */
     if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;
@@ -216,8 +218,9 @@ static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated
         counter_pause_add(&seen->pauses[k], time, t->lines != NULL);
         if (t->lines) counter_pause_renew(&seen->pauses[k], rows, f->family.n);
         size_t n_events = choose_events(t, f, tag, is_repeated);
-        /* A row that adds no events and needs no values is dropped, unless the counters continue from stored states.
-         * overlap_are_new() then needs all rows, to judge whether they repeat those of an earlier run. */
+        /* A row that adds no events, and needs no counter values itself, gets no record. The exception is when the
+         * counters continue from an earlier run's states: overlap_are_new() then needs all rows, to judge whether
+         * that run has counted them already. */
         if (!n_events && (tag == COUNTER_WITHHELD || (tag == COUNTER_NO_TAG && !f->has_snapshots))) continue;
         if (n_events && s->records->timeline) counter_timeline_add(&t->timeline, time, n_events);
         size_t n_unknown = 0;
@@ -363,8 +366,8 @@ static enum status pass_bins(struct scanner *t, struct error *err)
         if (!t->bins[i].n) continue;
         TRY(pass_bin(t, i, err));
         buffer_clear(&t->bins[i]);
-        /* Frees a buffer that has grown far beyond its share. In a log that is sorted by group, each bin in turn may
-         * get most of the rows, and all would end up that large. */
+        /* Frees a bin's buffer if it has grown to over 8 times the average size. If the log is sorted by group, each
+         * bin in turn may receive most of the rows, and all buffers would end up that large. */
         if (t->bins[i].capacity > 8 * s->turn_bytes / n) buffer_close(&t->bins[i]);
     }
     return ST_OK;
@@ -401,7 +404,7 @@ static enum status send_turn(struct scan *s, struct scanner *t, struct error *er
  * (common/base/os/memory_use.h). */
 static void expect_counting(const struct scan *s)
 {
-    enum { COUNTED_BYTES = 64 }; /* the measured memory for each row and counter */
+    enum { COUNTED_BYTES = 64 }; /* bytes of memory for each row and counter, as measured */
     const struct raw_assignment *a = s->spec->assignment;
     double rows = 0, read = 0, all = 0;
     for (size_t i = 0; i < a->n_own; i++) all += (double)a->all->v[a->own[i]].bytes;

@@ -23,8 +23,8 @@ static inline struct positions counter_bin_range(const struct team *team, size_t
     return positions_part(ALL_POSITIONS, team_self(team) * COUNTER_BINS + bin, team_size(team) * COUNTER_BINS);
 }
 
-/* The tag of a row that `where` excludes from counting. Such a row is still passed on, because an earlier run may
- * have counted it. */
+/* The tag that marks a row's record if the filter `where` excludes the row from counting. The record is still sent
+ * to the process that counts its group, because the states of an earlier run may include that row. */
 #define COUNTER_WITHHELD (COUNTER_NO_TAG - 1)
 
 /* The row records that scans of one or more sources have sent to this process. The key of a record is the hash of
@@ -37,9 +37,9 @@ struct counter_records {
     /* [plan->n_families] The first and last time of the rows that this process has read, or after
      * counter_records_finish() of all processes' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_pause *pauses; /* [plan->n_families] when the earlier rows end, and the evaluated rows begin */
+    struct counter_pause *pauses; /* [plan->n_families] the time gap between earlier rows and evaluated rows */
     uint64_t *first_rows; /* [plan->n_families] identifies the earliest row: the least fingerprint at its time */
-    struct counter_timeline *timeline; /* counts the events of this process's rows by time, unless it is NULL */
+    struct counter_timeline *timeline; /* a histogram over time of the events that this process has read; or NULL */
     /* The names of the columns that are hashed into the rows' fingerprints. It is empty until a source has had all
      * of those columns. */
     struct text columns;
@@ -61,9 +61,9 @@ struct counter_scan_spec {
     bool events_optional;         /* rows may lack the columns that only counters' events read, such as labels */
     const double *before;         /* if rows only add events (no `lines`): only those before this time count; or NULL */
     const struct text_cfg *where; /* in a scan without `lines`: only rows that pass this filter add events; or NULL */
-    /* The hashes of the rows that are counted before the test rows, so that a test row which repeats one is not
-     * counted twice; or NULL. The scan of the earlier files, which has no `lines`, fills it. In the scan of the test
-     * files, a row whose hash is in it adds no events. */
+    /* A set of row hashes that keeps a test row from being counted twice if it repeats a training row; or NULL. The
+     * scan of the files before the test files (`lines` is NULL) adds the hash of each row. In the scan of the test
+     * files, a row whose hash is in the set adds no events to the counters. */
     struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);

@@ -1,8 +1,10 @@
-/* A *spool* holds numbered *bins*, byte buffers that are only appended to, within a limit on memory. When the memory
- * is used up, the bins are written to a temporary file in turn (common/base/os/spill_file.h). A bin is then a series
- * of *chunks*. No chunk ends within a record, or for bins without records, within the bytes of one spool_add().
+/* A *spool* holds numbered, append-only byte buffers, called *bins*, within a limit on memory. When that is reached,
+ * it moves one bin after another to a temporary file (common/base/os/spill_file.h). A bin is therefore read back in
+ * pieces, called *chunks*. A chunk never splits a record or, in a spool without records, the bytes of one
+ * spool_add().
  *
- * Any number of threads may read a spool to which nobody adds, and load or drop bins that no other reads. */
+ * While nobody adds to a spool, any number of threads may read it. A thread may then also load or drop a bin that no
+ * other thread reads. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
 #define MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
 
@@ -27,10 +29,12 @@ struct spool {
 /* Frees a spool, and leaves it empty and no longer shared between threads. */
 void spool_close(struct spool *s);
 
-/* Lets so many threads add to an empty spool at once, to the first n_bins bins. */
+/* Prepares an empty spool so that up to n_threads threads can call spool_add() at the same time. They may then add
+ * only to bins below n_bins. */
 enum status spool_share(struct spool *s, size_t n_bins, size_t n_threads, struct error *err) MUST_USE;
 
-/* Appends bytes to a bin. Unless the spool is shared, bins come into being as they are needed. */
+/* Appends n bytes to the spool's buffer with the number `bin`. A bin that does not exist yet is created, except
+ * after spool_share(), which fixes the number of bins. */
 enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n, struct error *err) MUST_USE;
 /* Empties a bin. Its part of the file is not used again. */
 void spool_drop(struct spool *s, size_t bin);

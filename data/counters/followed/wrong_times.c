@@ -1,14 +1,14 @@
 /* Keeps rows with wrong timestamps from freezing or emptying a followed job's counters.
  *
- * A group's events are added to its totals only up to a time that the counter's clock believes
- * (common/base/log_clock.h). An event from the future is therefore kept apart, and later rows do not see it before
+ * Each counter has a clock that estimates the log's true time (common/base/log_clock.h). Only events up to that time
+ * are added to a group's totals. An event dated in the future is stored separately, and rows do not see it before
  * its time, just as in a finished log.
  *
  * The clock can be misled, if the log begins with wrong times or has them for hours. When the log then returns to
- * the true time, some groups' states lie in the future, and no time would pass for them. Each such state is *moved*
- * back to just before the delivery, with all that it holds. But the log may as well have gone back for a backfill.
- * So a copy of the state is *parked* unchanged, and the group returns to that copy when the log reaches its time
- * again. */
+ * the true time, some groups' states are dated in the future, and would no longer decay. Each such state is *moved*:
+ * all its times are shifted back to just before the current delivery. But the log may instead have gone back for a
+ * backfill, and the states were right. So an unchanged copy of each state is *parked*, and the group returns to it
+ * when the log reaches the copy's time again. */
 #include <math.h>
 
 #include "data/counters/followed/parts.h"
@@ -49,9 +49,10 @@ struct time_span followed_period(struct text set)
     return period;
 }
 
-/* Advances a counter's clock over a delivery's time span. Returns the time up to which events may be added to the
- * counter's totals. That is the end of the span, unless the whole span seems wrongly dated in the future; then it is
- * the clock's own time. It is never after the delivery's last row, so later rows of an ordered log never precede it. */
+/* Advances a counter's clock, its estimate of the log's true time, past a delivery whose rows span `period`. Returns
+ * the time up to which events may be added to the counter's totals. That is the end of the period, unless all of it
+ * seems wrongly dated in the future; then it is the clock's time. The result is never after the delivery's last row,
+ * so in an ordered log no later row precedes it. */
 double followed_advance(struct counter_times *t, struct time_span period)
 {
     struct log_clock *clock = &t->clock;
@@ -70,7 +71,7 @@ struct jumping {
     struct counting x;
     struct counter_times *times;
     struct time_span period;
-    double future; /* a counter state with totals beyond this time is wrongly dated, and is shifted back */
+    double future; /* a group's state that is dated after this time is wrong, and is moved back */
     struct buffer copy;
 };
 
@@ -93,9 +94,9 @@ static enum status return_to_parked(struct jumping *j, uint64_t key, struct erro
     return counting_put(j->x, key, ROLE_PARKED, (struct text){0}, err);
 }
 
-/* Whether a group keeps its backup (parked) state when the log's time jumps back once more. The backup was saved at
- * the previous jump. It is kept if the clock had really reached the backup's time, because the log is then likely to
- * return there. */
+/* When the log's time jumps back, each group's state is backed up (parked). This returns whether a group should keep
+ * its backup from an earlier jump. It should if the counter's clock has really reached that backup's time before,
+ * because the log is then likely to return there. */
 static bool keeps_parked(const struct jumping *j, uint64_t key)
 {
     const struct log_clock *clock = &j->times->clock;
@@ -115,8 +116,9 @@ static enum status move_back(struct jumping *j, uint64_t key, struct error *err)
     return counting_put(j->x, key, ROLE_OWN, state, err);
 }
 
-/* Returns the time after which a group's state counts as lying in the future. A delivery that is itself late says
- * nothing about the present, and gives INFINITY. */
+/* Returns the time after which a group's counter state counts as wrongly dated in the future: a margin after the end
+ * of the current delivery (`period`). Returns INFINITY if the delivery has arrived late, since its times then say
+ * nothing about the present. */
 static double begin_of_future(const struct log_clock *clock, struct time_span period)
 {
     bool is_late = log_clock_is_confirmed(clock) && log_clock_judge(clock, period.last) == TIME_BEHIND;

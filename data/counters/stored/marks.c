@@ -140,8 +140,8 @@ static size_t first_mark_from(struct counter_marks marks, uint64_t event)
     return low;
 }
 
-/* Equal events are neighbours both in the state and in the sorted `marks`. So only the first of them is searched
- * for, and each of the others takes the next mark. */
+/* Several rows may have given equal events. These are adjacent in the state, and so are their entries in the sorted
+ * list `marks`. So the list is searched only for the first of them, and each further one takes the next entry. */
 struct marked_state counter_marks_find(struct text marks, const struct counter_cfg *cfg, uint64_t key,
                                        struct text state, struct buffer *room)
 {

@@ -18,7 +18,8 @@ uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e);
  * event whose row is unknown has the fingerprint 0. */
 uint64_t counter_mark_identity(struct counter_mark mark);
 
-/* An iterator over the pending events of one group, with the fingerprints of their rows. The members are private. */
+/* An iterator over the latest events of one group, which its counter state stores one by one instead of in totals.
+ * It also gives the fingerprint of each event's row. The members are private. */
 struct counter_kept {
     struct counter_unfolded events;
     uint64_t key;
@@ -36,13 +37,14 @@ bool counter_kept_next(struct counter_kept *k, struct counter_event *event, stru
  * Events whose row is unknown are left out. */
 void counter_marks_list(const struct counter_cfg *cfg, uint64_t key, struct marked_state state, struct buffer *marks);
 enum status counter_marks_sort(struct buffer *marks, struct error *err) MUST_USE;
-/* Merges the marks (pairs of an event hash and a row fingerprint) that earlier runs have stored into this run's
- * `marks`, and sorts them. An earlier mark is dropped if `marks` has it too or if it is in `replaced`. The number of
- * dropped ones is added to *n_repeated. */
+/* Adds the marks of earlier runs (`earlier`) to this run's `marks`, and sorts the result. A mark pairs an event's
+ * hash with the fingerprint of the row that gave it. An earlier mark is dropped if `marks` or `replaced` has it too,
+ * and *n_repeated is raised by the number of dropped ones. */
 enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier, struct buffer *replaced,
                                 uint64_t *n_repeated, struct error *err) MUST_USE;
-/* Finds the row fingerprint of each event that a state stores one by one, in the sorted list `marks`, and returns
- * the state together with them. The fingerprints lie in `room`, which remembers a failed allocation. */
+/* Returns a group's counter state together with a row fingerprint for each event that it stores one by one. The
+ * fingerprints are looked up by event hash in the sorted list `marks`, and are written to `room`. If memory is
+ * short, that buffer is marked as failed. */
 struct marked_state counter_marks_find(struct text marks, const struct counter_cfg *cfg, uint64_t key,
                                        struct text state, struct buffer *room);
 

@@ -17,7 +17,8 @@ static int compare_cells(const void *a, const void *b)
     return expr_cell_compare(a, b);
 }
 
-/* The one spelling of all texts and numbers that are the same id. It may lie in `room`. */
+/* Converts a text or a number to the canonical text of its id, so that two spellings of one id compare equal. The
+ * result may point into `room`. */
 static struct expr_cell as_id(const struct expr *e, const struct expr_cell *c, char room[2 * VALUES_ID])
 {
     struct text t = {c->u.s, c->n};
@@ -53,7 +54,7 @@ bool expr_list_sort_all(struct expr *e, size_t n_lists)
     return true;
 }
 
-/* A search for one of some numbers or ids. */
+/* The state of testing whether a value, or an item of a list, is among the wanted numbers or ids in sorted[n]. */
 struct search {
     const struct expr *e;
     struct expr_scratch *scratch;

@@ -71,10 +71,7 @@ struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *
 
 /* ---- timestamps ---- */
 
-enum {
-    SECONDS_END = 19,
-    MOST_FRACTION = 10
-}; /* bytes of a time up to its seconds, and of its fraction with the point */
+enum { SECONDS_END = 19, MOST_FRACTION = 10 }; /* the lengths of "2026-01-05 21:30:00" and of ".123456789" */
 
 static bool is_iso_timestamp(struct text t)
 {
@@ -82,8 +79,9 @@ static bool is_iso_timestamp(struct text t)
            t.s[13] == ':' && is_digit(t.s[0]);
 }
 
-/* Whether a timestamp keeps its spelling as an id, because it has a zone's name or a narrow space. Stored models
- * have hashed those as they are written. */
+/* Whether a timestamp that is used as an id must be hashed as it is written, without being normalised. That is so if
+ * it has a time zone's name, or a non-ASCII character such as a narrow space. Existing models have hashed such ids
+ * unchanged, and would no longer find them. */
 static bool keeps_spelling(struct text t)
 {
     bool is_in_offset = false;
