@@ -20,9 +20,9 @@ void pulls_close(struct pulls *p)
     for (size_t i = 0; p->ring && i < p->depth; i++) buffer_close(&p->ring[i].memory);
 }
 
-/* Saves the look-ups of table t if an earlier table in the pull is its twin: one with the same keys, which stores
- * each under the same row number (table_is_twin()). Table t then reuses the numbers found there. `room` has space
- * for them. */
+/* Lets table t skip its hash look-ups, if an earlier table of this pull was asked for the same keys and stores every
+ * key under the same row number (table_is_twin()). Table t then reuses the row numbers found in that table. They are
+ * stored in `room` if they have no array yet. */
 static void follow_twin(struct pulled_table *pulled, struct table *const *tables, size_t t, uint32_t *room)
 {
     for (size_t twin = t; pulled[twin].earlier != twin;) {
@@ -71,8 +71,8 @@ static enum status begin_pull(struct pull *pull, size_t n_tables, struct table *
         bytes += requests[t].n * key_bytes;
         if (SPARE_KEYS * key_bytes > spare) spare = SPARE_KEYS * key_bytes;
     }
-    /* When the buffer must grow, reserve extra room. A shard's number of keys varies from step to step, and later
-     * steps should not have to allocate. */
+    /* When the buffer must grow, it gets half as much again. The number of keys in a pull varies from step to step,
+     * and the margin spares later steps an allocation. */
     if (bytes >= pull->memory.capacity) bytes += bytes / 2 + spare;
     uint64_t *keys = wire_scratch(&pull->memory, bytes);
     if (!keys) {

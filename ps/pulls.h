@@ -57,8 +57,9 @@ void pulls_prefetch(const struct pulls *p, struct table *const *tables);
 /* The record of the pull that had exactly these keys in this table, or NULL. */
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n, const uint64_t *keys);
 
-/* Given the record p of one table in a pull, returns the record of the table whose index is higher by `tables`. NULL
- * if p is NULL, or if other keys were pulled from that table. */
+/* `p` describes what a remembered pull has fetched from one embedding table. This returns the same description for
+ * the table that comes `tables` places later in that pull, provided that it was asked for the same keys. Returns
+ * NULL otherwise, or if p is NULL. */
 static inline const struct pulled_table *pulls_recall_later(const struct pulled_table *p, size_t tables)
 {
     return p && p[tables].n == p->n && p[tables].keys == p->keys ? p + tables : NULL;

@@ -14,7 +14,7 @@ enum { BLOCK_ROWS = 4096 };
 struct data_segment {
     struct source_hash name;
     struct source_hash contents;       /* the hash of the raw bytes that were parsed; 0 unless cached */
-    struct text memory;                /* the segment's bytes, if it is not in the cache */
+    struct text memory;                /* the segment's parsed rows, if they are not in a file of the cache */
     uint64_t n_rows, n_skipped;        /* accepted rows, and bad rows */
     uint64_t first_row, first_skipped; /* the good and the bad rows of all earlier segments */
     size_t owner;                      /* the worker that selects and counts the segment's rows */
@@ -35,8 +35,8 @@ struct dataset {
     size_t n_blocks;
     uint64_t *before;               /* [n_blocks + 1] selected rows before each block of BLOCK_ROWS rows */
     struct row_overrides overrides; /* owned */
-    struct selected_rows *selected; /* caches which rows the filter selects; NULL if it selects all */
-    struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; a mask without rows ends the array */
+    struct selected_rows *selected; /* a cache of which rows pass `where` and the validation split; NULL if all do */
+    struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; hides learnt labels; ends at rows == NULL */
     /* For a followed job's pass: the contents of its file of prepared rows. It is empty if the caller has lent those
      * bytes. */
     struct buffer sample;
@@ -49,11 +49,12 @@ struct dataset {
     /* Reusable memory for holding the rows of a followed job's pass while it is trained on. It is borrowed, or NULL. */
     struct store_spares *spares;
     struct parsers *counted; /* this worker's parsers, with their computed data.counters (feed.h) */
-    /* The cache's list of the segments, which is locked while they are in use. */
+    /* The path of the cache file that lists this data set's segments (pieces of parsed rows). That file is locked
+     * while the data set is open. */
     char path[PATH_MAX];
     int lock;
-    /* [n_counted_tasks, n_blocks] the number of selected rows with a label above 0. They are counted only for
-     * training rows that may fill several shuffle windows (stream/mixing.h). */
+    /* [n_counted_tasks, n_blocks] For each task and block of rows, how many selected rows have a label above 0. This
+     * is counted only for training data that may be too large to shuffle in one window (stream/mixing.h). */
     uint16_t *positives;
     size_t n_counted_tasks;
 };
@@ -68,8 +69,8 @@ enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct
 /* The steps of dataset_open(), all collective. The first two are alternatives, and fill in
  * the segments, the report and the digest. */
 enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* implemented in cache/ */
-enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* implemented in pass/ */
-enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* implemented in read/ */
+enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* parses a sample of the rows */
+enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* counts the selected rows */
 
 /* Collective. Samples the rows of a data set with data.one_pass again, after d->overrides has changed. */
 enum status dataset_sample_again(struct dataset *d, struct error *err) MUST_USE;

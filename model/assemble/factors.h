@@ -17,7 +17,7 @@ struct factors {
     bool *exists;                    /* [n_tasks] whether the task has a factor */
     struct named_array *arrays;      /* [n_arrays] views of the factors that exist, to be stored */
     size_t n_arrays;
-    struct named_array *of_all; /* [n_tasks] each task's entry for `arrays`, even if it has no factor */
+    struct named_array *of_all; /* [n_tasks] a view of each task's factor; `arrays` lists those that exist */
     struct arena arena;
 };
 

@@ -13,7 +13,7 @@ struct entry {
     const struct block_cfg *cfg;
     const struct block_kind *kind;
     const char *stem;
-    const void *options; /* as decoded, with inputs and widths still as texts */
+    const void *options; /* the entry's parsed options, before input names and widths are resolved */
     struct list_cfg of;
     struct origin at;
     bool depends_on_task;
@@ -263,8 +263,9 @@ static enum status add_block(struct builder *b, struct entry *e, size_t task, si
     block->task = task;
     block->options = memcpy(options, repeats ? before->options : e->options, size);
     b->blocks[g->n_blocks++] = block;
-    /* Count the inputs and fields towards the size limit even if this copy of a block shares them with the previous
-     * one. They take no more memory, but every walk over the graph visits them again. */
+    /* An entry with a `count` makes several blocks, which may share one list of inputs. Each of them still counts
+     * its inputs and their fields towards the limit on the model's size: they take no further memory, but every walk
+     * over the graph visits them again. */
     b->n_visits += before ? before->reads.n + before->in.n_fields : 0;
     if (b->n_visits > MOST_WIDTH)
         return config_fail(b->err, e->at, "block '%s': its copies have too many inputs in all", e->stem);

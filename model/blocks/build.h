@@ -12,7 +12,7 @@
 struct block_run {
     size_t task;
     size_t first, n; /* these blocks' range in builder.blocks */
-    size_t next;     /* the next block_run with the same name, or BLOCK_NONE */
+    size_t next;     /* the index in `runs` of the same entry's blocks for the next task, or BLOCK_NONE */
 };
 
 struct builder {
@@ -25,10 +25,10 @@ struct builder {
     struct block_run *runs;
     size_t n_runs, run_capacity;
     struct name_index stems;    /* name in model.blocks -> its first index in `runs` */
-    struct name_index names;    /* full name -> block */
+    struct name_index names;    /* finds a block by its full name, which includes its task and number */
     struct name_index features; /* name -> feature */
     size_t *by_name;            /* [n_features] features in order of name */
-    size_t *taken;              /* [n_features] the last input list to name each feature, so patterns skip it */
+    size_t *taken; /* [n_features] the number of the last input list to take each feature; avoids repeats */
     size_t n_lists, n_comparisons, n_visits;
     struct error *err;
 };

@@ -95,8 +95,9 @@ static void run_steps(const struct pass *p, size_t first, size_t end)
         level_forward(&p->f->m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
 }
 
-/* Does what precedes the first layer for this pass's inputs (the user's, the item's or the pair's): gathers them
- * into their buffers, and runs the nodes that need no result of that layer. */
+/* Prepares the first dense layer for one set of inputs: the user's, the item's, or those that depend on both. It
+ * gathers these inputs into their buffers, and runs the nodes of the network that do not depend on that layer's
+ * output. */
 static void before_layer1(const struct pass *p)
 {
     const struct model *m = p->f->m;
@@ -113,8 +114,9 @@ static void before_layer1(const struct pass *p)
     run_steps(p, 0, p->role->n_early_steps);
 }
 
-/* Multiplies by layer 1's unpacked weights, an input at a time, with the same chain of sums as packed weights give.
- * It is faster for one row. */
+/* Computes the first layer's matrix product from its weights as they are stored, one input feature at a time,
+ * instead of from the copy that is packed for large products. That is faster for a single row. It adds in the same
+ * order, so it gives the same bits. */
 static void multiply_in_place(const struct pass *p, struct gemm g)
 {
     g.packed = NULL;
@@ -159,8 +161,9 @@ static void add_levels(const struct pass *p, size_t input, struct columns y)
         if (level[r] != ONE_HOT_NONE) vec_add(width, weights + level[r] * width, y.v + r * y.ld);
 }
 
-/* Adds the terms of this pass's inputs to the first layer's sums, which begin at 0 unless `goes_on` is set. The
- * matrix products come first, because they can begin the sums without reading them. */
+/* Adds to y what one set of inputs (the user's, the item's or the pair's) contributes to the first layer's
+ * pre-activations. y is overwritten unless `goes_on` is set. The matrix products come first, because they can
+ * overwrite y, which saves clearing it. */
 static void add_layer1(const struct pass *p, bool goes_on, struct columns y)
 {
     const struct role_plan *role = p->role;
@@ -192,9 +195,9 @@ static void store_direct(const struct pass *p, struct columns to)
     copy_rows(p->n, n_tasks, z, to);
 }
 
-/* Computes the first layer's sums over the user's inputs, or over the item's. If these are all of that layer's
- * inputs, the sums are complete and get the bias. Otherwise they go into `partials`, and only the user's get the
- * bias, so that it is added once. */
+/* Computes what the user's inputs, or the item's, contribute to the first layer's pre-activations. If the layer has
+ * no other inputs, the result is complete, and gets the layer's bias. Otherwise it is stored in `partials`, to be
+ * added to the other contributions later. Only the user's then gets the bias, so that it is added once. */
 static void begin_layer1(const struct pass *p, enum infer_role role, struct columns partials)
 {
     size_t width = p->s->n_sums;

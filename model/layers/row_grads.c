@@ -271,8 +271,9 @@ static uint64_t cost_before(const void *arg, size_t row)
     return cost;
 }
 
-/* Whether all gradients of the table come from pooled inputs, whose work shrinks with the range of ids that is asked
- * for. Sources such as sequences walk through all occurrences of a feature, however small that range is. */
+/* Whether every input that reads this embedding table is pooled. The gradients of pooled inputs can be computed for
+ * a few ids at a time, at no extra cost. Other inputs, such as sequences, walk through all of a feature's ids in the
+ * batch, however few are asked for. */
 static bool all_are_pooled(const struct table_job *job)
 {
     for (size_t i = 0; i < job->n_sources; i++) {
@@ -284,7 +285,8 @@ static bool all_are_pooled(const struct table_job *job)
 
 static bool sum_rows(const struct table_job *job, struct range own, struct row_target to)
 {
-    /* Rows that lie in memory without gaps are treated as one array. */
+    /* If the gradients of consecutive embedding rows are contiguous in memory, they are handled as one piece.
+     * Otherwise each row is a piece. */
     size_t rows = own.end - own.first, pieces = job->dim == to.ld ? 1 : rows;
     size_t floats = rows / pieces * job->dim;
     float *first = to.rows + own.first * to.ld;

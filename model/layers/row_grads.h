@@ -1,7 +1,7 @@
-/* The gradients of a lane's embedding rows. Several parts of a model may read one table, and
- * each is a *source* of its gradients. The threads divide the tables' rows among themselves, so
- * a row is written by one thread: the sources in the order in which they were added, and each
- * source's occurrences in the order of the examples. */
+/* Computes the gradients of the embedding rows that one lane of a batch has used. Several parts of a model may read
+ * one table, and each is a *source* of its gradients. The threads divide each table's rows among themselves, so only
+ * one thread writes to a row. It sums in a fixed order: source by source as they were added, and within a source
+ * example by example. */
 #ifndef MTPS_MODEL_LAYERS_ROW_GRADS_H
 #define MTPS_MODEL_LAYERS_ROW_GRADS_H
 
@@ -34,8 +34,9 @@ struct row_source row_source_pooled(const struct model_input *input, const float
  * items. */
 struct row_source row_source_items(const struct model_input *input, const float *d);
 
-/* Returns a source of embedding gradients for a list feature that is read as a sequence. d[B, ld] are the gradients
- * of the examples' sequences, which the source adds to the rows of their items. It borrows `items`. */
+/* Returns the description of how gradients flow back to the embedding rows of a list feature that is read as a
+ * sequence. d[B, ld] has the gradient of each example's sequence, and each item's slice of it is added to that
+ * item's embedding row. `items` is borrowed. */
 struct net_items;
 struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items, const float *d,
                                       size_t ld);

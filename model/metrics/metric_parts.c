@@ -279,7 +279,8 @@ static void begin_message(const struct reduction *r, size_t first, struct buffer
     buffer_extend(out, n * sizeof(struct metric_row));
 }
 
-/* Returns the index of the first bucket of the sort that worker `member` receives in this round of messages. */
+/* The distributed sort divides the examples into buckets, and each round of messages sends r->at_once of them to
+ * each worker. This returns the index of the first bucket that worker `member` gets in the current round. */
 static size_t first_of(const struct reduction *r, size_t member)
 {
     return r->first + member * r->at_once;

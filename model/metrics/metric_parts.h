@@ -27,7 +27,7 @@ enum metric_word {
     WORD_GROUP_HIGH,
     WORD_RANK, /* the example's rank by score, for counting wrongly ordered pairs */
     METRIC_WORDS,
-    WORD_SCORE_LOW = WORD_RANK /* also holds the low half of a double score, until that becomes a float */
+    WORD_SCORE_LOW = WORD_RANK /* shares that word: the low 32 bits of a double score, before ranks exist */
 };
 
 struct metric_row {

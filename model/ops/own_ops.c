@@ -48,8 +48,9 @@ static void logits_backward(const struct op_run *r)
         if (!r->op->in[i].stops) op_copy_backward(op_n_rows(r), op_in(r, i), op_columns(op_out(r, 0), task[i], 1));
 }
 
-/* Traces the sums of the logits for export. A task without a term gets no value here: its logit is only the weights
- * of features, which are added outside the ops. */
+/* Describes this op for exporting the model as a graph: each task's logit is the sum of the inputs that belong to
+ * it. A task without such inputs gets no value here. Its logit consists only of the linear weights of features,
+ * which are added elsewhere. */
 static void logits_trace(const struct net_op *op, const struct op_trace *t)
 {
     const size_t *task = op->spec;

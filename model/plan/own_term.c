@@ -8,8 +8,8 @@
 
 enum { HIDDEN_UNITS = 32 };
 
-/* Returns a task's own embeddings (tasks.TASK.own_dim) side by side. Each is labelled with the feature that it
- * embeds, so a hot start treats the weights that read it as that feature's. */
+/* Returns the concatenation of a task's private embeddings (tasks.TASK.own_dim). Each slice is named after the
+ * feature that it embeds. A hot start matches a layer's weights to features by these names. */
 static struct plan_value own_inputs(struct plan *p, size_t task)
 {
     const struct model *m = p->m;

@@ -17,8 +17,8 @@ static size_t earliest_level(const struct plan_node *reader, const struct plan_n
     return after_stack || both_ops ? maker->level : maker->level + 1;
 }
 
-/* Schedules node i into a level of the net, after its inputs. Only nodes that the compiler has inserted later come
- * before their inputs, so the recursion is never deep. */
+/* Assigns node i to a level (a stage of the forward pass), after recursively assigning its inputs. The recursion is
+ * never deep, because the nodes are listed after their inputs, except for a few that the compiler has inserted. */
 // NOLINTNEXTLINE(misc-no-recursion)
 static void visit(struct plan *p, size_t i, size_t *n_ordered)
 {
@@ -53,9 +53,10 @@ void schedule_levels(struct plan *p)
 
 /* ---- layer 1 ---- */
 
-/* Whether a node's first dense layer can be fused into the model's first layer (layer1.h). The node's input must
- * consist of whole features and nothing else. None may be behind a stop_gradient, since the fused layer trains all
- * of them. The weights of each feature are then found by its name, so the fused layer may reorder the features. */
+/* Whether a node's first dense layer can be merged into the model's fused first layer (layer1.h), one matrix product
+ * that serves several nodes. The node's input must consist of whole features and nothing else, so that the fused
+ * layer can reorder them and find each one's weights by name. No feature may be behind a stop_gradient, because the
+ * fused layer sends gradients to all of them. */
 static bool can_read_x(const struct plan *p, const struct plan_node *node)
 {
     if (node->sort != NODE_STACK || node->is_bias) return false;
@@ -100,9 +101,9 @@ static int compare_sizes(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Lays out the features in the first layer's input x. They are sorted into the order of the configuration, in which
- * numeric features that are adjacent in a batch can be copied together. If other nodes also read this list of
- * features, it keeps its own order. */
+/* Assigns each feature its columns in x, the input of the first layer. The features are put in the order of the
+ * configuration, because a batch has that order too, so adjacent numeric features can be copied at once. They are
+ * not reordered if other nodes read the same concatenation. */
 static void place_x(struct plan *p, const struct plan_node *part)
 {
     struct model *m = p->m;

@@ -1,8 +1,8 @@
-/* Each side of the retrieval task as a net of its own, which computes the side's vector from its
- * inputs alone. Training runs the item's side on the negatives, and scoring runs both.
+/* The user's and the item's tower of a retrieval task, each as a network of its own that computes a vector from that
+ * side's inputs alone. Training runs the item's tower on the sampled negatives, and scoring runs both.
  *
- * A side's net has its own layout of parameters. Its tensors are some of the whole model's, and are
- * copied from there by name. It gathers all its inputs, so it has no layer 1. */
+ * Such a network has its own array of parameters, into which the tensors that it needs are copied by name from the
+ * whole model. It does not use the whole model's fused first layer (layer1.h). */
 #ifndef MTPS_MODEL_RETRIEVAL_SIDES_H
 #define MTPS_MODEL_RETRIEVAL_SIDES_H
 

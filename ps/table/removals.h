@@ -1,6 +1,6 @@
-/* Tracks the keys removed from a table, for incremental checkpoints. Steps count as a
- * row's last_step does (table.h): a change after a snapshot at step s has a step of at
- * least s. */
+/* Tracks the keys that were removed from an embedding table, so that an incremental checkpoint can list them.
+ * Removals are dated by training steps, like changes of rows (last_step in table.h): one that follows the checkpoint
+ * of step s has a step of at least s. */
 #ifndef MTPS_PS_TABLE_REMOVALS_H
 #define MTPS_PS_TABLE_REMOVALS_H
 
@@ -11,7 +11,7 @@
 #include "common/base/status.h"
 
 struct removal {
-    uint64_t key, after; /* after: the step of the last snapshot before the removal */
+    uint64_t key, after; /* a removed key, and the step of the last checkpoint before its removal */
 };
 
 struct removals { /* a zeroed struct tracks nothing */

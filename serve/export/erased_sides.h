@@ -14,8 +14,9 @@ struct erased_side {
     const struct join_cfg *cfg;
     const struct side_table *files; /* the table as read from its files; needed only for keys of several columns */
 };
-/* Returns NaN if this key of a side table has no erased id, and else the time up to which its rows are left out. It
- * is a side_key_leaves (side_layers.h) whose argument is a struct erased_side. */
+/* Tells which rows with this key of a side table an export must leave out. If the key contains an id that `mtps
+ * forget` has erased, it returns the time up to which the rows are left out, and otherwise NaN. It is a callback of
+ * the type side_key_leaves (side_layers.h), and its first argument is a struct erased_side. */
 double erased_side_until(const void *erased_side, uint64_t key);
 
 #endif

@@ -26,7 +26,7 @@ enum {
     HOUR_S = 3600,
     DAY_S = 86400,
     SLOW_HALF_LIFE_S = 6 * HOUR_S,
-    DAILY_AGE_S = 2 * DAY_S, /* how old counters may normally get if the model is retrained daily */
+    DAILY_AGE_S = 2 * DAY_S, /* the age that a bundle's counters may reach with daily retraining */
     FIRST_DATE_S = 100000000 /* smaller times count from some other origin than 1970 */
 };
 
@@ -60,10 +60,11 @@ static bool scores_read_slower(const struct mtps_model *m, const struct counter_
     return false;
 }
 
-/* Makes a counter's tally, and sets the age from which it counts as stale. The limit is strict if the counter is a
- * feature, since a network fails on values that it has never seen. It is laxer for a decaying counter that only
- * named scores read. All items decay alike, which keeps their order, and if the scores also read a counter with a
- * longer half-life, that one takes over. */
+/* Makes the statistics of one counter's ages, and sets the age from which that counter is reported as stale. The
+ * limit is strict if the counter is a feature, since the network was never trained on such decayed values. It is
+ * laxer for a decaying counter that only named scores read, since the counts of all items decay alike, and so keep
+ * their order. There is no limit if those scores also read a counter with a longer half-life, which then decides the
+ * order. */
 static struct age_tally tally_for(const struct mtps_model *m, const struct loaded_counter *c)
 {
     struct age_tally t = {.max_age = counter_max_age(c->cfg), .usual_end = NAN};
@@ -107,9 +108,10 @@ static size_t sample_latest(const struct loaded_counter *c, double times[SAMPLED
     return n;
 }
 
-/* Estimates when the counted log ends, in a way that one wrong timestamp cannot distort. It looks at the times of
- * the latest rows of the counter's most recent groups, whose gaps show how long a usual pause is. The stored end
- * `until` is accepted only if it follows them within such a pause. Returns NaN if there are too few groups to tell. */
+/* Estimates the time of the last row that the bundle's counters include, so that one wrong timestamp cannot distort
+ * it. The bundle stores that time as `until`. It is checked against the last rows of the counter's most recently
+ * active groups, whose spacing shows how long a usual pause is. `until` is accepted only if it follows those rows
+ * within such a pause. Returns NaN if there are too few groups to tell. */
 static double end_of_newest(const struct loaded_counter *c, double until)
 {
     enum { LEAST_GROUPS = 3, NEWEST_GROUPS = 64 };
@@ -121,8 +123,8 @@ static double end_of_newest(const struct loaded_counter *c, double until)
     return times_span(times + first, n - first, 2 * HOUR_S).last;
 }
 
-/* Estimates when the counted log ends, preferably from counters without `where`. One with `where` may have had no
- * row for long, so it only gives a lower bound. */
+/* Estimates the time of the last row that the bundle's counters include. Counters that count all rows are preferred.
+ * One with a `where` filter may have had no row for a long time, so it only gives a lower bound. */
 double counter_ages_log_end(const struct mtps_model *m)
 {
     double of_all_rows = NAN, of_some_rows = NAN;
@@ -137,8 +139,9 @@ double counter_ages_log_end(const struct mtps_model *m)
     return fmin(m->counters.until, isnan(of_all_rows) ? of_some_rows : of_all_rows);
 }
 
-/* Returns the time at which the counted log ends. That is the stored end `until`, unless it lies more than a day
- * after the latest rows of nearly all sampled groups, as with a wrong timestamp. */
+/* Returns the time of the last row that the counter includes. That is `until`, the time stored in the bundle, unless
+ * it is over a day later than the last rows of nearly all sampled groups. It then comes from a wrong timestamp, and
+ * the time of those rows is returned. */
 static double find_usual_end(const struct loaded_counter *c, double until)
 {
     double times[SAMPLED_GROUPS];
@@ -148,9 +151,9 @@ static double find_usual_end(const struct loaded_counter *c, double until)
     return until - end > DAY_S ? end : until;
 }
 
-/* Returns the end of the counted log, from which the counter's age for a row is measured. That is the stored end
- * `until`, unless the row's time is more than an hour before it. `until` may then come from a wrong timestamp, so
- * find_usual_end() decides. */
+/* Returns the time at which the counter's data end, from which its age is measured for a scored row. Normally that
+ * is `until`, the time stored in the bundle. But if the scored row is over an hour earlier than that, `until` may
+ * come from a wrong timestamp, and find_usual_end() estimates the true end. */
 static double end_for_row(struct age_tally *t, const struct loaded_counter *c, double until, double row_time)
 {
     if (row_time > until - HOUR_S) return until;

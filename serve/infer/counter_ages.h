@@ -15,8 +15,8 @@ enum { COUNTER_WARNING_SIZE = 640 };
 struct counter_ages {
     const struct mtps_model *model;
     struct age_tally *tallies; /* [history.n_counters] */
-    /* Whether requests bring the user's latest events whenever there are any. Counters that such events update are
-     * then always current, and never count as stale, even in a request without events. */
+    /* Whether the clients send a user's latest events with each request, if there are any. The counters that these
+     * events update are then always up to date. They never count as stale, even in a request that has no events. */
     bool gets_events;
     char warning[COUNTER_WARNING_SIZE];
 };
@@ -44,7 +44,8 @@ struct stale_counter {
     uint64_t n_rows, n_stale;
     char warning[COUNTER_WARNING_SIZE];
 };
-/* Summarises how stale one counter was: of those that rows have read, the one that goes stale soonest. */
+/* Sets *out to the facts for a warning about stale counters. It describes only one counter: among those that the
+ * scored rows have read, the one that goes stale soonest. */
 void counter_ages_summarise(const struct counter_ages *a, struct stale_counter *out);
 void counter_ages_merge(struct stale_counter *to, const struct stale_counter *later);
 /* Returns the warning, or NULL unless the counter was stale for more than a few rows. */

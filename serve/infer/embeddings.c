@@ -210,9 +210,9 @@ static size_t point_at_small(struct embeddings *e, const bool *is_small)
     return n_unknown;
 }
 
-/* Gives the features marked in is_small their embeddings multiplied by the first layer, from the precomputed small
- * tables. Those of unknown ids are computed into e->born. That buffer is free here, since its other use is for
- * bundles exported with --project, which have no small tables. */
+/* Looks up the features marked in is_small. Their embedding tables are small, so each row's product with the first
+ * layer was precomputed. For an unknown id that product is computed now, into e->born. That buffer is otherwise used
+ * only by bundles exported with --project, which have no such precomputed tables. */
 static bool find_small(struct embeddings *e, const bool *is_small)
 {
     const struct schema *schema = e->model->schema;
@@ -238,7 +238,8 @@ static bool find_small(struct embeddings *e, const bool *is_small)
 
 /* ---- the batch ---- */
 
-/* Returns the work to count against the request's limit for the look-up that has just found its keys' rows. */
+/* Returns the estimated cost of the look-up that has just finished, which counts against the limit on one request's
+ * work. Each key has a fixed cost, and an unknown one also that of computing its initial embedding. */
 static uint64_t count_steps(const struct embeddings *e)
 {
     enum { PLACE_STEPS = 100, PROJECTED_PER_STEP = 64 };

@@ -12,8 +12,8 @@
 /* Which feature a lookup request serves, and where its rows go. */
 struct wanted_rows {
     size_t id, table; /* the index among the id features, and the model's table */
-    size_t slot; /* its first index in embeddings.at[table]; SIZE_MAX if its rows come multiplied by the first layer */
-    const bool *is_sent; /* for each key: the request has sent a vector in place of its row; NULL: for none */
+    size_t slot;      /* where its rows begin in embeddings.at[table]; SIZE_MAX if they are premultiplied by layer 1 */
+    const bool *is_sent; /* for each key, whether the scored row has supplied its own vector; or NULL */
 };
 
 struct embeddings {
@@ -26,19 +26,20 @@ struct embeddings {
     size_t n_requests;
     size_t *places; /* [max_places] the row number found for each key of all lookup requests */
     size_t max_places;
-    /* The next members hold the plain embedding rows that were looked up, for each table. */
+    /* For each embedding table, the rows that the last look-up has found. These are the embeddings themselves, not
+     * their products with the first layer. */
     float **rows;       /* [kinds->n][max_slots, dim] copies of rows that cannot be read in place */
     const float ***at;  /* [kinds->n][max_slots] a pointer to each embedding row */
-    size_t *n_slots;    /* [n_tables of the schema] the keys looked up, each counted once for its deep and wide table */
+    size_t *n_slots;    /* [n_tables of the schema] keys looked up; the wide part's look-ups do not count again */
     size_t *max_slots;  /* [kinds->n] the capacity of `rows` and `at` for each table */
-    uint32_t *identity; /* [max_identity] 0, 1, 2 ...: a batch's map from ids to rows, which is trivial here */
+    uint32_t *identity; /* [max_identity] 0, 1, 2 ...: maps a batch's ids to rows, as each id has its own */
     size_t max_identity;
     struct batch_id *batch_ids;
     /* The members from here on are for projected rows: embeddings that are already multiplied by the first layer. */
     bool is_for_side;                  /* the current look-up is for a retrieval tower, which takes no projected rows */
     struct infer_projected *projected; /* [kinds->n_inputs] each input's rows, multiplied by the first layer */
     float *initial;                    /* room for the initial row of an unknown id */
-    float *born;                       /* the initial rows of unknown ids, multiplied by the first layer */
+    float *born; /* embeddings made during the look-up, as for unknown ids, times the first layer */
     size_t max_born;
     struct arena arena;
 };

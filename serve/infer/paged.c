@@ -1,5 +1,5 @@
-/* Searches for many keys side by side. In each round, all of them prefetch their next page before the first one
- * waits for it. */
+/* Looks up many keys at once in an embedding table that is mapped from a file. The searches advance in rounds: all
+ * of them prefetch their next page before any reads it, so that the waits for memory or disk overlap. */
 #include "serve/infer/paged.h"
 
 #include <stdio.h>
@@ -81,9 +81,9 @@ struct probe {
     size_t *place;
     const struct lookup *layer;
     const struct paged_rows *rows; /* those of the file that is being searched */
-    size_t rows_above;             /* the number of the table's rows in newer files */
+    size_t rows_above;             /* the table's rows in the newer deltas, which were searched already */
     uint32_t first, end;           /* the range of rows that the index gives for the key's hash */
-    uint32_t at;                   /* where the key should be, and then where it is */
+    uint32_t at;                   /* the key's row number: first as guessed from its hash, then as found */
     enum probe_state state;
 };
 
@@ -101,16 +101,17 @@ static bool is_among_frequent(const struct probe *p)
     return p->rows == &p->layer->paged.frequent;
 }
 
-/* Prefetches the row that the search for a key will read next, from one section of the file, such as its keys or its
- * rows. For the copy of frequent rows it never asks the kernel to read from disk: those are the last to leave
- * memory, so the system call would be wasted. */
+/* Prefetches entry p->at, which a key's search will read next, in one section of the file, such as the keys or the
+ * embedding rows. It may also ask the kernel to read that page from disk, but never for the bundle's copy of the
+ * frequent rows. Those are almost always in memory, so the system call would be wasted. */
 static void ask(const struct batch_search *s, const struct probe *p, const struct bundle_pieces *section)
 {
     if (section) pieces_ask(section, p->at, s->may_be_evicted && !is_among_frequent(p));
 }
 
-/* Moves a key's search on to the table `l` in the next file of the chain. A table that was verified whole, and so is
- * not paged, answers at once. */
+/* Continues a key's search in `l`, the table's next older file in a chain of deltas and their full bundle. A file
+ * that was verified whole when it was opened is searched at once, and so are further ones like it. For a file that
+ * is verified page by page, the search is only set up. */
 static void enter_layer(struct probe *p, const struct lookup *l)
 {
     p->state = ANSWERED;

@@ -31,8 +31,9 @@ struct paged_table {
 
 struct lookup;
 struct lookup_request;
-/* Fills l->paged, if the bundle has left the table's sections unchecked. The rest of *l is filled
- * already. ST_DATA names the section that does not fit. */
+/* Prepares an embedding table for look-ups that verify each page on first use, by filling l->paged. It does nothing
+ * if the whole table was verified when the bundle was opened. The caller has filled the rest of *l. Returns ST_DATA,
+ * with the section's name, if a section of the table has the wrong shape. */
 enum status paged_open(const struct bundle *b, const char *name, struct lookup *l, struct error *err) MUST_USE;
 /* Finds the keys' row numbers as lookup_places() does, for the requests whose table lookup_is_paged(). It skips the
  * others. */

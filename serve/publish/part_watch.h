@@ -1,6 +1,6 @@
-/* Finds damage in the parts that a job's next version would share with earlier ones. It reads a
- * part only if its stamp has changed, or if a periodic check is due (common/base/os/recheck.h).
- * One thread at a time calls these functions. */
+/* Detects damage in the *parts* of a published version, the files that the job's next version would reuse instead of
+ * writing them again. A part is read again only if its size, times or identity have changed (its *stamp*), or if a
+ * periodic check is due (common/base/os/recheck.h). One thread at a time calls these functions. */
 #ifndef MTPS_SERVE_PUBLISH_PART_WATCH_H
 #define MTPS_SERVE_PUBLISH_PART_WATCH_H
 

@@ -97,8 +97,9 @@ static enum status take_states(const struct mtps_model *m, struct carried *c, st
 
 /* ---- the files that the states lack ---- */
 
-/* Lists the files that the bundle's counters have not counted. They are known by having rows after `until`, since a
- * bundle does not list its files. One that cannot be read is listed too, so that counting it reports the fault. */
+/* Lists the source's files whose rows the bundle's counters do not include yet. A bundle does not record its files,
+ * so these are the ones with rows after `until`, the time of its last counted row. A file that cannot be read is
+ * listed too, so that the error is reported when it is counted. */
 static enum status find_later_files(const struct carried *c, const struct source_cfg *source, double until,
                                     struct list_cfg *out, struct error *err)
 {
@@ -157,9 +158,9 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
         (!is_continued && !shares_files(source, &data->train)))
         return ST_OK;
     TRY(carried_create(data, settings->arena, &c, err));
-    /* If late labels may have arrived since the export, the bundle's counter states lack them, so counting the
-     * training files again is better. That does not hold after a hot start, whose training files may lack whole days
-     * that the states include. */
+    /* Decides whether to count the training files again instead of using the bundle's counter states. That is better
+     * if late labels may have arrived since the export, because the states lack those. But it is not done for the
+     * model of a hot start: its states include days from earlier runs, which its own training files may lack. */
     const bool prefers_files = !is_hot && stand_in_may_lack_events(data) && !stand_in_are_gone(&data->train);
     if (is_continued && model->counters.n && !prefers_files && !counter_lists_same_files(source, &data->train))
         TRY(stand_in(model, c, err));

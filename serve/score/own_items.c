@@ -47,8 +47,8 @@ struct own_items {
 
 struct user_pasts {
     const struct list_queries *queries;
-    /* The users, and the items that matter. The first n_listable items are those of the catalogue, the most popular
-     * first. Those that only the queries' rows have follow. */
+    /* The users of the test requests, and all items that they may be recommended or tested on. The first n_listable
+     * items are the catalogue's, the most popular first. After them come the items that occur only in the test rows. */
     struct key_set users, items;
     size_t n_listable;
     struct mtps_value *ids; /* [n_listable] the ids of the catalogue's items */
@@ -296,8 +296,9 @@ static int heaviest_first(const void *a, const void *b)
 struct id_list own_items_best(struct own_items *own, size_t k)
 {
     const struct user_pasts *p = own->pasts;
-    /* To save sorting, only the items that weigh at least as much as the lightest of the first k are kept. The best
-     * k are among them, and they are few, because own->v is nearly sorted by weight already. */
+    /* Preselects the candidates for the best k, so that fewer need sorting. It takes the lowest weight among the
+     * first k items, and keeps only the items with at least that weight. Those are few, because own->v is already
+     * nearly sorted by falling weight. */
     double least = INFINITY;
     size_t n = 0;
     for (const struct weighed_item *w = own->v; w < own->v + own->n; w++) {

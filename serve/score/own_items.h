@@ -31,8 +31,8 @@ struct id_list {
     size_t n;
 };
 struct id_list own_items_all(struct own_items *own);
-/* Returns the k items that the user has had most often and most recently, filled up with those that are popular
- * lately. Popularity also decides ties. */
+/* Returns a baseline's list: the k items that the user has had most often and most recently. Ties go to the item
+ * that is more popular lately. If the user has fewer than k items, popular ones fill the list. */
 struct id_list own_items_best(struct own_items *own, size_t k);
 /* The k items that are most popular lately, of those that the user has not had. */
 struct id_list own_items_popular_others(struct own_items *own, size_t k);

@@ -36,8 +36,8 @@ static struct exact_bin *bin_at(struct histograms *t, const struct bin_place *p)
     uint32_t segment = p->in_segment ? key_set_add(&t->segments, p->segment) : 0;
     size_t known = t->places.n;
     if (segment == SET_NONE || !ARRAY_RESERVE(t->bins, t->max_bins, known + 1)) return NULL;
-    /* Histogram 0 is that of all rows, and the segments follow in the order of their
-     * arrival. */
+    /* Numbers the histogram that has the bin. 0 is the one over all rows. Each segment (a feature value that is
+     * calibrated separately) gets the next number when it first occurs. */
     uint64_t histogram = (segment + p->in_segment) << 32;
     uint32_t i = key_set_add(&t->places, histogram | (p->task * HISTOGRAM_BINS + p->bin));
     if (i == known) t->bins[i] = (struct exact_bin){.place = *p};

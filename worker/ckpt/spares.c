@@ -105,9 +105,10 @@ static void *copy_own(void *spares)
     return NULL;
 }
 
-/* At the leader: creates a temporary folder for copies of counter files. It packs the folder's name and the ids of
- * the files to copy into `out`, for the other workers, or nothing if no file needs a copy. The name is new each
- * time, because other hosts may still have the last folder cached. */
+/* At the leader: decides which files of counter states need a copy for the next checkpoint, and creates a temporary
+ * folder for the copies. It packs the folder's name and those files' ids into `out`, for the other workers; `out`
+ * stays empty if there are none. The folder gets a new name each time, because other hosts' file systems may still
+ * have the previous one cached. */
 static void plan(struct spares *s, struct buffer *out)
 {
     snprintf(s->folder, sizeof s->folder, "%s/.tmp-spares-%08x", s->dir, unique_number());

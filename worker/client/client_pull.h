@@ -8,7 +8,8 @@
 #include "common/base/partition.h"
 #include "worker/client/client.h"
 
-/* About the most bytes of keys and embedding rows in a piece, for all servers together. */
+/* A large request for embedding rows is split into pieces that are sent one after another. This is roughly the most
+ * bytes of keys and rows in one piece, over all servers. */
 enum { PULL_PIECE_BYTES = 8 << 20 };
 
 /* The embedding rows of one table in one reply. */

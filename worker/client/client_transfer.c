@@ -79,7 +79,8 @@ static enum status take_reply(struct transfer *t, size_t server, struct error *e
     return ST_OK;
 }
 
-/* Lists the servers that owe a reply, beginning with `first`, and returns their number. */
+/* Fills t->awaited and t->boxes with the servers whose reply is outstanding, and returns their number. The list
+ * begins at server `first` and wraps around. */
 static size_t list_awaited(struct transfer *t, size_t first)
 {
     const struct client *c = t->client;

@@ -1,5 +1,6 @@
-/* Sends one kind of request for all dense parameters, in pieces (common/net/transfer.h). Each request
- * begins with its range among the server's floats, and each server gets its pieces in order. */
+/* Reads or writes all dense parameters at the servers, with one request for each piece of them
+ * (common/net/transfer.h). Each request begins with the piece's range within that server's part of the parameters. A
+ * server gets its pieces in order. */
 #ifndef MTPS_WORKER_CLIENT_CLIENT_TRANSFER_H
 #define MTPS_WORKER_CLIENT_CLIENT_TRANSFER_H
 
@@ -10,7 +11,7 @@
  * be NULL. */
 struct dense_transfer {
     enum wire_kind kind;
-    /* The bytes that travel for each weight. */
+    /* How many bytes are sent or received for each dense parameter. */
     size_t weight_bytes;
     /* What the client waits for, as errors name it. */
     const char *what;

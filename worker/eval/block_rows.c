@@ -1,4 +1,5 @@
-/* The blocks of a round are merged like the lanes of a training step (worker/step/lanes.h). */
+/* Fetches the embedding rows for the examples that several threads are about to score. The threads' keys are merged
+ * into one pull, by the code that merges the lanes of a training step (worker/step/lanes.h). */
 #include "worker/eval/block_rows.h"
 
 #include "common/base/containers/array.h"

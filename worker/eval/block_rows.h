@@ -16,7 +16,7 @@ struct block_rows_spec {
     size_t n_tables;
     const size_t *dim;    /* [n_tables] */
     const size_t *source; /* [n_tables] or NULL; tables with equal numbers here always have the same keys */
-    size_t cache_bytes;   /* for caching embedding rows from other ranks (row_cache.h); may be 0 */
+    size_t cache_bytes;   /* memory for caching the rows pulled from servers (row_cache.h); may be 0 */
 };
 
 struct block_rows;

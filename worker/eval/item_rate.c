@@ -72,7 +72,8 @@ static void left_at(const struct item_sums *item, double time, double left[PADDE
     fmath_exps(PADDED, left);
 }
 
-/* Adds a row whose label has become known to its item, and to the sums of all rows, which do not fade. */
+/* Adds a row's label, once it has become known, to the decaying sums from which its item's label rate is computed.
+ * It also adds the label to `all`, the sums over all items, which do not decay. */
 static void add_known(struct baseline *b, const struct shown_row *row, size_t score, double all[N_SUMS])
 {
     const size_t at = row->place * b->settings->n_scores + score;
@@ -104,7 +105,7 @@ static void compute_rates(struct baseline *b, size_t score)
     for (const struct shown_row *row = rows; row < rows + b->shown.n; row++) {
         if (row->place >= b->shown.n_measured) continue;
         for (; unknown->time < row->time - b->delay; unknown++) add_known(b, unknown, score, all);
-        assert(unknown <= row); /* a row never knows its own label */
+        assert(unknown <= row); /* a row's own label must not be in the rate that scores it */
         const double mean = all[ROWS] > 0 ? all[POSITIVES] / all[ROWS] : 0;
         const struct item_sums *item = row->item == SET_NONE ? NULL : &b->items[row->item];
         if (item) left_at(item, row->time, left);

@@ -219,8 +219,10 @@ static size_t n_found(const struct new_items_search *s, size_t query, const stru
     return n;
 }
 
-/* For the standard error by item: adds each new item that the query s->asked[i] should find to out->clusters, with
- * whether the model and the cosine baseline have found it. n_targets counts such items in all of the user's queries. */
+/* Adds the query s->asked[i] to the sums by item (out->clusters), from which the standard error of the recall is
+ * computed. For each new item that the query should find, it records whether the model has found it, and whether the
+ * baseline (the cosine of content vectors) has. Each has the weight 1 / n_targets, where n_targets counts such items
+ * in all of the user's queries. */
 static void add_to_clusters(const struct new_items_search *s, size_t i, double n_targets, struct new_items_recall *out)
 {
     const struct query *q = &s->of.queries->v[s->asked[i]];
@@ -319,9 +321,10 @@ void new_items_merge(struct new_items_recall *sum, const struct new_items_recall
     }
 }
 
-/* Returns the standard error of the model's lead in recall over the cosine baseline. Users who want the same item
- * tend to win or lose together, so the error is computed both over users and clustered by item, and the larger one
- * counts. A few items may agree by chance, so the latter adds one imaginary item whose lead is off by 1. */
+/* Returns the standard error of the model's recall minus that of the baseline, the cosine of content vectors. Users
+ * who want the same item are not independent. So the error is computed twice, with users and with items as the
+ * independent units, and the larger is returned. With few items, the second could be near 0 by chance, so it
+ * includes one imaginary item whose difference is off by 1. */
 static double lead_error(const struct new_items_recall *sum)
 {
     const double of_users = user_mean_error(sum->lead), lead = user_mean_value(sum->lead);

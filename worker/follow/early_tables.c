@@ -1,5 +1,6 @@
-/* Lets a followed job publish changed side tables before any pass has used them (early_tables.h). The leader's main
- * thread watches their files, and works out which copy of each table a version gets. */
+/* Lets a followed job publish a changed side table without waiting for a pass that trains with it (early_tables.h).
+ * The leader's main thread watches the side tables' files, and decides which stored copy of each table goes into a
+ * published version. */
 #include "worker/follow/early_tables.h"
 
 #include <stdio.h>
@@ -11,9 +12,9 @@
 #include "data/prepared/follow/joins/copies.h"
 #include "data/prepared/follow/joins/side_watch.h"
 
-/* How many copies of side tables that were published ahead of training are kept, so that a replay can write their
- * versions again. The limit is a number and not an age, since a table may change any number of times between two
- * checkpoints. */
+/* How many copies are kept of side tables that were published before training had used them. A replay needs these
+ * copies to write the same versions again. The limit is a count rather than an age, because a table may change any
+ * number of times between two checkpoints. */
 enum { KEPT_COPIES = 8 };
 
 struct table_watch {
@@ -103,9 +104,9 @@ enum status early_tables_apply(struct follow_run *f, struct early_tables early, 
     return arena_status(arena, "side tables to publish", err);
 }
 
-/* Whether a side table that was published ahead of training should still be published. It should as long as the
- * newest learnt pass was joined with the very files that this table replaced. Such a pass was prepared before the
- * change, and must not bring the old files back. If that pass has any other files, because they changed again or
+/* Whether `table`, a changed side table that was published before training had used it, should go into the next
+ * version too. It should if the newest learnt pass was still joined with the files from before that change:
+ * publishing that pass's files would undo the change. If the pass has any other files, because they changed again or
  * after a rollback, those are published instead. */
 static bool still_holds(const struct follow_run *f, const struct early_table *table, const struct join_cfg *join)
 {
@@ -154,10 +155,10 @@ static enum status open_watch(struct follow_run *f, struct early_tables early, s
     return ST_OK;
 }
 
-/* Returns the version of a side table with which its present files are compared. Its `state`, which detects a
- * change, is that of the files that the newest pass has seen. So those files are never published ahead of training,
- * as they may be why that pass was set aside or rolled back. Its number of rows, which detects a truncated table, is
- * the larger of that pass's and the served version's. */
+/* Returns the description of a side table against which its present files are checked for changes. It combines two
+ * sources. `state`, which identifies the files, is from the newest pass, even if that was set aside or rolled back.
+ * Those files may be the cause, so they must not be published as a change. The number of rows, by which a truncated
+ * table is detected, is the larger of that pass's and the served version's. */
 static struct side_version baseline_of(const struct follow_run *f, const struct join_cfg *join,
                                        const struct side_version *served)
 {
@@ -241,8 +242,8 @@ enum status early_tables_restore(const struct follow_run *f, struct early_tables
     return ST_OK;
 }
 
-/* Adds the content hashes of the side tables that a version has published ahead of training to `tables`, and the
- * hashes that name their copies on disk to `folders`. False when memory is short. */
+/* Lists the side tables that a version has published before training had used them. It adds each one's content hash
+ * to `tables`, and the names of the folders with its copies to `folders`. Returns false if memory is short. */
 static bool add_copies(struct text_set *tables, struct text_set *folders, const struct journal_record *version)
 {
     const struct early_tables early = version->version.early;
@@ -253,9 +254,10 @@ static bool add_copies(struct text_set *tables, struct text_set *folders, const 
     return true;
 }
 
-/* Deletes old copies of side tables that were published ahead of training. Those of the last version always stay.
- * Its record is looked up separately, because a rotated journal has it only in its snapshot. After a failure nothing
- * is deleted, and the next call tries again. */
+/* Deletes old copies of the side tables that were published before training had used them. The copies that the last
+ * version needs always stay. That version's record is looked up separately, because after the journal has been
+ * rotated, it is only in the journal's snapshot. If the journal cannot be read, nothing is deleted until the next
+ * call. */
 void early_tables_prune(const struct follow_run *f)
 {
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);

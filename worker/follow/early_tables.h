@@ -1,14 +1,14 @@
-/* Lets a followed job publish a changed side table at once, before any pass has been joined with it.
+/* Lets a followed job publish a changed side table at once, before it has trained on any pass with that table.
  *
- * A published version normally has the side tables of the newest learnt pass. An *early table* replaces one of
- * these, until a learnt pass has seen other files of that table. Training never reads an early table, so it changes
- * no bit of the model.
+ * A published version normally has the side tables that the newest learnt pass was joined with. An *early table* is
+ * a newer state of one of them, which is published in its place until a learnt pass has been joined with changed
+ * files of that table. Training never reads an early table, so the model stays the same, bit for bit.
  *
- * Only the journal's record of each version says which early tables it has. Their files are copied to RUN_DIR/early,
- * and not among the copies made for training, which another thread may create and delete at any moment. Files that
- * the learnt table has too are not copied again.
+ * The journal's record of a version is the only place that lists its early tables. Their files are copied to
+ * RUN_DIR/early, apart from the copies for training, which another thread may create and delete at any moment. Files
+ * that the learnt state of the table has too are not copied again.
  *
- * Only a leader that publishes calls these functions. */
+ * Only the leader calls these functions, and only if the job publishes. */
 #ifndef MTPS_WORKER_FOLLOW_EARLY_TABLES_H
 #define MTPS_WORKER_FOLLOW_EARLY_TABLES_H
 
@@ -18,14 +18,14 @@
 struct version_tables {
     struct early_tables early;
     struct data_cfg data; /* data settings whose joins name the copies of all side tables */
-    uint64_t hash;        /* a hash of the tables' contents, by side_watch_name() */
-    bool takes_uploads;   /* some side table can grow by further files */
+    uint64_t hash;        /* a hash of all side tables' contents (side_watch_name()) */
+    bool takes_uploads;   /* some side table is a folder or pattern, to which new files can be added */
 };
 
-/* Both functions give the side tables for a version, in the arena. A side table is *early* if it is published before
- * any pass was joined with it. early_tables_current() is for a new version: it keeps the last version's early
- * tables, unless a learnt pass has had newer files. early_tables_apply() uses exactly the given early tables, whose
- * copies must exist. */
+/* Both functions give the side tables to publish with a version, allocated in the arena. A table is *early* if it
+ * has changed, and is published before any pass was trained with it. early_tables_current() is for a new version: it
+ * keeps each early table of the last version, unless training has since used newer files. early_tables_apply() uses
+ * exactly the tables in `early`, whose copies on disk must exist. */
 enum status early_tables_current(struct follow_run *f, struct arena *arena, struct version_tables *out,
                                  struct error *err) MUST_USE;
 enum status early_tables_apply(struct follow_run *f, struct early_tables early, struct arena *arena,

@@ -27,8 +27,9 @@ static enum version_decision decide_on_poor_model(enum guard_mode mode)
 enum version_decision version_decide(struct version_facts facts)
 {
     enum version_decision if_poor = decide_on_poor_model(facts.mode);
-    /* If the journal has already recorded this model as a version, it is published without new checks. That does not
-     * hold if another job's version is served now, because the model was never compared with that one. */
+    /* A model that the journal has already recorded as a version has passed the checks, and is published without new
+     * ones. The exception is when another job has published the version that is now served, because the model was
+     * never compared with that one. */
     if (facts.is_recorded && !facts.serves_other_job) return VERSION_RECORDED;
     if (facts.is_past) return VERSION_NONE;
     /* After a rollback the model is older on purpose, so it need not match the served version. It must
@@ -74,7 +75,8 @@ static enum status await_version(struct follow_run *f, struct error *err)
     const struct version_record *last = last_version(f);
     assert(f->spec->publisher);
     f->versions.has_failed = publisher_wait(f->spec->publisher, NULL) != ST_OK;
-    /* The outcome of the last write says nothing about a version that this process has not tried to write. */
+    /* The journal's last version record is corrected only if the write that has just ended was for that version.
+     * Otherwise its outcome says nothing about it. */
     bool is_about_last = last && last->number == f->versions.tried && !is_outdated(f);
     if (!is_about_last) return ST_OK;
     if (last->failed == f->versions.has_failed) return ST_OK;
@@ -103,8 +105,8 @@ static enum status publish(struct follow_run *f, const struct version_record *v,
     return publisher_publish(f->spec->publisher, &request, err);
 }
 
-/* Writes a version that the journal has recorded. A version number never gets other side tables than its record
- * names. If these are lost, the version is left out. */
+/* Writes a version that the journal has recorded. It must get exactly the side tables that its record names, so that
+ * one version number always means the same bundle. If these tables are lost, the version is skipped with a notice. */
 static enum status write_version(struct follow_run *f, const struct version_record *v, struct error *err)
 {
     struct error why;
@@ -131,8 +133,8 @@ static enum status write_earlier_versions(struct follow_run *f, const struct fol
     return ST_OK;
 }
 
-/* Records a new version and begins to write it. Its number exceeds those of the folder and of the
- * journal. If all tasks are withheld, there is nothing to publish. */
+/* Records a new version in the journal, and begins to write it. Its number is above all those in the folder of
+ * versions and in the journal. Nothing is published if the guard withholds every task from serving. */
 static enum status add_version(struct follow_run *f, const struct contest *contest, uint64_t pass,
                                const struct version_tables *tables, struct error *err)
 {
@@ -172,7 +174,8 @@ static enum status add_current_version(struct follow_run *f, const struct contes
 
 /* ---- the check ---- */
 
-/* The reason to give if the version is held back, or is published although it is poor. */
+/* Returns the text that says what is wrong with the model, for the message that the guard holds it back, or that it
+ * is published despite being poor. */
 static const char *why_poor(struct version_facts facts, const struct contest *contest)
 {
     if (!facts.serves_dropped_passes || facts.serves_other_job) return contest->why;
@@ -212,8 +215,8 @@ static enum status record_held(struct follow_run *f, const char *why, struct err
     return f->versions.pass && !is_known ? journal_add(f->journal, &record, err) : ST_OK;
 }
 
-/* Whether the last published version has learnt from a pass that a later rollback has dropped. It uses the test for
- * checkpoints, with the position of the version's record in the journal. */
+/* Whether the last published version has learnt from a pass that a later rollback has undone. history_undoes()
+ * answers that for a checkpoint's position in the journal, so it is given the position of the version's record. */
 static bool has_learnt_dropped_passes(const struct follow_run *f)
 {
     if (!is_undone(f)) return false;
@@ -221,9 +224,10 @@ static bool has_learnt_dropped_passes(const struct follow_run *f)
     return history_undoes(&f->stage->history, (struct journal_position){n, n});
 }
 
-/* Gathers the facts for version_decide(), and does what it says. `recorded` is the version that the journal has at
- * this point, or NULL. It is ignored if a rollback has changed the steps since. `replayed` is the pass just learnt
- * if it is a replayed one, and otherwise NULL. */
+/* Decides by version_decide() whether to publish the current model, and acts on that. `recorded` is the version that
+ * the journal already has for this model, or NULL. It is ignored if its training step is not the model's, as after a
+ * rollback. `replayed` is the pass that was just learnt, if that came from replaying the journal, and otherwise
+ * NULL. */
 static enum status offer_version(struct follow_run *f, const struct version_record *recorded,
                                  const struct follow_pass *replayed, struct error *err)
 {
@@ -235,9 +239,9 @@ static enum status offer_version(struct follow_run *f, const struct version_reco
                                         .is_past = replayed != NULL,
                                         .is_fit = review->fit,
                                         .is_sound = review->sound,
-                                        /* If the guard's review has found the model unfit, that is reported already.
-                                         * So it is not also reported as worse than the served version, unless the
-                                         * model has changed in another way than by learning. */
+                                        /* A model that the guard has found unfit is reported for that already. It is
+                                         * not also reported as worse than the served version, unless something
+                                         * besides training has changed it (contest.change). */
                                         .loses = contest.is_open && (review->fit || *contest.change),
                                         .serves_other_job = contest.is_other_job,
                                         .serves_dropped_passes = has_learnt_dropped_passes(f)};
@@ -279,8 +283,8 @@ static enum status offer_tables(struct follow_run *f, const struct version_table
     TRY(contest_read(f, &contest, err));
     if (contest.is_open || contest.is_other_job) return ST_OK;
     uint64_t served = contest.served->number;
-    /* If a side table has only gained a few keys, all other keys keep their values. The version can then be
-     * published without comparing it with the served one. */
+    /* The hash of the side tables stays the same if they have only gained a few keys. All existing keys then keep
+     * their values, so the version is published without comparing it with the served one. */
     bool only_extends = contest_hash_tables(f, tables) == contest.side_tables;
     if (mode != GUARD_MODE_OFF && !only_extends) TRY(contest_try_tables(f, tables, &matches, &why, err));
     if (!matches && mode == GUARD_MODE_ENFORCE) {
@@ -359,7 +363,8 @@ enum status versions_idle(struct follow_run *f, struct error *err)
     return ST_OK;
 }
 
-/* Checks the last version of a job that finishes, and replaces it if it is damaged, since no later one would. */
+/* When a job finishes, verifies its last published version, and publishes the model again if that version is
+ * damaged. No later version would come to replace it. */
 static enum status replace_damaged(struct follow_run *f, struct error *err)
 {
     const char *dir = f->settings->follow.publish;
@@ -375,7 +380,8 @@ static enum status replace_damaged(struct follow_run *f, struct error *err)
     return await_version(f, err);
 }
 
-/* A job that finishes tries a failed version once more, and fails if it is still not written. */
+/* If the job is finishing and its last version could not be written, the write is tried once more. A second failure
+ * is the job's error. */
 enum status versions_end(struct follow_run *f, bool finishes, struct error *err)
 {
     if (!f->spec->publisher) return ST_OK;

@@ -1,12 +1,12 @@
-/* The one way from a job that follows a log to its folder of versions. Whatever has made the
- * model (a pass, an accept, a rollback, a restart, a replay), version_decide() says whether it
- * is published.
+/* Publishes the models of a followed job as versions. Every model goes through version_decide(), which says whether
+ * it is published, whether it results from a pass, from accepting a pass that was set aside, or from a rollback, a
+ * restart or a replay.
  *
- * A version's number is in the journal before the version is written, so a replay gives each
- * number the same model, and writes those that a kill or a full disk has left out.
+ * A version's number is recorded in the journal before the version is written. So a replay gives each number the
+ * same model, and writes any version that a kill or a full disk has prevented.
  *
- * Any worker may call the versions_ functions; they do something only at a leader that
- * publishes. The servers must have done all steps. */
+ * Any worker may call the versions_ functions, but they act only at the leader of a job that publishes. The servers
+ * must have applied all training steps before. */
 #ifndef MTPS_WORKER_FOLLOW_VERSIONS_H
 #define MTPS_WORKER_FOLLOW_VERSIONS_H
 
@@ -26,7 +26,7 @@ struct version_facts {
 
 enum version_decision {
     VERSION_NONE,     /* no version is published; the guard itself reports an unfit model */
-    VERSION_RECORDED, /* the version that the journal has is written, unless it exists */
+    VERSION_RECORDED, /* the journal has numbered this model; write that version if it is missing */
     VERSION_NEW,
     VERSION_NEW_BUT_POOR, /* a poor model is published, because of guard.models: warn */
     VERSION_HELD

@@ -1,10 +1,10 @@
 /* Measures a retrieval task for the guard: the recall at the first K of metrics.top_k, on a sample of a pass's
- * users, before the pass is learnt and afterwards. The baseline is the list of the most popular items, where other
- * tasks have a constant score. Only the first retrieval task is measured, because it also finds the candidates for
- * the later ones.
+ * users, before the pass is learnt and afterwards. Other tasks are compared with a constant score, and this one with
+ * recommending the most popular items. Only the first retrieval task is measured, because it also finds the
+ * candidates for the later ones.
  *
- * Recalls are stored in a struct loss_pair the other way round: `own` is the recall of the other model. So with
- * losses and recalls alike, a model is worse if `own` is larger. */
+ * Two models' recalls are stored in a struct loss_pair, but swapped: `own` gets the recall of the model to compare
+ * with. A larger `own` then means that the judged model is worse, just as it does for losses. */
 #ifndef MTPS_WORKER_GUARD_RETRIEVAL_H
 #define MTPS_WORKER_GUARD_RETRIEVAL_H
 

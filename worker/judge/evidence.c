@@ -8,8 +8,8 @@
 #include "model/train/loss_formula.h"
 
 static const double MOST_BIAS = 1.5; /* the largest tolerated ratio of scores to labels, or the reverse */
-/* The cap on how much one row's loss counts as worse than under the other model: in nats, or in mean losses for real
- * labels. */
+/* One row's loss counts as at most this much worse under one model than under the other. The unit is nats for a log
+ * loss, and otherwise the mean loss of a row. */
 static const double MOST_HARM = 10;
 /* A floor that is added to every recall, so that a model that finds nothing can still be compared. */
 static const double RECALL_FLOOR = 1e-4;
@@ -109,8 +109,9 @@ static double most_harm(const struct model_task *task, const struct scored_row *
     return task_most_harm(task, sum, (double)n);
 }
 
-/* Returns the logit of a mean target. Half a positive and half a negative are added to keep it finite. A regression
- * gets them only if all its labels are 0, because a half may be huge in their unit. */
+/* Returns the logit of a constant prediction for n labels with this mean. The mean is first smoothed to (n * mean +
+ * 0.5) / (n + 1), so that a rate of 0 or 1 has a finite logit. A regression's mean is smoothed only if all its
+ * labels are 0, because 0.5 may be huge in their unit. */
 double task_constant_logit(const struct model_task *task, double mean, double n)
 {
     if (target_is_share(task->loss) || !isfinite(target_logit(task->loss, mean))) mean = (mean * n + 0.5) / (n + 1);
@@ -152,7 +153,8 @@ static double movement(const struct scored_row *r)
     return (double)r->weight * (fmath_sigmoid(after) - fmath_sigmoid(before)) * (after - before) / 2;
 }
 
-/* The correlation of scores and targets, times the root of the number of rows. */
+/* Returns a z-score for whether the new model's logits rise with the labels: their correlation, times the square
+ * root of the number of rows. */
 static double agreement(const struct scored_row *rows, size_t n)
 {
     double z_mean = 0, y_mean = 0, zz = 0, yy = 0, zy = 0;
@@ -189,8 +191,9 @@ void task_evidence_of(const struct model_task *task, const struct scored_row *ro
 
 /* ---- what they prove ---- */
 
-/* Returns the standard deviation of the difference of the two losses. The rows alone understate it if they happen to
- * have no positives. */
+/* Returns the standard deviation of the difference between the two models' summed losses. It is estimated from the
+ * rows, but is never below what p->noise, the expected noise of the labels, implies. Rows that happen to have no
+ * positive label would give too small an estimate. */
 double loss_pair_deviation(const struct loss_pair *p)
 {
     double difference = p->own - p->other;

@@ -12,7 +12,7 @@
 
 enum { EVIDENCE_LEAST_ROWS = 20 }; /* rows or users that any verdict needs */
 
-/* One labelled row, for one task. */
+/* One labelled row of one task, with the logits that the compared models have given it. */
 struct scored_row {
     float target, weight; /* as common/math/target.h defines them */
     /* The row's logits: `before` by the served model, or the model that is compared in its place; `late` by the new
@@ -22,15 +22,16 @@ struct scored_row {
 
 struct task_evidence {
     bool finite;               /* all of the new model's scores are finite */
-    struct loss_pair unlearnt; /* the losses of the new model before it learnt each row, and of the served model */
+    struct loss_pair unlearnt; /* the new model's losses on rows just before it learnt them; the served model's */
     struct loss_pair learnt;   /* the losses of the new model and of the served one */
     struct loss_pair skill;    /* the losses of the model on rows that it had not learnt, and of a constant */
     struct loss_pair worth;    /* the losses of the new model and of a constant */
     double agreement;          /* the correlation of the new model's scores with the targets, as a z-score */
-    /* The sums of the targets and of the served and the new model's predictions, and the variance of after - labels.
-     * They are 0 if they were not measured. */
+    /* Sums over the rows, which show whether predictions are too high or too low: of the labels, of the served
+     * model's predictions (`before`), and of the new model's (`after`). `variance` is that of after - labels. All
+     * are 0 if they were not measured. */
     double labels, before, after, variance;
-    double movement; /* the change of the scores between the models, as the loss it would add if noise */
+    double movement; /* how far the two models' scores differ, as the log loss that such noise would add */
     bool is_recall;  /* a retrieval task: the loss pairs hold recalls (loss_pair_add_recalls()) */
 };
 
@@ -44,8 +45,9 @@ double task_logit(const struct model_task *task, double score);
 double task_loss(const struct model_task *task, double logit, const struct scored_row *r);
 /* The logit of the mean of n targets. */
 double task_constant_logit(const struct model_task *task, double mean, double n);
-/* Returns the most by which one row's loss may count as worse than under the earlier model. For a loss in nats it is
- * a constant. Other losses have no natural unit, so it is a multiple of the earlier model's mean loss, `losses` / n. */
+/* Returns the cap on how much worse one row's loss may count under the new model than under the earlier one. For a
+ * log loss, it is a constant number of nats. Other losses have no natural unit, so their cap is a multiple of the
+ * earlier model's mean loss, `losses` / n. */
 double task_most_harm(const struct model_task *task, double losses, double n);
 /* Adds one row's losses under two models' logits to the pair. The own loss counts as worse than the other by at most
  * `most`. Without that cap, the few huge losses of a diverged model would inflate the variance so much that the
@@ -61,8 +63,8 @@ double loss_pair_other(const struct loss_pair *p, bool is_recall);
 /* Returns the standard deviation of the difference between the two models' losses (own - other). */
 double loss_pair_deviation(const struct loss_pair *p);
 
-/* Adds a row to the sums that show whether the mean prediction matches the mean label: e->labels, before, after and
- * variance. */
+/* Adds a row's label and the two models' predictions to their sums in `e` (labels, before, after and variance).
+ * These show whether a model's mean prediction matches the mean label. */
 void task_evidence_add_level(struct task_evidence *e, const struct model_task *task, const struct scored_row *r);
 /* Computes the evidence on the new model from a small sample of scored rows. The sums of labels and predictions are
  * measured only for a binary task. */
@@ -73,8 +75,8 @@ void task_evidence_of(const struct model_task *task, const struct scored_row *ro
 
 /* By how many standard deviations a difference must exceed 0. */
 enum certainty {
-    CERTAIN_FOR_PROOF = 2, /* for a model that must prove to be as good as the served one */
-    CERTAIN_DAILY = 3,     /* for a daily test: with five tasks, chance fails it twice a year */
+    CERTAIN_FOR_PROOF = 2, /* when a model must show that it is as good as the served one */
+    CERTAIN_DAILY = 3,     /* once a day: five tasks then give about two false alarms a year */
     CERTAIN_ALWAYS = 4     /* for a test that is repeated all day */
 };
 
@@ -88,7 +90,8 @@ bool loss_pair_exceeds(const struct loss_pair *p, double tolerance, enum certain
  * constant. */
 double task_tolerance(const struct task_evidence *e, double tolerance);
 
-/* Whether the new model's predictions differ from the labels beyond noise, and by this factor. */
+/* Whether the sum of the new model's predictions is more than `factor` times too high or too low, compared with the
+ * sum of the labels, and the gap is too large to be chance. */
 bool task_is_off_by(const struct task_evidence *e, double factor);
 /* Whether the new model's predictions differ from the labels beyond noise and by a factor of 1.5, as no sound
  * model's do on sound rows. */

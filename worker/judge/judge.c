@@ -15,13 +15,13 @@ enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
 
 /* Indexes of the sums that one sweep over the rows keeps in a judge_tally. */
 enum { NOT_ZERO };
-enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* unweighted sums over the sampled rows */
+enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* tally indexes of sums in which each sampled row counts once */
 enum {
     ALL_ROWS = NOT_FINITE + 1,
     WEIGHT,
     WEIGHTED_TARGETS,
     LOSSES
-}; /* sums in which each sampled row counts for all the rows that it stands for */
+}; /* tally indexes of sums that are scaled up from the sample to all rows */
 enum { PAIR_SUMS = 6 };
 enum {
     LEARNT,
@@ -58,7 +58,8 @@ void judge_merge(struct judge_tally *to, const struct judge_tally *more)
 
 /* ---- odd rows ---- */
 
-/* Returns the magnitude of a loss. The losses of magnitude i are below magnitude_limit(i). */
+/* Returns the bucket of a loss in a histogram with one bucket for each power of two. The losses in bucket i are
+ * below magnitude_limit(i). */
 static size_t magnitude_of(double loss)
 {
     if (!(loss > 0)) return 0;
@@ -71,8 +72,9 @@ static double magnitude_limit(size_t i)
     return ldexp(2, (int)i - MAGNITUDE_OF_ONE);
 }
 
-/* Finds the loss above which a row is left out as an outlier. Rare sales also dwarf the other rows' losses, but they
- * are all that the task is about. So outliers must be few among the rows with a label other than 0. */
+/* Returns the loss above which a row is left out of the comparison as an outlier, or INFINITY. An outlier's loss
+ * exceeds that of all other rows together. That can also hold for the rare positives of a task such as sales, which
+ * must stay in. So outliers must also be at most 1 in 100 of the rows with a label other than 0. */
 static double find_odd_loss(const struct judge_tally *t)
 {
     double n_above = 0, losses_below = 0;
@@ -123,9 +125,10 @@ static void take_means(struct judging *j, const struct judge_tally *t)
 
 /* ---- the losses ---- */
 
-/* Adds a sampled row, which stands for n rows, to the sums of a loss_pair at index `first` of the tally. `squares`
- * is scaled by n * n, so that it includes the sampling error. `noise` is scaled by only n, so that it estimates the
- * label noise of the whole test. */
+/* Adds a row's losses under the new model and under the logit `other` to the tally, as the members of a struct
+ * loss_pair from index `first` on. The row was sampled, and represents n rows. Its `squares` are multiplied by n *
+ * n, so that the variance includes the error from sampling. Its `noise` is multiplied by only n, so that it
+ * estimates the labels' noise in all rows. */
 static void add_pair(const struct judging *j, const struct scored_row *r, double n, double other, size_t first,
                      struct judge_tally *t)
 {
@@ -216,7 +219,7 @@ void judge_add(const struct judging *j, const struct judged_row *row, struct jud
     const struct scored_row r = score_row(j, row);
     double loss = task_loss(j->task, (double)r.before, &r);
     if (!isfinite(loss) && j->has_served) return;
-    if (!isfinite(loss)) loss = 0; /* no outlier, so a new task's non-finite score stays in, and fails the test */
+    if (!isfinite(loss)) loss = 0; /* keeps the row, so that a new task with a non-finite score is rejected */
     const double n = (double)row->stands_for;
     const double weighted = n * (double)r.weight * loss;
     if (j->visit == FINDING_ODD_ROWS) {

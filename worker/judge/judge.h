@@ -26,8 +26,8 @@
 
 struct judged_row {
     float label, weight, duration; /* as in row_labels.h; a label of NaN is absent */
-    float candidate, served;       /* the two models' scores as `mtps serve` gives them, through factors_for_loss() */
-    float stands_for;              /* rows that it stands for: 1, or more in a sample (sample.h) */
+    float candidate, served;       /* the new and the served model's score, after factors_for_loss() */
+    float stands_for;              /* how many rows this one represents: above 1 if rows are sampled (sample.h) */
 };
 
 enum { JUDGE_SUMS = 22, JUDGE_MAGNITUDES = 256 };
@@ -45,7 +45,7 @@ struct label_signal {
 };
 
 struct judging {
-    const struct model_task *task;   /* of the new model */
+    const struct model_task *task;   /* the task as the new model defines it; its loss judges both models */
     const struct fit_limits *limits; /* the limits of the task's labels, or NULL */
     bool has_served;                 /* false: the task is new, and is compared only with a constant prediction */
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */

@@ -4,12 +4,13 @@
 
 #include "common/config/settings.h"
 
-/* The training rows that a hot start learns again although nobody has asked for that. */
+/* Counts the training rows of a hot start that the old model has already learnt, and that are learnt again although
+ * the user has not asked for that. */
 struct repeated_rows {
     uint64_t n_learnt, n_rows;
     bool is_all;
     bool is_for_change;   /* the rows are learnt again only because the model has changed */
-    bool is_unknown;      /* rewritten files cannot be recognised, as the model has lost a feature */
+    bool is_unknown;      /* repeats may go unnoticed: a feature that identified learnt rows was removed */
     uint64_t n_unchecked; /* skipped rows whose labels could not be checked for changes, as the model has changed */
 };
 

@@ -247,7 +247,7 @@ static void put_embedded(struct easyrec *e, const struct easyrec_feature *f)
     else
         put_column(e, f);
     if (is_list) put_list(e, f);
-    if (!is_list || f->has_encoder) { /* Nothing is pooled here, so an imported `mean` is not reported as lost. */
+    if (!is_list || f->has_encoder) { /* The mean of one value is that value, so `mean` is not reported as lost. */
         proto_agree(f->own, "pooling", "mean");
         proto_agree(f->own, "combiner", "mean");
     }

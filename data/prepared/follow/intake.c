@@ -35,7 +35,7 @@ struct intake {
     struct pass_maker *maker;
     struct log_watch *watch;
     struct log_file file;  /* the file that is being read, if it has a path */
-    struct log_file grown; /* the whole file while only its beginning is read; else no path */
+    struct log_file grown; /* a file that has grown, and whose new rows wait; path is NULL if none */
     bool continues;        /* the delivery has more rows */
     bool is_old;           /* the delivery may be a backfill of old rows */
     uint64_t next_pass, part;
@@ -49,7 +49,7 @@ struct intake {
      * feature's column at all. */
     size_t n_unfit, n_foreign;
     struct error why_unfit;
-    bool past_postponing; /* reading has reached the file whose missing columns postponed the new configuration */
+    bool past_postponing; /* the files queued for the old configuration are read, so the new one may start */
 
     pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
@@ -119,8 +119,8 @@ static enum status hand_over_record(void *intake, const struct journal_record *r
     return hand_over(intake, INTAKE_SKIP, copy, err);
 }
 
-/* Skips a file, and records that in the journal, again only if the file changes. The file is tried again later,
- * unless its contents are at fault. */
+/* Leaves out a file that could not be read. It warns and writes a journal record, but only once unless the file
+ * changes. The file is tried again later, unless the error is in its contents. */
 static enum status skip_file(struct intake *in, const char *path, enum status st, const struct error *why,
                              struct error *err)
 {
@@ -173,9 +173,9 @@ static void forget_renames(struct intake *in, uint64_t id)
 
 /* ---- a change of the configuration ---- */
 
-/* Whether a new configuration must wait because this file, the first that it would read, lacks its columns. The job
- * then goes back to the old configuration for the file. Each file has that effect only once, so that one which
- * neither configuration can read does not make the job switch for ever. */
+/* Whether a new configuration must be postponed, because the first file that it would read lacks columns that it
+ * needs. The job then reads this file with the old configuration. Each file can cause that only once. Otherwise a
+ * file that fits neither configuration would make the job switch between them for ever. */
 static bool postpones_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
@@ -192,9 +192,10 @@ static bool postpones_change(struct intake *in, struct text path)
     return true;
 }
 
-/* Whether a postponed new configuration can take effect with this file. The file must have the new columns, and the
- * pass being made must be empty. The job must also have reached the last file that lacked these columns, or have
- * been idle since, because the files queued before that one are for the old configuration. */
+/* Whether the job can switch to a postponed new configuration at this file. The file must have the columns which
+ * that configuration needs, and the pass being made must have no rows yet. Files that were queued before the last
+ * one to lack these columns belong to the old configuration. So the job must also have reached that last file, or
+ * have been idle since. */
 static bool resumes_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
@@ -208,8 +209,9 @@ static bool resumes_change(struct intake *in, struct text path)
     return st == ST_OK;
 }
 
-/* Whether the job must switch configurations before it reads the file that has arrived. The file may postpone a new
- * configuration, or let a postponed one take effect. */
+/* Whether the job must switch between its old and its new configuration before it reads the file that has arrived.
+ * It goes back to the old one if the file lacks columns that the new one needs, and on to the new one once a file
+ * has them. */
 static bool is_for_other_configuration(struct intake *in)
 {
     struct postponed_change *c = in->spec.change;
@@ -289,8 +291,9 @@ static enum status read_file(struct intake *in, struct error *err)
     return st == ST_OK ? ST_OK : skip_file(in, path, st, &why, err);
 }
 
-/* Whether the pass being made has enough labels to end. A model is built from its first pass, so that one needs
- * labels of every new task. A full pass ends all the same, and building the model then reports what is missing. */
+/* Whether the pass being made has enough labels to be closed. Only the pass from which a model is built needs any:
+ * it must have labels for each new task. Once that pass has follow.pass_rows rows it is closed anyway, and building
+ * the model then reports the missing labels. */
 static bool has_enough_labels(struct intake *in)
 {
     const struct settings *s = in->spec.settings;
@@ -352,9 +355,10 @@ static enum status write_pass(struct intake *in, struct intake_item *item, struc
 static enum status finish_pass(struct intake *in, struct error *err)
 {
     struct intake_item item = {.kind = INTAKE_PASS};
-    /* A pass is numbered as a further part of the previous pass's delivery only if at least half of its rows come
-     * from that delivery. The guard judges such parts together. If one row were enough, passes that always end
-     * inside a file would form one endless delivery. */
+    /* A large delivery is cut into several passes, which are numbered as its parts so that the guard judges them
+     * together. This pass counts as the next part only if at least half of its rows come from the previous pass's
+     * delivery. If one row were enough, passes that always end inside a file would all count as one endless
+     * delivery. */
     if (2 * in->tail_rows < pass_maker_open_pass(in->maker).accepted) in->part = 0;
     TRY(write_pass(in, &item, err));
     if (in->spec.new_tasks) notice_end(NOTICE_CONFIG_POSTPONED);
@@ -368,8 +372,9 @@ static enum status finish_pass(struct intake *in, struct error *err)
     return hand_over_renames(in, err);
 }
 
-/* Ends the pass being made, even short of follow.min_rows, where the deliveries change from current rows to what may
- * be a backfill of old ones, or back. The guard can only set whole passes aside, so the two must not share a pass. */
+/* Keeps current rows and a possible backfill of old rows in separate passes. If this delivery is of the other kind
+ * than the one before, the pass being made is closed, even with fewer than follow.min_rows rows. The guard can only
+ * set aside whole passes, so it could not reject the backfill alone otherwise. */
 static enum status keep_backfills_apart(struct intake *in, struct error *err)
 {
     bool was_old = in->is_old;
@@ -399,8 +404,9 @@ static enum status await_file(struct intake *in, struct error *err)
     if (a.is_renamed) return skip_renamed(in, &a, err);
     if (a.status != ST_OK) return skip_file(in, a.file.path, a.status, &a.why, err);
     in->file = in->grown = a.file;
-    /* Before a restart, the job may have begun to wait for this delivery's late labels. If its last file has grown
-     * since, only the part that existed then is read now. in->grown keeps the whole file for later. */
+    /* Before a restart, the job may already have been waiting for this delivery's late labels. The delivery must
+     * then have the same rows as before. So if its last file has grown since, only the old part is read now, and
+     * in->grown remembers the file so that its new rows are read later. */
     bool ends_delivery = a.file.path && !watch_delivery_continues(in->watch);
     bool is_shortened = ends_delivery && joiner_shorten(in->joiner, &in->file);
     if (!is_shortened) in->grown.path = NULL;
@@ -421,8 +427,8 @@ static enum status follow_folder(struct intake *in, struct error *err)
     while (!in->cancelled) {
         bool continued = in->continues;
         if (!in->file.path) TRY(await_file(in, err));
-        /* If no file has arrived, there is nothing to do, unless the current delivery has just turned out to be
-         * complete, which may end the pass. */
+        /* Without a new file, the loop just waits again. The exception is when the wait has shown that the current
+         * delivery has no further files, because the pass may then be closed. */
         if (!in->file.path && continued == in->continues) continue;
         if (in->file.path && (is_for_other_configuration(in) || changes_settings(in)))
             return hand_over(in, INTAKE_END, NULL, err);
@@ -436,8 +442,9 @@ static enum status follow_folder(struct intake *in, struct error *err)
     return ST_OK;
 }
 
-/* Restores the passes that the journal records, and then follows the folder. If a recorded pass's rows are lost, the
- * job fails. The exception is a pass that the guard has set aside, and whose statistics no model was built from. */
+/* Rebuilds the parsed rows of the passes that the journal records, and then makes new passes from arriving files.
+ * The job fails if a recorded pass's rows are lost, unless the model does not depend on them: the guard has set that
+ * pass aside, and no features' statistics were computed from it. */
 static enum status restore_and_follow(struct intake *in, struct error *err)
 {
     for (size_t i = 0; i < in->spec.n_recorded; i++) {

@@ -22,12 +22,12 @@ struct postponed_change {
     const struct settings *settings; /* the new configuration */
     struct text_set files;           /* the files that lacked the new configuration's columns, the current one last */
     struct error why;
-    uint64_t rollback; /* the journal's number of the last rollback for which the change was postponed, or 0 */
+    uint64_t rollback; /* the journal record of the last rollback that has undone this configuration, or 0 */
 };
 
-/* A callback that is asked about each new file, until the first file has been parsed and has fixed the log's
- * columns. If it says that the file would change the settings, the file stays unread, and intake_next() gives
- * INTAKE_END. */
+/* A callback that tells whether the log's first file would change the job's settings, for example by having a column
+ * of vectors. It is called for each new file until one has been parsed. If it returns true, the file stays unread,
+ * and intake_next() gives INTAKE_END. */
 struct first_file_check {
     bool (*changes_settings)(void *arg, const char *path); /* or NULL */
     void *arg;
@@ -39,21 +39,23 @@ struct intake_spec {
     const struct settings *settings;
     const struct raw_columns *columns; /* the log's columns; NULL: those of the first file */
     size_t threads;
-    const struct pass_record *recorded; /* the journal's passes whose prepared rows must be restored */
+    const struct pass_record *recorded; /* the journal's passes, whose parsed rows may need rebuilding */
     size_t n_recorded;
-    const char *replayed_run; /* the run that is replayed, as in pass_maker_restore() */
-    /* The state of side tables, events and counters. The caller applies each pass to it (join_state_pass()) once the
-     * guard has judged that pass, and before it needs the next. */
+    const char *replayed_run; /* in a replay, the old run's folder, from which such files are copied; or NULL */
+    /* The state of the side tables, event logs and counters that rows are joined with. The caller advances this
+     * state over each pass with join_state_pass(): after the guard has judged the pass, and before asking for the
+     * next one. */
     struct join_state *joins;
-    const struct pass_record *later; /* the journal's passes that are not applied to `joins` yet */
+    const struct pass_record *later; /* [n_later] passes in the journal over which `joins` has not advanced yet */
     size_t n_later;
     const struct journal_record *last_wait; /* the journal's newest record of a wait for an event log, or NULL */
     /* The members from here on are for new passes. */
     bool has_readers; /* the passes' files must be readable by other workers */
-    /* The files that were read before, which only intake_open() looks at; NULL: no new passes are wanted. */
+    /* The log's files that the job has read in earlier passes. Only intake_open() reads this list. If it is NULL, no
+     * new passes are made. */
     const struct file_entries *files;
     uint64_t next_pass, next_part;   /* the next pass's number, and its index in its delivery */
-    struct postponed_change *change; /* a new configuration that waits, or NULL; updated before INTAKE_END */
+    struct postponed_change *change; /* a new configuration that is not in effect yet, or NULL; the thread updates it */
     const bool *new_tasks;           /* [n_tasks] tasks whose labels the first pass must have; or NULL */
     struct first_file_check first_file;
 };
@@ -65,7 +67,7 @@ void intake_close(struct intake *in);
 enum intake_kind {
     INTAKE_NOTHING,  /* the time ran out before anything was ready */
     INTAKE_RESTORED, /* the file of the next recorded pass is ready */
-    INTAKE_MISSING,  /* the journal's next pass cannot be restored, but the guard had set it aside */
+    INTAKE_MISSING,  /* a recorded pass's rows are lost, but are not needed: the guard had set it aside */
     INTAKE_END,      /* the next file of the log needs another configuration */
     INTAKE_PASS,     /* a new pass is ready, and its file is written */
     INTAKE_SKIP      /* only a record for the journal: a file gives no pass, or rows wait for events */

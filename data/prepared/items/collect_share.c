@@ -104,8 +104,8 @@ static bool is_erased(const struct share_maker *m, const char *column, struct te
     return past->skips(past->arg, column, hash_id(id.s, id.n), time);
 }
 
-/* Whether the row has an id that `mtps forget` has erased, but is not among the rows that the id had then, as when
- * the user has come back. This is for logs without times. */
+/* Whether this is a new row of an id that `mtps forget` has erased, as when an erased user has come back. In a log
+ * without times, a row is new if it is not among those that the id had when it was erased. */
 static bool is_of_returner(const struct share_maker *m, const struct page *p, size_t row, double time)
 {
     const struct erased_ids *e = carried_erased(data_of(m));
@@ -120,7 +120,7 @@ struct item_slice {
     const struct page *page;
     uint64_t first_row; /* the number of the page's first row */
     struct catalogue *to;
-    size_t part;         /* says if `to` is the main catalogue or one of unlearnt rows (enum share_part) */
+    size_t part;         /* which catalogue `to` is: of training rows, or of held-out ones (enum share_part) */
     const double *times; /* [PAGE_ROWS] each row's own time, or NaN */
     /* Whether each item of the page has been looked up in the catalogue yet. This and the next arrays are indexed by
      * the dictionary code of the item's id in the page. */
@@ -129,8 +129,8 @@ struct item_slice {
     uint32_t latest_rows[MOST_CODES]; /* the row whose column values the item gets; or SET_NONE */
 };
 
-/* Finds or adds in the catalogue the item whose id has this dictionary code in the page. With `catalogue: table`,
- * the side table has named all items before. */
+/* Looks up in the catalogue s->to the item whose id has the dictionary code `code` in this page of rows, and adds it
+ * if it is new. With `catalogue: table`, only the items of the side table count, and other ids are ignored. */
 static enum status meet_item(struct item_slice *s, uint32_t code, struct error *err)
 {
     const struct share_maker *m = s->maker;
@@ -203,8 +203,9 @@ static enum status count_row(struct item_slice *s, uint32_t row, double time, st
     return count_positive(s, row, (struct latest_entry){time, place, 1}, err);
 }
 
-/* Gives an item the column values of this row, if it is the item's latest. Two spellings of one id have two
- * dictionary codes, so the rows are taken in their order. */
+/* Copies this row's column values to its item in the catalogue, if this is the item's latest row. Call it for the
+ * rows in their order: an id that is spelt in two ways has two dictionary codes, each with its own latest row, and
+ * the later of those must win. */
 static enum status take_cells(const struct item_slice *s, uint32_t row, double time, struct error *err)
 {
     const struct share_maker *m = s->maker;
@@ -233,8 +234,9 @@ static double item_time(const struct share_maker *m, double time)
     return isnan(time) ? -(double)INFINITY : time;
 }
 
-/* Returns which catalogue a row's item goes into (enum share_part): the main one for a training row, and otherwise
- * that of the rows before the test period or from it on. SHARE_HISTORIES means none. */
+/* Returns the catalogue (enum share_part) to which a row's item is added. Training rows fill the main one. The other
+ * rows fill one of two more, depending on whether they precede the test period. SHARE_HISTORIES means that the item
+ * is added to none. */
 static size_t part_of(const struct share_maker *m, enum row_role role, double time)
 {
     if (role == ROW_SEEN_ONLY) return SHARE_HISTORIES;

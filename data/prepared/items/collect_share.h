@@ -1,5 +1,5 @@
-/* Makes a small catalogue and small histories of a *share*: consecutive rows of a data set. Inside
- * data/prepared/items. */
+/* Collects the catalogue's items and the users' histories from one *share*, a stretch of consecutive rows of a data
+ * set. The results of all shares are merged later. Private to data/prepared/items. */
 #ifndef MTPS_DATA_PREPARED_ITEMS_COLLECT_SHARE_H
 #define MTPS_DATA_PREPARED_ITEMS_COLLECT_SHARE_H
 
@@ -19,8 +19,8 @@ enum row_role {
     ROW_EVAL,
     ROW_LEFT_OUT,      /* neither training, validation nor testing selects the row */
     ROW_UNUSED,        /* training does not select the row, but data.eval may */
-    ROW_OF_EVAL_FILES, /* in the files of data.eval, but not selected */
-    ROW_SEEN_ONLY      /* a followed job's pass does not train on the row; its item only counts as seen */
+    ROW_OF_EVAL_FILES, /* the row is in a file of data.eval, but its filter rejects the row */
+    ROW_SEEN_ONLY      /* a followed job does not train on the row, but its user has seen its item */
 };
 
 /* Builds a partial catalogue and partial histories from a *share*, a stretch of consecutive rows. One thread uses
@@ -35,14 +35,16 @@ struct share_maker {
     size_t user_column;            /* the index of data.user in a page, or SIZE_MAX */
     struct kept_counter *counters; /* [into->histories->n] reads each history's group and value from a row */
     struct row_expr time;
-    /* The partial catalogues and histories of the rows since share_begin(). */
+    /* The catalogue entries and the users' histories that have been collected from the current stretch of rows,
+     * since share_begin(). */
     struct catalogue *catalogues[SHARE_CATALOGUE + 1];
     struct histories histories;
     struct arena arena;
 };
 
-/* Opens a builder of partial catalogues and histories. A finished log with times also gives catalogues of its
- * unlearnt rows. Close the builder also after a failure. */
+/* Opens a builder that collects catalogue items and users' histories from stretches of the rows of `d`. If the log
+ * has times and is not followed, the items of rows that are not trained on are collected too, in separate
+ * catalogues. Close the builder also after a failure. */
 enum status share_maker_open(struct share_maker *m, const struct dataset *d, const struct collection *into,
                              double eval_time, struct error *err) MUST_USE;
 void share_maker_close(struct share_maker *m);

@@ -65,7 +65,8 @@ struct hashing {
     struct min_hashes *out;
 };
 
-/* The bits of a hash that stand for a label. Only a label of 0 or less gets the bits 0. */
+/* Returns the lowest LABEL_BITS of a row's hash, which encode its label: 0 unless the label is positive, and
+ * otherwise a hash of the label that is never 0. */
 static uint64_t bits_of_label(float label)
 {
     return label > 0 ? 1 + hash_bytes(&label, sizeof label, 0) % LABEL_MASK : 0;
@@ -111,7 +112,7 @@ static enum status take(const struct dataset *d, struct hashing h, struct error 
 {
     struct buffer message = {0};
     h.out->n = 0;
-    struct source_hash key = {1, h.rows}; /* 1 is the version of the cached sketches */
+    struct source_hash key = {1, h.rows}; /* the key of cached results; 1 is their format's version */
     source_hash_add(&key, h.features, h.n_features * sizeof *h.features);
     TRY(survey_run_as(d, &(struct survey){h.among ? NULL : &key, read_segment, take_segment, &h}, "hashes", err));
     pack(&message, h.out->v, h.out->n * sizeof *h.out->v);
@@ -157,7 +158,8 @@ double min_hashes_distinct(const struct min_hashes *m)
     return (double)m->n * (double)(UINT64_C(1) << HASH_BITS) / (double)limit_of(m);
 }
 
-/* Whether `now` has most of the rows of `then`, which chance cannot explain. */
+/* Whether at least two thirds of the rows in the sketch `then` also occur in the sketch `now`. It is false if the
+ * matches may be chance: if there are few of them, or if many rows of `now` have equal hashes. */
 static bool has_most_of(const struct min_hashes *now, const struct min_hashes *then)
 {
     enum { LEAST_FOUND = 40 };
@@ -172,12 +174,12 @@ static bool has_most_of(const struct min_hashes *now, const struct min_hashes *t
     return n_found >= LEAST_FOUND && 3 * n_found >= 2 * n_then && (double)n_alike <= LEARNT_MOST_CHANCE * (double)n_now;
 }
 
-/* Whether many rows of the sketch `then` are missing from `now` only because their label differs. The two logs then
- * hold different examples of the same users and items. If `now` were a rolling export of the same log, those rows
- * would be gone altogether. */
+/* Whether many rows of an earlier log (sketch `then`) occur in the present one (`now`) with the same features but
+ * another label. The two logs then have different examples of the same users and items. A later export of the same
+ * log would look different: its dropped rows would be absent under any label. */
 static bool has_other_labels(const struct min_hashes *now, const struct min_hashes *then)
 {
-    /* If at most one in so many rows has another label, those may be mere corrections. */
+    /* Changed labels in up to 1 of 50 rows may be mere corrections, and do not indicate a different log. */
     enum { CORRECTED_ONE_IN = 50 };
     size_t n_then = 0, n_gone = 0, n_changed = 0;
     for (; n_then < then->n && then->v[n_then].hash <= limit_of(now); n_then++) {

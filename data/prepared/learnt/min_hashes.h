@@ -29,9 +29,9 @@ enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *
 
 /* Estimates the number of distinct values. */
 double min_hashes_distinct(const struct min_hashes *m);
-/* Collective. Finds whether the data set repeats most of the positive rows of an earlier log, whose sketch is
- * `then`. `now` is the sketch of its own positive rows. A log in which the same users meet the same items again does
- * not count as a repeat, because some of their labels differ. */
+/* Sets *out if most positive rows of an earlier log occur again in the data set `d`. `then` is the sketch (the
+ * smallest row hashes) of the earlier log's positive rows, and `now` that of d's. A new log in which the same users
+ * meet the same items again is no repeat, and is recognised by its partly different labels. Collective. */
 enum status min_hashes_repeat(const struct dataset *d, const struct min_hashes *now, const struct min_hashes *then,
                               bool *out, struct error *err) MUST_USE;
 

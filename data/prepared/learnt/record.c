@@ -20,8 +20,8 @@
 
 enum { PERIODS_FIRST_FORMAT = 1, PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
-/* What a stored record of learnt rows may omit: nothing, learnt rows altogether, or only entries in its list of
- * files. */
+/* How complete a stored record of learnt rows is. It is complete; or some learnt rows may be unknown to it; or only
+ * its list of files lacks entries, while its samples of fingerprints cover all rows. */
 enum { LACKS_NOTHING, MAY_LACK_ROWS, LACKS_ONLY_FILES };
 static_assert(sizeof(struct learnt_file) == 96, "checkpoints store this struct");
 
@@ -383,8 +383,9 @@ struct sampling {
     size_t n;
 };
 
-/* Hashes the first bytes of file i, and samples of the rest. A large compressed file is not read through for the
- * hash of its text, and an object in a store costs one request. */
+/* Computes the hashes by which file i is recognised later: of its first bytes, and of samples of the rest. To keep
+ * this cheap, a large compressed file is not unpacked to its end, and a file in object storage takes only one
+ * request. */
 static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, struct error *err)
 {
     const struct sampling *s = sampling;
@@ -410,8 +411,8 @@ static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, s
     return ST_OK;
 }
 
-/* The list is not shortened here, however long it gets. Its entries decide which rows are held out for validation,
- * and a resumed run must hold out the same. */
+/* All of the run's files are added, even beyond LEARNT_MOST_FILES. Their entries decide which rows are held out for
+ * validation, and a resumed run must hold out the same rows. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train, struct error *err)
 {
     const struct inputs *in = &train->inputs;
@@ -459,8 +460,9 @@ enum status learnt_add_sample(struct learnt *l, const struct dataset *train, str
 
 /* ---- a followed log ---- */
 
-/* Whether an earlier run has learnt some of the rows in the entry `f`, a range of rows of one file. The rows are not
- * at hand to evaluate filters on, so an earlier run that had a different `where` does not count. */
+/* Whether an earlier run has learnt some of the rows that `f` describes, a range of rows in one file. If both runs
+ * have a `where` and the two differ, the answer is no, because the rows themselves are not available here to test
+ * them. */
 static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file *f)
 {
     for (size_t i = 0; i < l->n_earlier; i++) {
@@ -486,8 +488,9 @@ static struct learnt_file *find_rows_before(const struct learnt *l, const struct
     return NULL;
 }
 
-/* Returns learnt_stamp() of a large file that is unchanged since a pass has read it, or else 0. For an object in a
- * store it is computed from the journal's entry, which saves a request. */
+/* Returns the stamp (learnt_stamp()) of a large file that a followed job's pass has read, by which a later write to
+ * it is detected. Returns 0 for a small file, or one that has changed since it was read. For object storage, the
+ * size and time come from the journal entry `e`, which saves a request. */
 static uint64_t stamp_of_entry(const struct file_entry *e)
 {
     struct source_guard now = {.bytes = e->bytes, .modified_ns = e->modified_ns};
@@ -517,9 +520,9 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
         l->has_repeated = l->has_repeated || repeats_earlier_run(l, &f);
         struct learnt_file *entry = find_rows_before(l, &f);
         f.stamp = stamp_of_entry(e);
-        /* A file's stamp changes with every write, so it can prove that the learnt rows are unchanged. If it differs
-         * between two passes over this file, the rows of the first pass may have been overwritten, so no stamp is
-         * kept. */
+        /* A file's stamp changes with every write, so an equal stamp later proves that the learnt rows are
+         * unchanged. If the file was written to between two passes that read it, the first pass's rows may have been
+         * overwritten. No stamp is then recorded. */
         if (entry && entry->stamp != f.stamp) f.stamp = 0;
         if (entry)
             f.first_row = entry->first_row;

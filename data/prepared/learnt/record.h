@@ -32,50 +32,52 @@ struct source_guard;
 /* The time of the last learnt row, from the state of a checkpoint or a version; or NaN. */
 double learnt_last_time(const struct named_array *state, size_t n);
 
-/* The most files, samples of fingerprints and checksums of passes that the record of learnt rows keeps; the oldest
- * are forgotten. A run without --follow may exceed the limit of files. It lists all that it has read itself, and the
- * limit for earlier runs' files grows by the number of files that its source has now. */
+/* Limits on the record of learnt rows: how many files, samples of row fingerprints, and checksums of passes it
+ * keeps. Beyond them, the oldest are forgotten. A run without --follow may list more files. It lists all that it has
+ * read itself, and of earlier runs' files up to this limit plus the number of its own training files. */
 enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 1 << 14 };
 /* The end_row of a file that data.one_pass has read, which does not count its rows. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
-/* The filter that is recorded for a training file whose test rows were left out (tested_rows.h). No expression
- * describes the rows that were learnt, so this one selects none. Only the sample of fingerprints then recognises
- * those rows. */
+/* The `where` that is recorded for a training file from which test rows were removed (tested_rows.h). No expression
+ * describes the remaining rows, so this one selects none. That these rows were learnt is then known only from the
+ * sample of row fingerprints. */
 #define LEARNT_IN_PART "0"
 
-/* How a training has selected its rows. A text is "" if it is not given. */
+/* The settings by which a training has selected its rows from the files: data.train.where, and the validation split.
+ * A text is "" if its setting is not given. */
 struct learnt_split {
     const char *where, *valid_where, *valid_by;
     double valid_fraction;
     uint64_t seed;    /* the seed of the random split by valid_fraction, or 0 */
     uint64_t command; /* a hash of the command that converts the files */
-    uint64_t sides;   /* a hash of the side tables that the filters read; 0 in a followed job */
+    uint64_t sides;   /* a hash of the side tables that the `where` filters read; 0 in a followed job */
 };
 
 struct learnt_file {
     /* The size and hashes of the file, as in struct log_file. `hash` is 0 for an object in a store of which only the
      * first bytes were fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    /* Set if the file's rows may not count as learnt: the run that read them did not finish, or the checksums of
-     * learnt rows (slots.h) were dropped since. */
+    /* Set if the file's rows must not be treated as learnt. Either the run that read them did not finish, or the
+     * checksums that prove which rows were learnt (slots.h) have been dropped since. */
     uint64_t is_void;
     uint64_t stamp; /* changes with every write to the file (learnt_stamp()); 0 if unknown or not needed */
     uint64_t unused;
     uint64_t first_row, end_row; /* the learnt range of the file's rows, not counting bad ones */
-    /* The number of the file's first row in the training data. data.valid.fraction chooses validation rows by their
-     * numbers, so this lets a later run choose the same. A followed job has no such split, and stores the file's id
-     * here. */
+    /* The row number that the file's first row had in the training data. data.valid.fraction chooses validation rows
+     * by their row numbers, so with this a later run can hold out the same rows of the file. A followed job has no
+     * such split, and stores the file's id here instead. */
     uint64_t number;
     uint32_t split;
     uint32_t is_whole; /* first_row to end_row are all the rows that the file had */
 };
 
-/* What a hot start does with the rows of earlier runs. A resume must do the same. */
+/* A hot start's decisions on whether to skip the rows that earlier runs have learnt. They are stored, because a
+ * resume must select the same rows. */
 struct learnt_plan {
-    uint64_t skips;      /* set if each task skips the rows that it has learnt in earlier runs */
+    uint64_t skips;      /* nonzero: rows that a task has learnt in earlier runs are not trained on again */
     uint64_t new_tasks;  /* a learnt_task_bit() for each task that the hot start adds */
-    uint64_t continues;  /* set if the model is unchanged, and just goes on with new rows */
+    uint64_t continues;  /* nonzero: the hot start changes nothing in the model, and only adds new rows */
     uint64_t is_idle;    /* set if there are no new rows, so the run takes no step */
     uint64_t is_unsplit; /* no training rows go to validation */
 };
@@ -86,7 +88,7 @@ static inline uint64_t learnt_task_bit(size_t task)
 
 struct learnt_passes {
     uint64_t n;
-    uint64_t was_repeat; /* the pass that learnt_find_pass() checked last had been learnt before */
+    uint64_t was_repeat; /* nonzero: the pass last checked by learnt_find_pass() repeats learnt rows */
     struct learnt_pass {
         uint64_t pass, checksum;
     } v[LEARNT_MOST_PASSES]; /* a ring of passes, in which the newest replaces the oldest */
@@ -98,10 +100,10 @@ struct learnt {
     size_t n_splits, max_splits, n_files, max_files;
     size_t n_earlier;   /* so many of the first files are those of earlier runs */
     bool is_incomplete; /* the model has also learnt files that are not listed */
-    bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
-    /* Whether the samples of row fingerprints may lack learnt rows, as after a run that recorded none. Without this,
-     * `is_incomplete` only means that old files have been dropped from the list. A stored record that does not say
-     * which of the two holds sets this. */
+    bool has_repeated;  /* a followed job has read rows that an earlier run had learnt; not stored */
+    /* Whether some learnt rows may be unknown even to the samples of row fingerprints, as after a run that recorded
+     * no sample. If this is false, `is_incomplete` only means that the list of files has dropped its oldest entries.
+     * It is also set for a stored record that does not tell these two cases apart. */
     bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
@@ -109,25 +111,27 @@ struct learnt {
      * of fingerprint, and then this run's own. */
     struct learnt_sample samples[LEARNT_MOST_SAMPLES];
     size_t n_samples, n_earlier_samples;
-    /* The checksums of the rows (slots.h) that earlier runs have learnt, and of those that are learnt once this run
-     * has had all its rows. Either has no tasks if it was not computed. */
+    /* Checksums of the learnt rows and their labels, by time span or file (slots.h). `before` covers what earlier
+     * runs have learnt, and `after` what the model will have learnt when this run ends. One that was not computed
+     * has 0 tasks. */
     struct learnt_slots before, after;
-    uint64_t frozen_tasks;      /* the tasks that are frozen at the run's first step */
+    uint64_t frozen_tasks;      /* a bit for each task that is frozen (not trained) at the run's first step */
     struct buffer label_counts; /* the counts of labels in earlier runs (label_counts.h) */
-    /* For a log without times: a sketch (min_hashes.h) of the positive rows of the last training. It recognises the
-     * same log even if its rows come in another order. */
+    /* For a log without times: the smallest hashes (min_hashes.h) of the positive rows that the last run has trained
+     * on. They recognise that log when it comes again, even with its rows in another order. */
     struct min_hashes positives;
-    /* Two sets of tasks, as bits. The first have no recorded checksums of their learnt rows, which must be computed
-     * again from the previous run's files. The second were frozen in that run. This member and all below are not
-     * stored in checkpoints. */
+    /* Two sets of tasks, with a bit for each. tasks_of_files has those for which the previous run recorded no
+     * checksums of learnt rows, so that these must be computed from its files. frozen_in_files has the tasks that
+     * were frozen in that run. Checkpoints store neither these members nor those below. */
     uint64_t tasks_of_files, frozen_in_files;
     bool was_cut_short; /* the earlier run took steps, but stopped before the end of an epoch */
-    /* For a hot start that changes the model but still skips the rows that it has learnt: the kind of that change. */
+    /* How a hot start has changed the model, in the case that it still skips the rows which the old model has
+     * learnt. */
     enum model_change change;
     struct twin_files twins; /* training files that seem to be duplicates, from learnt_add_files() */
-    /* Whether a file counts as a learnt one only if it is provably unchanged, as by its `stamp`, and not if merely
-     * samples of its bytes agree. learnt_read_own_files() sets this. Otherwise it is off, because a stored record
-     * may have no stamps. */
+    /* Whether a file is recognised as learnt only if it has provably not been written to since, as shown by its
+     * `stamp`. Otherwise it is enough that samples of its bytes match. Only learnt_read_own_files() sets this,
+     * because stored records in general may have no stamps. */
     bool needs_stamps;
     struct arena texts;
 };
@@ -144,34 +148,37 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *er
  * is marked incomplete. */
 enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array, struct error *err) MUST_USE;
 
-/* Fills an empty record of learnt rows with only the files of the run that wrote the checkpoint. A large file is
- * known only by samples of its bytes, so it then matches only if its stamp shows that it has not been written to
- * since. */
+/* Fills an empty record of learnt rows with the files that the checkpoint's own run has read, without those of
+ * earlier runs. Only samples of a large file's bytes are hashed, which could miss a change. So such a file is
+ * recognised only if its stamp (learnt_stamp()) shows that it has not been written to since. */
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err) MUST_USE;
 
 void learnt_pack_periods(const struct learnt *l, struct buffer *out);
 /* Reads the checksums of the learnt periods, as learnt_pack_periods() has packed them, into `l`. ST_NOINPUT if they
  * are damaged. */
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
-/* At a hot start, sets l->before to the checksums of the rows that the old model has learnt. The rows of the old run
- * itself count only if it `is_finished`. Without `keeps_periods`, all checksums are dropped. Files whose rows are
- * left without checksums are marked `is_void`. Call it before learnt_hand_on_files(). */
+/* At a hot start, sets l->before to the checksums of the rows that the old model has learnt. These include the rows
+ * of the old model's last run only if that run `is_finished`. If `keeps_periods` is false, all checksums are dropped
+ * instead. A listed file whose rows now lack checksums is marked `is_void`, and no longer counts as learnt. Call
+ * this before learnt_hand_on_files(). */
 void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods);
 
-/* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
+/* Sets out[0] and out[1] to the times of the earliest and the latest row that the model has learnt, in this run or
+ * earlier ones. Returns false if the times of this run's rows are unknown. */
 bool learnt_times(const struct learnt *l, double out[2]);
 /* Returns a view of the record that has only what earlier runs have learnt, and not this one. It is empty if `l` is
  * NULL. */
 struct learnt learnt_earlier(const struct learnt *l);
 
-/* Whether some of the run's own files may not be listed. Some records, such as a followed job's, list
- * only the last LEARNT_MOST_FILES. */
+/* Whether the record's list of learnt files may lack some that this run has read. A followed job, for example, lists
+ * only its last LEARNT_MOST_FILES files. */
 bool learnt_lacks_own_files(const struct learnt *l);
 
 /* Counts the files of the data set's source, including those that the run leaves unread. */
 size_t learnt_count_present(const struct dataset *train);
-/* For a hot start, marks all learnt files as those of earlier runs, and drops repeated entries. It keeps only the
- * files that were read last: n_present, the number that the source has now, plus LEARNT_MOST_FILES. */
+/* At a hot start, marks all files in the record as learnt by earlier runs, and drops repeated entries. It keeps only
+ * the n_present + LEARNT_MOST_FILES most recently read files, where n_present is the number of the new run's
+ * training files. */
 enum status learnt_hand_on_files(struct learnt *l, size_t n_present, struct error *err) MUST_USE;
 /* For a hot start, marks all samples of row fingerprints as those of earlier runs. */
 enum status learnt_hand_on_samples(struct learnt *l, struct error *err) MUST_USE;
@@ -186,7 +193,8 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
 
 /* ---- for this folder ---- */
 
-/* Files of at least this size whose first bytes have the same hash have many rows in common. */
+/* How many bytes at the start of a file are hashed to recognise it. Two files that agree in these are taken to have
+ * many rows in common. */
 enum { LEARNT_HEAD_BYTES = 64 << 10 };
 
 /* Returns a stamp that changes with every write to the file, also if its time of modification is set back. Never 0. */
@@ -196,10 +204,10 @@ uint64_t learnt_stamp(const char *path, const struct source_guard *state);
 struct learnt_split learnt_split_of(const struct settings *s, const struct source_cfg *source);
 bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_split *b);
 
-/* Where a file's rows are in a data set. */
+/* The range of row numbers that one file's rows have in a data set. */
 struct file_place {
     uint64_t number;       /* the number of the file's first row in the data set */
-    uint64_t split_number; /* the first row's number for choosing validation rows (data.valid.fraction) */
+    uint64_t split_number; /* that number as data.valid.fraction sees it, which may be an earlier run's */
     uint64_t n_rows;       /* the file's rows, or LEARNT_UNCOUNTED */
 };
 /* Gives, for each file of the data set's source, where its rows lie in the data set (mem_free). */

@@ -34,9 +34,10 @@ static const char *extension_of(const char *path)
     return dot && !strchr(dot, '/') ? dot : "";
 }
 
-/* Whether one file seems to be a compressed copy of another, given that their texts begin alike and have as many
- * rows. The unpacked length is known only for a small compressed file. Unpacking a large one would hold up all
- * ranks, so it only has to be smaller and have another extension. */
+/* Whether the file `packed` seems to be a compressed copy of the file `other`. The caller has found that both begin
+ * with the same text, and have as many rows. If `packed` is small, its unpacked text is compared by hash or length.
+ * Unpacking a large file would delay all ranks, so it is then enough that `packed` is smaller than `other`, and has
+ * a different extension. */
 static bool seems_to_unpack_to(const struct search *s, size_t packed, size_t other)
 {
     const struct learnt_file *a = &s->files[packed], *b = &s->files[other];

@@ -1,6 +1,6 @@
-/* Compares the checksums of today's rows with those of the learnt rows, and writes the checksums for the next run.
- * Only checksums decide that rows are learnt. The list of learnt files just suggests a subset of the rows whose
- * checksums may match. */
+/* Decides which rows a hot start skips as already learnt, by comparing checksums of its rows with those that earlier
+ * runs have recorded. It also writes the checksums for the next run. Only a matching checksum proves that rows were
+ * learnt. The list of learnt files merely suggests a subset to test: the rows that come from those files. */
 #include "data/prepared/learnt/verdict.h"
 
 #include <math.h>
@@ -39,8 +39,8 @@ static enum status open_group(struct row_selection *j, struct group *g, struct e
     return ST_OK;
 }
 
-/* Adds up the checksums of one file without times by chunk (slots.h), into j->chunks. The file has the entries [i,
- * end) of j->tally. */
+/* Fills j->chunks for one file whose rows have no times. Such a file is cut into chunks of consecutive rows
+ * (slots.h), and each chunk gets the sum of its rows' checksums. Those come from the entries [i, end) of j->tally. */
 static enum status make_chunks(struct row_selection *j, size_t i, size_t end, size_t n_files, struct group *file,
                                struct error *err)
 {
@@ -57,8 +57,8 @@ static enum status make_chunks(struct row_selection *j, size_t i, size_t end, si
     return ST_OK;
 }
 
-/* Adds up today's checksums by time span or file, into j->groups. Those without a row that passes `where` are left
- * out. */
+/* Sums the checksums of this run's rows into j->groups, which gets an entry for each time span, and for each file
+ * without times. A span or file in which no row passes `where` gets none. */
 static enum status make_groups(struct row_selection *j, size_t n_files, struct error *err)
 {
     const struct tally *t = j->tally;
@@ -84,9 +84,9 @@ static enum status make_groups(struct row_selection *j, size_t n_files, struct e
 
 /* ---- one slot ---- */
 
-/* Whether the recorded checksum `then` shows that today's rows, with the checksum `now`, are learnt. Index k is 0
- * for the rows, and 1 + t for the labels of task t. A task without labels in these rows has nothing to learn from
- * them. */
+/* Whether some rows need no training, judging by their present checksum `now` and the one recorded when they were
+ * learnt, `then`. With k = 0 these are checksums of the rows, and with k = 1 + t of task t's labels in them. The
+ * answer is also true if the task has no labels there (`now` is 0). */
 static bool covers(const struct row_selection *j, size_t k, uint64_t then, uint64_t now)
 {
     if (!now || now == then) return true;
@@ -102,8 +102,9 @@ bool selection_offers_the_same(const struct row_selection *j, const struct group
     return g->slot != NULL;
 }
 
-/* Each task has its own checksum, because tasks may have learnt different rows of one time span or file. For
- * example, a task may have been added in a run that held out validation rows. */
+/* The labels' checksum is recorded for each task separately, because tasks may have learnt different rows of one
+ * time span or file. For example, a task that was added in a run with a validation split has not learnt that run's
+ * validation rows. */
 uint8_t selection_proven_by(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
@@ -112,15 +113,15 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
         return TALLY_OFFERED;
     if (g->sums[LISTED][0] && covers(j, k, s->sums[k], g->sums[LISTED][k]))
         return g->sums[LISTED][k] == g->sums[LISTED_OR_TRAINING][k] ? TALLY_OFFERED : TALLY_LISTED;
-    /* data.valid.fraction holds out rows by their numbers, so it holds out other rows once a file is rewritten. If
-     * the fraction and the set of all rows are unchanged, the rows still count as learnt. Those that were held out
-     * before are then never learnt. */
+    /* data.valid.fraction chooses validation rows by their row numbers, so the training rows change when a file is
+     * rewritten. If the fraction is the same, and so are training and validation rows taken together, all of them
+     * count as learnt. The price is that the former validation rows are never trained on. */
     const bool splits_alike = j->fraction > 0 && j->fraction == s->fraction;
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
 
-/* Returns element i of the checksums and counts (enum slot_list) of a time span or file, over only the training rows
- * that are not skipped. */
+/* Returns one checksum or count of the time span or file `g`, taken over only those of its training rows that this
+ * run does not skip. `i` is that value's index in the lists of enum slot_list. */
 static uint64_t unskipped(const struct group *g, size_t i)
 {
     if (g->skipped == TALLY_LISTED) return g->sums[LISTED_OR_TRAINING][i] - g->sums[LISTED][i];
@@ -160,8 +161,9 @@ static const struct learnt_slot *timed_slot(const struct row_selection *j, size_
     return slots_at(j->record, &j->record->timed, i);
 }
 
-/* Returns the period (the unit that is learnt again as a whole) of a recorded time span, or of the gap between two
- * spans of one period. It is NaN for any other gap. `place` numbers the spans and gaps as in tally.h. */
+/* Returns the period, such as a day, to which a stretch of time belongs in the record of learnt rows. A period is
+ * only ever learnt again as a whole. `place` names a recorded time span, or the gap between two (tally.h). A gap has
+ * a period only if the spans on both sides share it; otherwise the result is NaN. */
 static double period_of(const struct row_selection *j, size_t place)
 {
     if (!place || place == 2 * j->n_slots) return NAN;
@@ -169,26 +171,28 @@ static double period_of(const struct row_selection *j, size_t place)
     return period == timed_slot(j, (place - 1) / 2)->period ? period : (double)NAN;
 }
 
-/* Finds the time span, numbered as in tally.h, at which this run's new rows begin. Usually that is after the last
- * learnt span. But consecutive files often overlap a little in time. So if the run has later rows too, added rows
- * within the last learnt hours count as the start of the new data, and not as late rows of the old. */
+/* Returns the time span, numbered as in tally.h, at which this run's new rows begin. Usually that is just after the
+ * last span that earlier runs have learnt. But consecutive files often overlap a little in time. So if the run has
+ * rows after that span, any additional rows in the last learnt hours count as the start of the new data, rather than
+ * as old rows that came late. */
 static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;
     if (j->n_slots < 2 || !j->n_timed || j->groups[j->n_timed - 1].place != end) return end;
     const double last = timed_slot(j, j->n_slots - 1)->last;
-    /* Files may overlap by SLOTS_OVERLAP_S, or by proportionally less if under a day was learnt. */
+    /* The earliest time at which the new rows may begin: SLOTS_OVERLAP_S before the last learnt row, or
+     * proportionally less if the learnt rows span under a day. */
     const double from = last - fmin(last - timed_slot(j, 0)->first, 86400) * (SLOTS_OVERLAP_S / 86400.0);
-    if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* too coarse to show an overlap, as with dates */
+    if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* the spans are longer than the overlap */
     const struct group *g = j->groups;
     while (g->first < from || !selection_has_other_rows(j, g)) g++;
     return g->place;
 }
 
-/* Adds the recorded checksums of a time span to those of today's rows in `g`, because the span's learnt rows lie in
- * files that this run does not read. Otherwise its new rows would seem to replace the old ones. A task that was
- * frozen for the span still learns it once it is unfrozen, since its recorded checksums are multiplied by
- * FROZEN_FACTOR and then do not match. */
+/* For a time span whose learnt rows are in files that this run does not read: adds the recorded checksums of those
+ * rows to the checksums of the run's own rows in `g`. Otherwise the span would seem to have lost its old rows. A
+ * task that was frozen when it saw those rows still learns the span once it is unfrozen, because its recorded
+ * checksums are multiplied by FROZEN_FACTOR, and so do not match. */
 static void add_unread_rows(const struct row_selection *j, struct group *g)
 {
     g->n_offered += g->slot->n_offered;
@@ -286,9 +290,9 @@ static enum status judge_chunks(struct row_selection *j, struct error *err)
 
 /* ---- the next record ---- */
 
-/* Returns the factor by which the label checksum of task k - 1 is multiplied when it is stored. It is FROZEN_FACTOR
- * if the task has seen some rows of the time span or file `g` only while it was frozen, and so has not learnt them.
- * Otherwise it is 1. */
+/* Returns the factor by which task k - 1's checksum of labels is multiplied before it is recorded, for the time span
+ * or file `g`. Normally it is 1. It is FROZEN_FACTOR if the task has seen some of these rows only while it was
+ * frozen. The checksum then fails to match in a later run that trains the task, so that run learns the rows. */
 static uint64_t factor_of(const struct row_selection *j, const struct group *g, size_t k)
 {
     if (!selection_is_of_tasks(k, j->frozen_tasks | j->tally->frozen_throughout)) return 1;
@@ -323,7 +327,7 @@ static void write_slot(const struct row_selection *j, const struct group *g, dou
 static void write_times(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct group *g = j->groups, *end = g + j->n_timed;
-    double own = NAN; /* the start time of the newest period that this run has begun */
+    double own = NAN; /* the period, named by its first time, to which this run's new spans are added */
     for (size_t place = 0; place <= 2 * j->n_slots; place++) {
         const double recorded = place < j->seam ? period_of(j, place) : (double)NAN;
         if (!isnan(recorded)) own = NAN;
@@ -354,8 +358,9 @@ static void write_files(const struct row_selection *j, struct learnt_slots *afte
     for (size_t i = j->n_timed; i < j->n_groups; i++) write_slot(j, &j->groups[i], 0, &after->files);
 }
 
-/* Records, for the next run, the checksums of the chunks into which files without times are cut. The new chunks of
- * one file get the same `period`, so that they are only ever learnt again together. */
+/* Records checksums for the next run, for the files whose rows have no times. Each such file is cut into chunks of
+ * consecutive rows, with a checksum for each. All new chunks of one file get the same `period`, so that a later run
+ * learns either all of them again or none. */
 static void write_chunks(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;

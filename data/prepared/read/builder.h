@@ -36,9 +36,9 @@ const struct batch *batch_buffer_batch(const struct batch_buffer *b);
 
 /* The items that negatives are drawn from (data/prepared/items/item_rows.h). */
 struct pool_source {
-    const struct store *store; /* a row of features for each item of the catalogue */
+    const struct store *store; /* the items' features, with one stored row for each item of the catalogue */
     const bool *features;      /* [n_features] whether the items' rows in `store` have this feature */
-    size_t id;                 /* the id feature that names an item */
+    size_t id;                 /* the index, among the id features, of the feature that is the item's id */
     struct key_set keys;       /* the embedding keys of the items' ids */
     uint32_t *places;          /* the catalogue index of the item for each entry of `keys` */
     float *log_q, *trend;      /* for each item: log(expected draws per step), and its trend in popularity */
@@ -57,8 +57,8 @@ struct batch_rows {
     const uint32_t *order; /* [n] rows of the store; n is at most max_rows */
     size_t n;
     uint64_t step;
-    /* The id features whose values are swapped: row i of the batch takes them from the stored row donor[i], instead
-     * of from its own. */
+    /* [n_exchanged] The id features whose values are shuffled among the rows. Row i of the batch takes these
+     * features from the stored row donor[i], and all others from its own. */
     const size_t *exchanged;
     size_t n_exchanged;
     const uint32_t *donor;

@@ -11,7 +11,8 @@
 #include "data/prepared/retrieval/others.h"
 
 enum { AHEAD = 24, LINE_WORDS = 16 };
-/* Fetching a stored row costs more than copying a key, so each visit copies this many neighbouring keys. */
+/* How many features' keys are copied at once from each stored row. Loading a row into the processor's cache costs
+ * more than copying a key, so the keys of neighbouring features are taken along. */
 enum { STRIP_KEYS = 8 };
 
 /* Returns the stride, in keys, between the features in gathering.strip. It is one cache line more than the number of

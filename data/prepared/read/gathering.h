@@ -9,7 +9,7 @@
 struct gathering {
     const struct batch_rows *rows;
     const struct record *record;
-    const uint32_t **own, **donors; /* [rows->n] the batch's stored rows, and those from which swapped features come */
+    const uint32_t **own, **donors; /* [rows->n] each example's stored row; its source of shuffled features */
     size_t capacity;
     /* `strip` caches the embedding keys of a few id features that lie side by side in a stored row, for all rows of
      * the batch, one feature after another. So each stored row is fetched once for all these features. `strip_words`

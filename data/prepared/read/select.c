@@ -1,5 +1,5 @@
-/* Counts the selected rows of each block, and their positive labels. Each worker counts those of
- * its segments. */
+/* Counts, for each block of BLOCK_ROWS parsed rows, how many rows pass the filters, and how many of those have a
+ * positive label. Each worker counts the segments of the data that it owns. */
 #include <assert.h>
 #include <stdio.h>
 
@@ -130,8 +130,9 @@ static enum status count_selected(struct dataset *d, struct buffer *message, str
     return ST_OK;
 }
 
-/* Whether the training rows may be too many to shuffle in one window (data.shuffle_window). It compares with half
- * that size, because the window will be rounded down to whole batches, which at most halves it. */
+/* Whether the training rows may be too many for one shuffle buffer (data.shuffle_window). They are compared with
+ * half of that setting, because the buffer's size is later rounded down to whole batches, which can at most halve
+ * it. */
 static bool may_fill_windows(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

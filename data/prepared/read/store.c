@@ -1,6 +1,7 @@
-/* Turns the columns of a page into *records*, the transformed rows in memory. Each distinct value of a column is
- * transformed once, and the results are then copied to the rows. A page that is still in a page_writer does not list
- * its distinct values, so a cache of the recent results stands in for that. */
+/* Turns a *page*, a block of parsed rows stored by column, into *records*, the transformed rows from which batches
+ * are built. Each distinct value of a column is transformed once, and the result is copied to all rows with that
+ * value. A page that is still being written (page_writer) has no list of distinct values yet, so recent results are
+ * cached instead. */
 #include "data/prepared/read/store.h"
 
 #include <assert.h>
@@ -28,14 +29,15 @@ struct store_block {
 /* A page's column with transformed values, and the words of a stored row to which they go. */
 struct field {
     struct column column;
-    /* The first word of the value in a stored row, and its number of words. It has more than KEY_WORDS if it is a
-     * vector or, in a page without dictionaries, the keys of several neighbouring columns. */
+    /* Where the column's value goes in a stored row: the index of its first 32-bit word, and the number of words.
+     * There are more than KEY_WORDS for a vector, and when the keys of several adjacent columns are copied as one
+     * value. */
     size_t at, words;
 };
 
-/* A cached result of transforming one number of a column. */
+/* An entry of the cache that saves transforming the same number of a dense column again. */
 struct cached {
-    uint32_t column, number, result; /* the column counts from 1; `number` and `result` are raw bits */
+    uint32_t column, number, result; /* the column's index + 1; the float before and after, as bits */
 };
 
 struct store_writer {
@@ -99,8 +101,8 @@ enum status record_open(const struct schema *s, const struct fit *fit, float neg
     TRY(arena_status(&r->arena, "rows in memory", err));
     TRY(find_histories(r, err));
     TRY(place_ids(r, err));
-    /* Each kind of value begins where the one before it ends. A kind that the rows lack takes no words, so a kind is
-     * present exactly if the next offset is larger than its own. */
+    /* Computes at which word of a stored row each section begins: dense values, labels, weights and so on. A section
+     * that the rows lack takes no words, so one is present exactly if the next begins later. */
     r->dense = r->levels + s->n_one_hot;
     r->labels = r->dense + s->n_dense;
     r->weights = r->labels + n_tasks;
@@ -292,8 +294,8 @@ static bool reserve_fields(struct store_writer *w, const struct page *p)
         w->cache = mem_zeroed((size_t)1 << CACHE_BITS, sizeof *w->cache);
         if (!w->cache) return false;
     }
-    /* A field is a column to be copied. Each fills at least one of the words before r->row, so that bounds their
-     * number. */
+    /* w->fields lists the columns to copy into the stored rows. Each fills at least one of a row's first r->row
+     * words, so there are at most r->row of them. */
     return ARRAY_RESERVE(w->fields, w->max_fields, r->row) && ARRAY_RESERVE(w->keys, w->max_keys, n_keys) &&
            ARRAY_RESERVE(w->words, w->max_words, n_words);
 }
@@ -304,9 +306,9 @@ static void add_field(struct store_writer *w, const struct column *c, size_t at,
     w->fields[w->n_fields++] = (struct field){*c, at, words};
 }
 
-/* Adds a column of keys to the list of those to copy, for word `at` of the stored rows. If it directly follows the
- * last listed column both in the page and in the stored row, that one is widened instead. That is common for rows
- * that are still in a page_writer. */
+/* Adds a column of keys to w->fields, the list of columns to copy into the stored rows, with word `at` of a row as
+ * its target. If it is adjacent to the list's last column both in the source and in the target, the two are merged
+ * into one wider copy. That is common for rows that are still in a page_writer. */
 static void add_key_field(struct store_writer *w, const struct column *c, size_t at)
 {
     if (w->n_fields > 0) {
@@ -361,8 +363,8 @@ ALWAYS_INLINE void map_numbers(const struct store_writer *w, const struct page *
     }
 }
 
-/* Adds a column to the list of those to copy, with its values replaced: each row keeps its dictionary code, but the
- * code selects from `values`, the transformed ones. */
+/* Adds a dictionary-encoded column to w->fields, the list of columns to copy into the stored rows. `values` has the
+ * transformed value for each dictionary code, and is copied from in place of the column's own dictionary. */
 static void add_mapped_field(struct store_writer *w, const struct column *c, const void *values, size_t at,
                              size_t words)
 {

@@ -29,8 +29,9 @@ struct record {
     size_t *id_word;            /* [n_ids] the word of a stored row with the feature's key or, for a list, its offset */
     uint64_t **bucket_keys;     /* [n_ids] the key of each bucket, and last that of a missing number */
     struct key_set *level_keys; /* [O] the keys of each one-hot feature's levels */
-    /* [n_ids] For a list feature that is a history in a log without times: the histories of all users or other
-     * groups. A row then stores only a reference into them (struct list_reference). NULL for other features. */
+    /* [n_ids] For each id feature that is a history in a log without times, such as a user's items: the histories of
+     * all users. A stored row then holds no ids for the feature, only the keys by which its user's history is looked
+     * up (struct list_reference). The entry is NULL for other features. */
     const struct counter_histories **histories;
     const struct label_mask *masks; /* labels that a hot start's tasks have learnt already, and skip; or NULL */
     struct arena arena;
@@ -66,7 +67,7 @@ struct store {
     pthread_mutex_t lock;
     struct store_block *blocks;
     size_t n_blocks, max_blocks, block, used_words; /* `block` is the one from which rows are being allocated */
-    size_t max_words;                               /* of all blocks */
+    size_t max_words;                               /* the total capacity of `blocks`, in 32-bit words */
     struct store_spares *spares;                    /* reusable memory; borrowed, or NULL; the caller may set it */
 };
 
@@ -80,9 +81,9 @@ struct store_writer *store_writer_at(struct store *s, size_t thread, size_t firs
 /* Transforms some rows of a page, and adds them to the writer's store. The arguments are those of take_slice. */
 enum status store_add(void *writer, const struct page_slice *rows, struct error *err) MUST_USE;
 
-/* Transforms and stores rows whose indexes in the store are not known yet, and gives their addresses in
- * records[rows->n]. Call store_begin() with an estimate of the number of rows before, and store_resize() with the
- * true number afterwards. */
+/* Transforms and stores some rows before their positions in the store are known, and writes their addresses to
+ * records[rows->n]. Before the first call, pass an estimate of the total number of rows to store_begin(). After the
+ * last, pass the true number to store_resize(). */
 enum status store_make_records(struct store_writer *w, const struct page_slice *rows, uint32_t **records,
                                struct error *err) MUST_USE;
 /* Sets the true number of rows after store_make_records(). The caller then fills s->rows with the addresses. */

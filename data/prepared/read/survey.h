@@ -6,8 +6,8 @@
 #include "data/prepared/read/cursor.h"
 
 struct survey {
-    /* The hash of all that a segment's result depends on besides its selected rows. NULL if results are not worth
-     * caching. */
+    /* The cache key of the computation: a hash of everything, other than a segment's selected rows, on which its
+     * result depends. If it is NULL, results are not cached. */
     const struct source_hash *key;
     enum status (*compute)(void *arg, struct cursor *c, size_t segment, struct buffer *out, struct error *err);
     /* Receives a segment's result. It is called for one segment at a time, in any order. */
@@ -18,8 +18,8 @@ struct survey {
 /* Computes or loads the result of each of this worker's segments, and passes it to `take`. Collective only in that
  * the workers agree on the outcome. */
 enum status survey_run(const struct dataset *d, const struct survey *s, struct error *err) MUST_USE;
-/* Computes a result for each segment like survey_run(), for results that are no statistics. Their files in the cache
- * end in `kind` instead of "summary". */
+/* Works as survey_run(), which computes a result for each segment of the parsed rows, but names the cached results'
+ * files with the suffix `kind` instead of "summary". It is for results that are not statistics. */
 enum status survey_run_as(const struct dataset *d, const struct survey *s, const char *kind,
                           struct error *err) MUST_USE;
 

@@ -198,9 +198,9 @@ static enum status set_moment(struct group_history *g, size_t j, double moment, 
     return ST_OK;
 }
 
-/* Combines two times since which an item counts as seen (histories.h) into the earlier one. That is the minimum,
- * with one exception. An item marked MOMENT_LEFT_OUT is seen by all test rows, although that constant is above
- * MOMENT_EVAL. So those two give MOMENT_VALID, which precedes the test rows. */
+/* Returns the earlier of two moments from which an item counts as seen (histories.h). That is their minimum, except
+ * for MOMENT_EVAL with MOMENT_LEFT_OUT. An item with MOMENT_LEFT_OUT counts as seen for all test rows, and with
+ * their minimum, MOMENT_EVAL, it no longer would. So this pair gives MOMENT_VALID, which precedes the test rows. */
 static double earlier_moment(double a, double b)
 {
     bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;
@@ -333,8 +333,9 @@ enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct 
     return st;
 }
 
-/* *step is the training step of a group's or an id's last row. Sets it to `now` if it is not set yet or lies in the
- * future, and lowers *oldest to it. Steps lie in the future after a hot start that counts from 0 again. */
+/* Updates *step, the training step at which a group or an id last had a row, and keeps the minimum of all such steps
+ * in *oldest. *step becomes `now` if it is 0, as for a new row, or is after `now`. The latter happens when a hot
+ * start counts its steps from 0 again. */
 static void stamp(uint64_t *step, uint64_t now, uint64_t *oldest)
 {
     if (*step == 0 || *step > now) *step = now;
@@ -361,13 +362,15 @@ enum status histories_expire(struct counter_histories *c, struct histories_expir
         has_new_rows |= c->v[i].step == 0;
         stamp(&c->v[i].step, steps.now, &oldest);
     }
-    /* Only the ids of seen items expire here. Any other list loses its old ids through the counter's limit `last`. */
+    /* Single ids expire only from the lists of seen items, which have no limit on their length. Any other list drops
+     * its old ids when it exceeds the counter's `last`. */
     if (counter_is_seen_items(c->cfg)) {
         idle.id_leaves = id_is_idle;
         for (size_t i = 0; i < c->ids.n; i++) stamp(&c->id_steps[i], steps.now, &oldest);
     }
-    /* Nothing is removed after a pass without new rows, because the group that changed last might go. The next
-     * merge's serial number (histories_next_turn()) follows from that group's, and must never decrease. */
+    /* Nothing is removed after a pass without new rows, because even the most recently changed group might then
+     * expire. histories_next_turn() computes the next merge's serial number from that group's, so the number would
+     * go down, which it must never do. */
     if (!has_new_rows || oldest >= steps.overdue) return ST_OK;
     return histories_remove(c, &idle, err);
 }
@@ -486,8 +489,9 @@ struct merging {
     uint32_t *codes; /* [n_ids] the index that each packed id has in to->ids */
 };
 
-/* Unpacks a group's `tested` and then the n times since which its items are seen. Returns them as one array, or NULL
- * if the group has none. */
+/* Reads the times of one group from packed histories. The result has 1 + n entries: the time of the group's first
+ * test row (group_history.tested), and then the time from which each of its n items counts as seen. Returns NULL if
+ * no times are stored for the group. */
 static const double *unpack_moments(struct merging *m, uint64_t n)
 {
     uint64_t n_moments = m->is_released ? 0 : unpack_u64(&m->bytes);

@@ -14,7 +14,7 @@
 #include "data/prepared/rows/erased_rows.h"
 #include "data/prepared/rows/unix_times.h"
 
-enum { MOST_TEXTS = 2 * PAGE_ROWS + 1 }; /* in a page's column: one per good or bad row, plus "missing" */
+enum { MOST_TEXTS = 2 * PAGE_ROWS + 1 }; /* distinct texts of a page's column: good rows, bad rows, "missing" */
 
 /* ---- expressions ---- */
 
@@ -103,7 +103,8 @@ static void evaluate_page(struct row_expr *e, const struct column *c)
     if (e->results && e->is_time) expr_watch_times(e->scratch, e->expr, e->results, c->n_values);
 }
 
-/* Gives the row's value if the whole page can be evaluated at once. */
+/* The fast path for an expression over Unix times, which is evaluated for a whole page of rows at once. Sets *out to
+ * its value in this row, or returns false if the fast path does not apply. */
 ALWAYS_INLINE bool find_result(struct row_expr *e, size_t row, double *out)
 {
     if (!e->unix_times) return false;
@@ -159,7 +160,8 @@ enum status row_expr_text(struct row_expr *e, size_t row, struct text *out, stru
 {
     *out = (struct text){"missing", strlen("missing")};
     if (e->is_column) {
-        /* If the expression is just a column, its id is that column's text, not its number. */
+        /* An expression that is just a column gives that column's text as the id. The text is not converted to a
+         * number first. */
         struct text t = column_text(&e->page->columns[e->columns[0]], code_of(e, 0, row));
         if (t.s) *out = values_id_by(e->values, t, e->text);
         return ST_OK;

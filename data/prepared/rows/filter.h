@@ -26,7 +26,7 @@ struct row_expr {
     int8_t *truth;        /* with one input column, the result for each dictionary code: 1, -1, or 0 for unknown */
     const struct page *page;
     struct unix_times *unix_times; /* evaluates a whole page of Unix times at once; or NULL */
-    const double *results;         /* the result for each dictionary code; NULL unless the page has only Unix times */
+    const double *results; /* unix_times' value for each dictionary code of the page; NULL if it does not apply */
     /* Whether evaluating the current page at once (`results`) has been tried, and whether its texts have been parsed
      * (`parsed`). Each is done only when a row first needs it. */
     bool has_tried_results, is_parsed;
@@ -63,7 +63,7 @@ const char *row_expr_warning(struct row_expr *e);
 /* Selects a source's rows for one use: training, validation or evaluation. */
 struct filter {
     struct row_expr where, valid, by;
-    struct row_expr time; /* reads the rows' times for overrides.times; it is opened with the first page */
+    struct row_expr time; /* reads each row's time, to drop the time spans in overrides.times; opened lazily */
     double fraction;      /* the share of the rows that go to validation by chance */
     struct rng rng;
     bool wants_valid;
@@ -87,8 +87,8 @@ void filter_override(struct filter *f, struct row_overrides o);
 void filter_close(struct filter *f);
 bool filter_splits(const struct filter *f);
 bool filter_selects_all(const struct filter *f);
-/* Whether the selection depends on the rows' numbers in the data set, as a random split does. A file's selected rows
- * then depend on the files before it. */
+/* Whether the filter selects rows by their row numbers in the data set, as a random validation split does. Which
+ * rows of a file are selected then depends on how many rows the files before it have. */
 bool filter_uses_numbers(const struct filter *f);
 /* Gives the selected rows of a page whose first row has this number in the data set. They
  * are valid until the next call. */

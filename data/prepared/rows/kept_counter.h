@@ -1,5 +1,6 @@
-/* Reads the group and the value of a list counter from the kept columns of a row, whatever its
- * time. That is all that histories need (data/prepared/retrieval/histories.h). */
+/* Reads from a prepared row what it adds to a list counter: its group, such as the user, and its value, such as the
+ * item. Both come from the raw columns that prepared rows keep as text. The row's time is not read, since histories
+ * (data/prepared/retrieval/histories.h) do not need it. */
 #ifndef MTPS_DATA_PREPARED_ROWS_KEPT_COUNTER_H
 #define MTPS_DATA_PREPARED_ROWS_KEPT_COUNTER_H
 

@@ -215,9 +215,10 @@ static bool lacks_key(const struct header *h, const struct join_cfg *join)
     return false;
 }
 
-/* Whether this header's names may be respelt in the configuration's capitals. With side tables, `Price` of one file
- * and `price` of another may be two columns. A file is then respelt only if it could not be used as it is: it has no
- * configured name exactly, or lacks the key of the join. */
+/* Whether this header's column names may be changed to the letter case that the configuration uses. Without side
+ * tables they may. With them, `Price` in one file and `price` in another could be two different columns. So names
+ * are then changed only if the file is unusable as it is: it has none of the configured names exactly, or lacks the
+ * join's key. */
 static bool may_respell(const struct named_columns *c, const struct header *h)
 {
     const struct data_cfg *d = &c->settings->data;
@@ -250,7 +251,8 @@ bool named_columns_has_pattern(const struct named_columns *c, struct text name)
     return name.n && c->patterns.n && fits_pattern(c, name, as_it_is, room);
 }
 
-/* Returns the configured spelling of a header's name, or NULL if the name stays. */
+/* Returns how the configuration spells the column `name` of a file's header, if the two differ only in letter case,
+ * as `user_id` and `User Id` do. Returns NULL if the name must stay as it is. */
 static const char *spelling(const struct named_columns *c, const struct header *h, struct text name,
                             char room[NAME_BYTES])
 {

@@ -20,7 +20,7 @@ const char *table_start_other_delimiter(struct text line, const char *configured
 
 struct search {
     const struct named_columns *named;
-    struct raw_split split; /* splits lines, into cells of its own */
+    struct raw_split split; /* splits a line into cells, without overwriting those of the caller's splitter */
     struct text line[LINES];
     size_t n;
 };
@@ -74,7 +74,7 @@ static bool is_title(struct text line, bool is_first, const struct shape *shape,
 struct start {
     const char *delimiter;
     size_t line;
-    size_t evidence; /* for the line as header: 1 + its configured names; 0: no header was found */
+    size_t evidence; /* 0: no header was found; else 1 + how many configured columns the line names */
     bool is_in_doubt;
 };
 

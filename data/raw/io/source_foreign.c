@@ -10,7 +10,7 @@
 struct foreign_format {
     const char *name;
     const char *command; /* a command that prints the file as text; NULL: the rows need a conversion */
-    const char *ending;  /* of the file's name, for formats without a magic number */
+    const char *ending;  /* the suffix of the file's name, which identifies a format without a magic number */
     size_t offset;
     const char *magic;
     size_t n_magic;
@@ -69,7 +69,8 @@ static bool is_tfrecord(const unsigned char *head, size_t n)
 
 enum status source_foreign_check(const char *path, const char *head, size_t n, struct error *err)
 {
-    /* Text can begin with "ORC" or have any name, but it has no zero byte so early. */
+    /* The remaining signs of a format are weak: a text file could also begin with "ORC", or have any suffix. So they
+     * count only for a binary file, one with a zero byte among its first 4096. */
     enum { BINARY_WITHIN = 4096 };
     if (!memchr(head, '\0', n < BINARY_WITHIN ? n : BINARY_WITHIN)) return ST_OK;
     if (is_tfrecord((const unsigned char *)head, n)) {

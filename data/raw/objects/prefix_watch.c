@@ -19,7 +19,7 @@ struct prefix_watch {
     char prefix[PATH_MAX];
     struct prefix_plan *plan;
     double poll_seconds;
-    int changed, wake; /* eventfds; the first is borrowed */
+    int changed, wake; /* eventfds: the caller's, which is told of changes; one that wakes the thread */
     atomic_bool stop;
     struct background thread;
 

@@ -6,9 +6,9 @@
 #include "common/base/status.h"
 
 struct prefix_watch;
-/* Lists the prefix in full, and fails like common/remote/remote.h. From then on it adds to the
- * eventfd `changed` when it finds a change, or begins or ceases to fail. It asks at most once in
- * `poll_seconds`. */
+/* Lists all objects under `prefix`, and starts a thread that polls it for changes, at most once in `poll_seconds`.
+ * If that first listing fails, the statuses are those of common/remote/remote.h. The thread signals the eventfd
+ * `changed` when it finds a change, and when its requests begin or cease to fail. */
 enum status prefix_watch_start(const char *prefix, double poll_seconds, int changed, struct prefix_watch **out,
                                struct error *err) MUST_USE;
 void prefix_watch_stop(struct prefix_watch *w);

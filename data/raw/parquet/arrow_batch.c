@@ -101,8 +101,9 @@ static bool check_offsets(struct arrow_column *c, size_t bytes, size_t limit)
     return ordered && last - c->base <= limit;
 }
 
-/* Whether all indices are below the limit: a quick test for the usual dictionary, in which the indices of nulls are
- * in range too. */
+/* Whether all 32-bit indices of a dictionary-encoded column are below `limit`. It is a fast check that ignores
+ * nulls. The index in a null's place may be anything, but is usually in range too; so false does not prove the
+ * column invalid. */
 static bool all_below(const struct arrow_column *c, size_t limit)
 {
     uint32_t most = 0;

@@ -48,7 +48,7 @@ enum arrow_type {
 
 struct arrow_column {
     enum arrow_type type;
-    size_t width; /* bytes of a value or an offset; items of a fixed list */
+    size_t width; /* bytes of one value or offset; for a fixed-size list, its number of items */
     int scale;    /* decimal digits after the point, of decimals and of seconds */
     bool zoned;   /* a timestamp is an instant, not a local time */
     bool ascii;   /* all the column's strings are ASCII */

@@ -11,8 +11,8 @@
 
 /* One distinct name among the requested columns, and how it is read from the current batch. */
 struct cell {
-    const struct arrow_column *column; /* NULL if the column is absent, or the cell is a key of a map */
-    const struct field_form *form;     /* how the first requested column of this name is read */
+    const struct arrow_column *column; /* the batch's column of this name; NULL if absent or a map's key */
+    const struct field_form *form;     /* how values are parsed; set by the first request for this name */
     float *of_half;                    /* [65536] the value of each float16 that has occurred, or 0 */
     uint64_t *keys;                    /* the key of each entry of the batch's dictionary; 0 if it is read as text */
     size_t keys_capacity;
@@ -39,10 +39,11 @@ struct arrow_rows {
     struct raw_names outer; /* the structs and maps that may contain a requested column, as "a" does for "a.b" */
     struct arrow_reading reading;
     struct buffer name; /* the dotted name of the column or member at hand */
-    /* The batch's nested columns, such as maps, whose member names must be looked up in each row. */
+    /* The batch's nested columns whose members can differ from row to row, such as maps. The requested names must be
+     * looked up in each of their rows. */
     struct varying_column {
         const struct arrow_column *column;
-        size_t name; /* its name's index in `outer`, the names of structs and maps */
+        size_t name; /* the index of the column's name in the list `outer` */
     } * varying;
     size_t n_varying, varying_capacity;
     /* The requested columns by their kind in the current batch; each array is [cells.names.n]. */
@@ -362,8 +363,9 @@ static void reject(struct arrow_rows *r, size_t index, const char *why, const st
     r->fault->excerpt = (struct text){shown->n ? shown->text : NULL, shown->n};
 }
 
-/* Copies the usual vector, of float32 or float16 numbers without nulls. Returns false for any other value. The
- * shortest decimal of a float16 is too slow to find each time. */
+/* The fast path for a vector: copies a list of float32 or float16 numbers without nulls into *out. Returns false for
+ * any other value. A float16 is converted by way of its shortest decimal text, which is slow, so cell->of_half
+ * caches the results. */
 static bool take_floats(struct arrow_rows *r, struct cell *cell, struct arrow_value v, struct datum *out)
 {
     if (cell->form->use != COLUMN_VECTOR || !v.column || !arrow_is_list(v.column)) return false;
@@ -386,7 +388,8 @@ static bool take_floats(struct arrow_rows *r, struct cell *cell, struct arrow_va
     return true;
 }
 
-/* Sets all wanted columns that have the name with this index. */
+/* Stores the value `v` in the current row, for each requested column whose name is the index-th of the distinct
+ * names. */
 static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
 {
     struct raw_cells *cells = &r->cells;
@@ -457,7 +460,8 @@ static void put_keys(struct arrow_rows *r, size_t row)
     }
 }
 
-/* Sets the field of a number, or makes it missing. Nulls follow no pattern, so this has no branch. */
+/* Makes the row's field for a numeric column present or missing, as `is_there` says. It avoids a branch, which would
+ * often be mispredicted, because nulls occur at random. */
 static void set_number(const struct plain_column *p, enum datum_kind kind, bool is_there)
 {
     const struct datum *const typed[] = {NULL, &p->room->datum};

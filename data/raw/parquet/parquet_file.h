@@ -21,9 +21,10 @@ struct parquet_selection {
     uint64_t begin, end;        /* the range of row groups; `end` may be beyond the last one */
     const char *const *columns; /* [n_columns] the batches have at least these columns */
     size_t n_columns;
-    bool marks_empty; /* a row that is null in all columns of the file is null in its batch */
+    bool marks_empty; /* asks the decoder to flag rows that are null in every column, even unread ones */
     bool only_groups; /* only list the row groups, and read no rows */
-    /* If not 0, only a sample is read: the names of all columns, and about so many rows of the map columns. */
+    /* If this is not 0, the file is only sampled, to learn its columns. The batches then have the names of all
+     * columns, and about this many rows of the columns that are maps. */
     uint64_t sample;
 };
 

@@ -39,14 +39,15 @@ struct match_spec {
     size_t K, width;
     size_t ld;     /* the stride between the tasks' vectors in the outputs OUT_USER and OUT_ITEM */
     float inverse; /* 1 / temperature */
-    size_t bias;   /* [K] */
+    size_t bias;   /* the offset of the K tasks' biases in the dense parameters */
 };
 
 /* The op's outputs: the logits; the vectors of unit length; and for each task 1 / |u|, 1 / |v| and <a, b>. */
 enum { OUT_Z, OUT_USER, OUT_ITEM, OUT_SUMS, N_OUT };
 enum { SUM_USER, SUM_ITEM, SUM_DOT, N_SUMS };
 
-/* The rows of one task. */
+/* One task's inputs and outputs for a batch's rows: the user's and the item's vectors u and v, their normalised
+ * forms a and b, the logit z, and the sums that the backward pass needs. */
 struct match_rows {
     struct op_rows u, v, a, b, z, sums;
 };

@@ -29,7 +29,8 @@ static void sift(const double *keys, size_t *heap, size_t n, size_t i, size_t ca
     heap[i] = candidate;
 }
 
-/* Fills order[k] with the best k <= n candidates, in O(n log k). */
+/* Fills order[k] with the indices of the k <= n candidates that have the highest scores in keys[n], the best first.
+ * It uses a heap, and takes O(n log k). */
 static void select_best(const double *keys, size_t n, size_t k, size_t *order)
 {
     for (size_t i = k; i-- > 0;) sift(keys, order, k, i, i);

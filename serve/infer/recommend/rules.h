@@ -1,8 +1,9 @@
-/* Which items a request allows: those that are not dropped, that no earlier page has shown, that
- * pass its filter, and whose groups have not reached their limits.
+/* Decides which items a recommendation request may return. An item must not be excluded, must not have been shown on
+ * an earlier page of results, and must pass the request's filter. Nor may it exceed a `max_per` limit, such as two
+ * items for each author.
  *
- * A filter is evaluated only for the items that are asked about. The last few filters are
- * kept with their results, because requests repeat them. Rules belong to one scorer. */
+ * The filter is evaluated only for the items that are asked about. The last few filters are cached with their
+ * results, because requests repeat them. Each scorer has its own struct item_rules. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RULES_H
 #define MTPS_SERVE_INFER_RECOMMEND_RULES_H
 
@@ -33,7 +34,7 @@ struct item_rules {
     bool has_new_if;            /* the current request has set `new_if` */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
-    struct pages pages;    /* the items shown on earlier pages; set up by the caller after rules_begin() */
+    struct pages pages;    /* the items that earlier pages of results have shown; the caller sets it up */
     uint32_t last_scanned; /* the item that a scan has asked about last */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;
@@ -41,8 +42,9 @@ struct item_rules {
 };
 void rules_close(struct item_rules *r);
 
-/* Takes the filter and the limits of a request; no item is dropped yet. ST_USAGE says what is
- * wrong with them. The parser is borrowed, for its meter and for the counters of the filter. */
+/* Sets up the rules for a new request, from the filter and the `max_per` limits in `query`. No item is excluded yet.
+ * Returns ST_USAGE with a message if they are invalid. `parser` is borrowed: it counts the request's work against
+ * its limit, and supplies the counters that the filter reads. */
 enum status rules_begin(struct item_rules *r, const struct item_index *items, struct row_parser *parser,
                         const struct mtps_query *query, struct error *err) MUST_USE;
 /* Compiles new_if, the condition that says which items exploration treats as new. It may be NULL. ST_USAGE says what
@@ -51,7 +53,8 @@ enum status rules_define_new(struct item_rules *r, const char *new_if, struct er
 bool rules_is_new(struct item_rules *r, uint32_t item);
 void rules_drop(struct item_rules *r, uint32_t item);
 bool rules_allow(struct item_rules *r, uint32_t item);
-/* rules_allow() as the `accepts` of a scan, which asks about items in their order. */
+/* Works as rules_allow(), in the form of the `accepts` callback of a scan of the catalogue. Such a scan asks about
+ * the items in ascending order. */
 bool rules_allow_in_scan(void *rules, uint32_t item);
 /* Tells which items rules_allow() will be asked about soon. */
 void rules_prefetch(const struct item_rules *r, struct items_ahead next);

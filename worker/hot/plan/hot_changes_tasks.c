@@ -18,7 +18,7 @@
 enum {
     MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
     MOVED_SPREAD = 30,   /* factor by which the labels' spread may change; rare large labels make it unsteady */
-    MOVED_SHAPE = 3,     /* if spread / mean changes by this factor, it is more than a change of unit */
+    MOVED_SHAPE = 3,     /* labels whose spread / mean changes by this factor are not merely rescaled */
     STEADY_LABELS = 20,  /* the effective number of labels from which their mean is reliable */
     DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
 };
@@ -31,8 +31,8 @@ static size_t step_of(const struct settings *s, size_t task)
     return 0;
 }
 
-/* Returns the changed option with which the task's tower computes something else from the checkpoint's weights, or
- * NULL. */
+/* Returns the name of an option of task k's tower, its activation or its normalisation, that differs from the
+ * checkpoint's task `old`; or NULL. With such a change, the loaded weights would compute another function. */
 static const char *other_tower(struct comparing *g, size_t k, size_t old)
 {
     const struct graph *then = g->old_blocks.graph;
@@ -76,9 +76,9 @@ static bool has_moved(enum loss_kind loss, double from, double to)
     return to > MOVED_LABELS * fmax(from, least) || from > MOVED_LABELS * fmax(to, least);
 }
 
-/* Compares the old and new mean target of a task that keeps its output layer. If a setting has changed which rows
- * are the task's examples, the output bias is shifted to the new mean. If the mean has moved far without such a
- * reason, there is only a warning. */
+/* Handles a change in the mean label of a task whose output layer is loaded from the checkpoint. If a changed
+ * setting explains it, by selecting other rows as the task's examples, the output bias is shifted to the new mean.
+ * If the mean has moved far without such a reason, the user only gets a warning. */
 static void compare_base(struct comparing *g, size_t k, size_t old, struct hot_task *t)
 {
     const struct settings *then = g->c->old_settings;
@@ -115,8 +115,9 @@ static bool may_load_output(const struct comparing *g, size_t k)
     const struct block_list *output = &g->graph->tasks[k].output;
     const bool loads_dense = h->include.n || (h->mode != HOT_COLD && h->mode != HOT_SPARSE);
     for (size_t i = 0; i < output->n; i++) {
-        /* Even a hot start that loads no dense weights may load an output block that is no mlp, since such a block
-         * may take its terms of the logit straight from embedding tables. */
+        /* An output block of the kind mlp is loaded only with the dense weights. Any other kind may compute its part
+         * of the logit directly from embedding tables, so it may be loaded even by a hot start that loads only
+         * those. */
         const bool is_dense = output->v[i]->kind == &block_mlp;
         if ((loads_dense || !is_dense) && !is_listed(g, &h->exclude, output->v[i])) return true;
     }
@@ -146,9 +147,9 @@ static bool continues_amount(const struct comparing *g, size_t k, size_t old)
            may_load_output(g, k) && !schema_other_examples(g->c->now, k, g->c->then, old);
 }
 
-/* Whether a regression task's labels are so far from the old ones that its loaded output layer is useless, and
- * training could not catch up either. One rare huge label does not count as that: it moves the mean by less than the
- * labels' spread, and makes that mean unreliable (STEADY_LABELS). */
+/* Whether a regression task's labels are so far from those of the checkpoint's task that the loaded output layer is
+ * useless, and training would not correct it in time. A single huge label must not trigger this. So the mean must
+ * have moved by more than the labels' spread, or else rest on enough labels to be reliable (STEADY_LABELS). */
 static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
 {
     const struct task_cfg *t = &g->settings->tasks[k];
@@ -270,7 +271,8 @@ static double relative_weight(const struct settings *s, size_t task)
     return others > 0 ? s->tasks[task].weight / others : 1;
 }
 
-/* Whether an old task's loss drowned the others. Its loss is taken as that of an error as large as the mean label. */
+/* Whether the loss of a regression task in the checkpoint was so large that it outweighed all other tasks in
+ * training. The loss is not stored, so it is estimated as that of a prediction which is off by the mean label. */
 static bool was_dominant(const struct comparing *g, size_t old)
 {
     const struct settings *then = g->c->old_settings;

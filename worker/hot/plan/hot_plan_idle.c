@@ -65,7 +65,8 @@ static void note_new_task(struct planning *pl)
 void hot_note_idle_keys(struct planning *pl)
 {
     if (pl->now.settings->follow.enabled) return;
-    /* If the hot start loads nothing at all, common/config/needs has already warned that `perturb` has no effect. */
+    /* hot_start.perturb is not checked here if the hot start loads no weights at all. The checks in
+     * common/config/needs have then already warned that it has no effect. */
     if (pl->h->mode != HOT_COLD || pl->h->include.n) note_perturb(pl);
     note_new_task(pl);
 }

@@ -28,7 +28,7 @@ struct row_scan {
     struct arena arena;
     struct moments time; /* reads data.time; empty unless times are scanned */
     struct counter_reader *reader;
-    size_t *which, n_counters; /* the counters that are scanned */
+    size_t *which, n_counters; /* [n_counters] indices in data.counters of the counters to read rows for */
     const char **columns;      /* the columns of the time, then those of the counters */
     size_t n_columns;
     char pattern[2 * PATH_MAX];
@@ -196,9 +196,10 @@ static bool has_row(const struct delivery_file *file, uint64_t row)
     return row >= file->from && (!file->end || row < file->end);
 }
 
-/* Appends to `to` the counter inputs that were scanned from one range of a file, but only those of the delivery's
- * own rows. `first` is the number of the range's first row. Each record's row number is cleared, because it depends
- * on how the file was divided into ranges. */
+/* Copies one counter's records (each row's group and event) from `set` to `to`. `set` was read from one byte range
+ * of a file, whose first row has the number `first`. A delivery may cover only part of the file, and records of
+ * other rows are dropped. Each record's tag, its row's index in the byte range, is cleared, so that the result does
+ * not depend on how the file was split. */
 static void append_set(struct buffer *set, const struct delivery_file *file, uint64_t first, struct buffer *to)
 {
     for (size_t at = 0; at < set->n;) {
@@ -308,7 +309,7 @@ struct file_times scan_file_times(const struct data_cfg *data, const char *path,
     char pattern[2 * PATH_MAX];
     struct source_cfg source = data->train;
     struct time_reader r = {.ignored.max = INFINITY};
-    struct error why; /* whoever parses the file reports this error */
+    struct error why; /* ignored: a read error recurs, and is reported, when the file is parsed */
     log_file_pattern(path, pattern);
     source.files = (struct list_cfg){.v = (const char *[]){pattern}, .n = 1};
     source.cache = NULL;

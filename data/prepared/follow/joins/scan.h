@@ -1,5 +1,5 @@
-/* Reads the times of a delivery's rows, and what they give each counter, before the rows are
- * parsed. Only the columns that these need are read. */
+/* A quick first read of a delivery's files, before their rows are fully parsed. It gets each row's time, and the
+ * group and the event that the row adds to each counter. Only the columns needed for these are read. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SCAN_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_SCAN_H
 
