@@ -73,7 +73,7 @@ bool step_sync_awaits(const struct server *s, size_t worker)
 
 void step_sync_leave(struct server *s, size_t worker)
 {
-    assert(s->workers[worker].here && s->n_here); /* one answer for each message */
+    assert(s->workers[worker].here && s->n_here); /* a worker is answered only after it has sent its message */
     s->workers[worker].here = false;
     s->n_here--;
 }

@@ -216,7 +216,8 @@ enum status store_rate_changes(const struct run_parts *state, struct state_array
     return ST_OK;
 }
 
-/* Records the checkpoint's changes of rates, followed by the new `changes`, which are NULL if the rates stay. */
+/* Records the history of learning rate changes among the run's decisions: the text stored in the checkpoint,
+ * followed by this resume's `changes`, which is NULL if it changes no rate. */
 static enum status record_rates(const struct settings *s, struct ckpt *ckpt, const char *changes, struct error *err)
 {
     const struct named_array *stored = ckpt_find_state(ckpt, RATES_ARRAY);

@@ -17,8 +17,9 @@ enum status resume_changes_apply(struct train_run *r, struct error *err) MUST_US
  * checkpoints store its text. */
 #define RATE_CHANGES "train.rate_changes"
 
-/* Leader. Records the changes of learning rates that the checkpoint lists, and those from `then` to `now`.
- * ST_MISMATCH if the run is finished, and so cannot obey a new rate. */
+/* At the leader: records among the run's decisions how resumes have changed the learning rates. That includes the
+ * earlier changes stored in the checkpoint, and this resume's change from the settings `then` to `now`. ST_MISMATCH
+ * if the rates change but the run is finished, since no step is left to apply them to. */
 enum status resume_changes_take_rates(const struct settings *then, const struct settings *now, struct ckpt *ckpt,
                                       bool is_finished, struct error *err) MUST_USE;
 /* Whether the training in this directory has changed its learning rates in a resume. */

@@ -7,7 +7,8 @@
 #include "common/math/target.h"
 #include "model/train/loss_formula.h"
 
-/* Beyond this logit the model has diverged, and a sound expression may overflow too. */
+/* A logit of this magnitude means that the model has diverged. Even a correct loss_expression may then overflow, so
+ * it is not blamed. */
 static const double LARGEST_SOUND_LOGIT = 1e6;
 
 /* Tells whether one example's loss or its derivative is not finite, and then fills *out. `at` is the index of the

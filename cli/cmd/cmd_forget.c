@@ -105,10 +105,11 @@ struct forgetting {
     double learnt_until; /* the time of the last row that the run has learnt, or NaN */
     /* What the erasure has removed. */
     struct ckpt_erasure done;
-    bool is_counted; /* `done` has the numbers of this erasure */
+    bool is_counted; /* `done` is valid: it counts what this erasure, and no other, has removed */
     size_t n_checkpoints;
-    uint64_t record, version; /* of a followed job: the erasure's journal record and version; 0: none */
-    bool has_published;       /* the run had published before this erasure */
+    uint64_t record,
+        version; /* for a followed job: the erasure's journal record, and the version published after it; 0: none */
+    bool has_published; /* the job's journal records at least one attempt to publish a version */
 };
 
 /* Reads one quoted field, in which a quote is doubled. False if the text is anything else. */
@@ -351,7 +352,8 @@ static enum status forget_followed(struct forgetting *f, struct error *err)
     TRY(open_newest(request->run_dir, &c, err));
     enum status st = ckpt_read_state(c, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);
-    f->is_counted = f->done.mark == f->record; /* false if the checkpoint's counts are those of a later erasure */
+    f->is_counted =
+        f->done.mark == f->record; /* false if the checkpoint's counts of removed rows are from a later erasure */
     ckpt_close(c);
     return st;
 }
@@ -453,8 +455,9 @@ static enum status run(struct forgetting *f, struct error *err)
 
 static enum status forget_one(struct args *a, const char *run_dir, bool is_other, struct error *err)
 {
-    /* A sibling run counts as "other" only once ids have been erased from some run. So if the run that the user
-     * named is damaged, the first intact sibling is treated as the named one. */
+    /* `is_other` marks a run other than the one that the user named, such as another run of `mtps retrain`. The mark
+     * applies only once ids have been erased from some run. So if the named run is damaged, the first intact run
+     * takes its place. */
     struct forgetting f = {.args = a, .is_other = is_other && a->has_erased};
     a->request.run_dir = run_dir;
     enum status st = run(&f, err);

@@ -17,7 +17,7 @@ struct planner {
     struct key_changes sets; /* the assignments that every cell gets */
     struct compare_start *starts;
     size_t n_starts;
-    bool varies_start; /* the cells differ in their way to start, which is the first varied key */
+    bool varies_start; /* the first varied key is how a cell starts from the old model (--from) */
     bool adds_holdout; /* data.holdout was added, as --from had no other test rows */
     struct settings *owner;
     struct session *session;
@@ -32,7 +32,8 @@ struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
     size_t params, n_loaded; /* dense parameters; tables and tensors that the hot start loads */
-    double learnt_share;     /* share of training rows that the old model has learnt; set with `params` */
+    double
+        learnt_share; /* share of training rows that the hot start's old model has learnt; set only when `params` is */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;

@@ -28,7 +28,8 @@ static enum status check_job(const struct settings *s, const struct rule_facts *
     if (!s->data.train.files.n)
         return error_set(err, ST_USAGE, "data.train is not set: list its files in the configuration");
     TRY(rules_check(RULES_TRAINING, s, facts, err));
-    /* Compiling the model would refuse pcgrad or mgda only after the data have been prepared, so it is tried now. */
+    /* Some models do not support the gradient balancing methods pcgrad and mgda. Training would find that out only
+     * after preparing the data, so the model is compiled now as a test. */
     bool has_surgery = s->model.balance.kind == BALANCE_PCGRAD || s->model.balance.kind == BALANCE_MGDA;
     return has_surgery ? assemble_try_named(s, err) : ST_OK;
 }
@@ -79,8 +80,8 @@ static enum status check_hot_patterns(const struct settings *s, const struct mod
         .tables = t->tables->name, .dims = t->tables->dim, .n_tables = t->tables->n, .graph = model_graph(t->model)};
     m.tensors = model_tensors(t->model, &m.n_tensors);
     struct settings view = *s;
-    /* Skips the patterns of hot_start.exclude, because they may name tables or tensors that only the checkpoint has,
-     * and that is not opened here. */
+    /* hot_start.exclude is not checked. Its patterns may name tables or tensors that only the checkpoint has, and
+     * this check does not open the checkpoint. */
     if (s->hot_start.from || s->pretrain.settings) view.hot_start.exclude.n = 0;
     struct hot_plan *plan;
     TRY(hot_plan_make(&view, &m, NULL, NULL, &plan, err));
@@ -101,7 +102,8 @@ static enum status check_model(const struct schema *schema, const struct raw_col
     const struct settings *s = schema->settings;
     TRY(check_items(schema, t->tables, err));
     TRY(train_check_table_memory(s, t->tables, err));
-    /* A hot start keeps the features that it loads, so only other runs get these checks of features. */
+    /* Refuses features that read a task's own label, and counters over files with sampled negatives. A hot start is
+     * exempt, since it may keep such features of the model that it loads. */
     if (!s->hot_start.from) {
         if (!s->pretrain.settings) TRY(own_label_check_columns(schema, t->tables->graph, err));
         TRY(counter_check_sampling(schema, s->pretrain.settings, err));
@@ -224,7 +226,8 @@ static bool works_with_follow(const struct settings *s)
     return check_job(&followed, &(struct rule_facts){0}, &(struct error){0}) == ST_OK;
 }
 
-/* Checks the job's rules. A refusal becomes a warning if the job seems meant for --follow, and works with it. */
+/* Runs train_check_job(). If that refuses the configuration, but the configuration seems meant for --follow and
+ * would be accepted with it, this only warns. */
 static enum status check_kind_of_job(const struct settings *s, struct error *err)
 {
     enum status st = train_check_job(s, err);

@@ -1,8 +1,8 @@
-/* What `mtps train` would refuse, found without training.
+/* Finds what `mtps train` would refuse in a configuration, without training.
  *
- * This module has few rules of its own. It takes the steps of a job's start with the job's own
- * functions, on the header lines and on assumed statistics. A new step of that start which can
- * refuse a configuration belongs here too. The test e2e.refusals compares the two. */
+ * It calls the same functions as a job does at its start, but on the data's header lines and on assumed statistics,
+ * so it has few rules of its own. Any check that is added to a job's start must be added here too. The test
+ * e2e.refusals compares this module's refusals with those of real training. */
 #ifndef MTPS_CLI_CONFIG_TRAIN_CHECK_H
 #define MTPS_CLI_CONFIG_TRAIN_CHECK_H
 
@@ -20,8 +20,9 @@ enum status train_check_table_memory(const struct settings *s, const struct mode
                                      struct error *err) MUST_USE;
 
 struct schema;
-/* Refuses a misspelt name in model.interactions. Loading only warns of it, because it takes the
- * data's columns to tell such a name from that of a feature that an ablation has removed. */
+/* Refuses a misspelt feature name in model.interactions. Loading the configuration only warns of an unknown name,
+ * since it may be a feature that an ablation has removed. Only the data's columns, known here, tell the two cases
+ * apart. */
 enum status train_check_interactions(const struct schema *schema, struct error *err) MUST_USE;
 
 /* Runs all checks of a job's start. *unread (free it with mem_free) is NULL, or says why the columns of some source

@@ -12,7 +12,7 @@ enum { VARIED_MOST_COLUMNS = 6 };
 
 struct varied_columns {
     const char *names[VARIED_MOST_COLUMNS]; /* [n] borrowed; the one with the most distinct values first */
-    size_t n; /* the number of columns; 0 if the rows are too alike to be split by a hash */
+    size_t n; /* the number of columns to hash; 0 if too many rows have equal values to be split by a hash */
 };
 
 /* Chooses the columns to hash among `columns`, which are those of data.train. */

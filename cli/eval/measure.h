@@ -14,7 +14,7 @@ struct measure_spec {
     uint64_t step;             /* the step of `checkpoint` */
     const struct text_cfg *by; /* also measures each value of this expression; or NULL */
     bool uncalibrated;
-    bool is_last;  /* the job will not need the servers' embedding rows again */
+    bool is_last;  /* this is the job's last use of the servers' embedding rows, so they may be freed */
     json_t **json; /* gets the leader's result; if it is NULL, the leader prints text */
 };
 

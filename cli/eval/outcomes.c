@@ -43,7 +43,7 @@ struct testing {
     struct row_outcomes *out;
     struct scored_limits limits;
     struct row_scoring *scoring;
-    struct expr *time;    /* NULL: the bundle knows no time */
+    struct expr *time;    /* computes a test row's time; NULL if the model or the test files have none */
     const char **columns; /* [n_columns] that `time` reads */
     size_t n_columns;
     double counted_until;
@@ -56,7 +56,7 @@ struct slice_work {
     size_t thread, slice;
     struct expr_scratch *scratch;
     struct slice_outcomes *out;
-    size_t n_paired; /* rows of the other bundle's sample that have been met */
+    size_t n_paired; /* for ROWS_PAIRED: how many rows of the other bundle's sample were found in this slice */
 };
 
 /* Parses the model's time expression into s->time, or leaves that NULL if the test files lack its columns. They may,
@@ -189,8 +189,8 @@ static enum status score_slices(struct testing *s, struct error *err)
     out->slices = mem_zeroed(s->slices->n, sizeof *out->slices);
     if (!out->slices) return mem_error(err, WHAT, s->slices->n * sizeof *out->slices);
     out->n_slices = s->slices->n;
-    /* Tells the CPU profile whether this work grows with the data. Scoring all test rows counts as capped, because a
-     * retraining scores all only if they are few, and otherwise a sample. */
+    /* Tells the CPU profile how this scoring grows with the size of the data. Scoring all test rows is marked as
+     * bounded (CPU_CAPPED), because a retraining does that only if they are few. With more rows it scores a sample. */
     const enum cpu_growth before = cpu_account_mark(s->limits.rows == ROWS_ALL ? CPU_CAPPED : CPU_DIVIDED);
     const enum status st = parallel_for(s->slices->n_threads, out->n_slices, score_slice, s, err);
     cpu_account_mark(before);
@@ -228,7 +228,7 @@ struct tally {
     struct label_census census;
     struct stale_counter stale;
     struct bad_rows bad;
-    uint64_t line; /* the line at which the current range begins */
+    uint64_t line; /* the line in its file at which the current byte range begins, for reporting bad rows */
     bool needs_whole_files, has_too_many_bad;
 };
 

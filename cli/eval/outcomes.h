@@ -14,8 +14,8 @@ size_t outcomes_threads(const struct settings *s);
 
 struct test_counts {
     size_t all;
-    /* `covered` counts the test rows that the bundle's counters already include, by their time. `early` counts those
-     * that are no later than the newest row that it has learnt. */
+    /* Counts of test rows that the bundle may know already, judging by their times. `covered`: rows that its
+     * counters have counted. `early`: rows that are no later than the newest row it was trained on. */
     size_t covered, early;
 };
 
@@ -42,7 +42,7 @@ struct row_outcomes {
     size_t n_slices, n_tasks;
     struct test_counts rows;    /* the row counts of all workers */
     struct label_census census; /* label counts of all workers; set by a pass that only counts (ROWS_NONE) */
-    struct stale_counter stale; /* a stale counter that some worker has met */
+    struct stale_counter stale; /* how many rows have read an outdated counter, with the warning; over all workers */
     /* The files cannot be read in ranges, so there is no result. */
     bool needs_whole_files;
 };
@@ -54,11 +54,11 @@ enum scored_rows {
     ROWS_PAIRED /* the sample that was drawn for another bundle, whose labels may differ */
 };
 struct scored_limits {
-    /* The next two members are times of rows, and NaN sets no limit. */
+    /* `log_end` and `old_until` are limits on a test row's time. NaN means no limit. */
     double log_end;   /* later rows count as neither `covered` nor `early` in test_counts */
-    double old_until; /* test rows up to this time are ignored: their labels become NaN */
+    double old_until; /* test rows up to this time may have been learnt, so they get NaN labels and do not count */
     enum scored_rows rows;
-    const struct label_census *census; /* the label counts, for ROWS_DRAWN */
+    const struct label_census *census; /* the test rows' label counts, by which ROWS_DRAWN draws its sample */
     const struct row_outcomes *other;  /* for ROWS_PAIRED: the other bundle's outcomes, on the same file slices */
 };
 /* Scores the test rows with the bundle. Collective. *out must be zeroed, or come from an earlier call. Close it also
@@ -79,7 +79,7 @@ struct user_outcomes {
 
 struct lists_test {
     size_t task, top_k;
-    const struct item_index *served; /* tells which items are new (list_new_items.h); NULL: none is */
+    const struct item_index *served; /* the served model's catalogue; items outside it count as new. NULL: none does */
 };
 /* Measures, for each user, how many of the positive test rows of a retrieval task the bundle retrieves, as
  * served.recall does. The caller frees out->v, also after a failure. */

@@ -44,7 +44,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     const char *resume = start->resume;
     enum status st = ST_OK;
     if (!resume && s->hot_start.from) st = vector_start_find(s, start->checks_hashes, &start->hot, err);
-    if (st != ST_OK) hot_start_close(&start->hot); /* a command that only plans may go on without it */
+    if (st != ST_OK) hot_start_close(&start->hot); /* `mtps plan` may go on without the hot start */
     TRY(st);
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     if (!resume && !start->run && !start->is_pretraining) TRY(from_rows_settle_streams(s, true, err));
@@ -114,8 +114,9 @@ static bool reads_remote(const struct data_cfg *data)
     return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
 }
 
-/* Whether the run has finished and written its result, which one that was killed after its last step has not. From
- * then on, new data files are refused instead of skipped, since the stored result would seem to cover them. */
+/* Whether the run has finished and has also written its result; a run that was killed just after its last step has
+ * not. Once there is a result, a resume refuses newly arrived data files instead of skipping them, because that
+ * result would seem to cover them. */
 static bool has_result(const struct settings *s, const struct run_start *start)
 {
     if (!start->then.is_finished || s->split_by || s->made_of) return false;
@@ -143,7 +144,8 @@ static enum status open_checkpoint(const struct settings *s, struct run_start *s
  * mismatch. */
 static enum status open_own_files(struct job *j, struct run_start *start, struct ckpt *ckpt, struct error *err)
 {
-    /* A checkpoint of step 0 also means that the run is over: it comes from a hot start that found no new row. */
+    /* A run is also over if its checkpoint is at step 0. Only a hot start that found no new rows to train on writes
+     * such a checkpoint. */
     const bool is_over = start->then.is_finished || (ckpt && !ckpt_meta(ckpt)->step);
     const struct stale_check stale = is_over ? start->stale : (struct stale_check){0};
     const struct own_files_spec spec = {.ckpt = ckpt,
@@ -178,16 +180,17 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
     ckpt_close(of_first);
-    /* A new run opens all files that the configuration lists. So does a run whose only checkpoint is from its first
-     * training (data.holdout), if the files do not match that checkpoint. The mismatch is left for that training to
-     * report, since its settings may be the cause. */
+    /* Opens all files that the configuration lists, instead of those that a checkpoint records, in two cases. Either
+     * the run is new, or its only checkpoint is from the first training of data.holdout and does not match the
+     * files. That training reports the mismatch later, since its own settings may be the cause. */
     const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
     return opens_all ? open_listed(j, start, err) : st;
 }
 
-/* The first training of data.holdout must not hot-start from a checkpoint that has learnt the held-out rows. If
- * `hot` has, this gives every rank the path (mem_free) of the old run's own first training, to start from instead.
- * It is NULL if none is needed, or there is none. */
+/* With data.holdout, a run trains twice: first without the test rows, and then with them. The first training must
+ * not hot-start from a model that has learnt those rows. If the checkpoint `hot` has, every rank gets in *path
+ * (mem_free) the checkpoint of the old run's first training, to use instead. *path is NULL if that is not needed or
+ * does not exist. */
 static enum status choose_counterpart(struct job *j, const struct hot_start *hot, char **path, struct error *err)
 {
     bool is_known = false;
@@ -253,9 +256,9 @@ static enum status shape_resumed_run(struct job *j, const struct run_start *star
     if (start->asks_for_auto)
         TRY(start->run ? shape_set(s, shape_of(start->run), err) : job_shape_choose_again(j, err));
     if (start->then.is_finished && !shape_equal(shape_of(s), start->then.shape)) {
-        /* A finished run refuses new batch settings. But if only its pretraining, or its first training of
-         * data.holdout, has finished, that one silently keeps its old settings, since the new ones may be meant for
-         * the main training. */
+        /* Resuming a finished run with other batch settings is refused. A finished preliminary training (a
+         * pretraining, or the first training of data.holdout) instead keeps its old settings silently, since the new
+         * ones may be meant for the main training that follows. */
         if (!s->split_by && !s->made_of) return refuse_finished(s, start->then.shape, err);
         TRY(shape_set(s, start->then.shape, err));
     }
@@ -289,9 +292,9 @@ static enum status choose_shape(struct job *j, const struct run_start *start, st
     return ST_OK;
 }
 
-/* Converts an interval in steps, such as checkpoint.every, for an automatically raised batch size, so that it spans
- * the same number of rows. Keeping the batch small instead is no option, since such a setting must not change the
- * model. */
+/* If mtps has raised the batch size by itself, reduces an interval in steps, such as checkpoint.every, so that it
+ * still spans the same number of rows. The alternative, not raising the batch, would let a setting such as
+ * checkpoint.every change the trained model. */
 static void rescale_period(const struct settings *s, const char *key, struct every_cfg *every)
 {
     const uint64_t written = every->steps;
@@ -368,8 +371,8 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
 enum status decide_model(struct job *j, struct run_start *start, struct error *err)
 {
     enum status st = job_make_model(j, start->ckpt, err);
-    /* Records that data.holdout is skipped if its first training cannot build the model. The same model was already
-     * built from all rows, so the cause must be the rows that are held out. */
+    /* If the model cannot be built for the training without the test rows, records the decision to skip
+     * data.holdout. The same model was already built from all rows, so holding out the test rows must be the cause. */
     if (st == ST_DATA && start->run)
         decisions_put(j->settings, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "%s", err->text);
     TRY(st);

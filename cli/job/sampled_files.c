@@ -18,7 +18,8 @@ enum { CLOCK_MARGIN_S = 2 };
 struct comparison {
     const struct run_files *files;
     double began; /* the start of the training, in Unix seconds */
-    /* The folder of the file that was checked last, and whether it is newer than the training. */
+    /* Caches the last answer of is_in_new_folder(): a data folder's path, and whether the folder has changed since
+     * the training began. */
     char folder[PATH_MAX];
     bool is_folder_new;
     struct file_index index; /* an index of all recorded files */

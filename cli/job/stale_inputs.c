@@ -62,9 +62,9 @@ bool stale_inputs_warn(const struct run_files *run, struct stale_check check)
 {
     const struct settings *s = run->now;
     if (!check.advice) return false;
-    /* Training files are compared here only with data.one_pass. Otherwise the caller has checked them against the
-     * checkpoint's digest of the data. Files that have moved are skipped too, since they were compared when their
-     * new paths were accepted. */
+    /* Warns of changed training files, but only with data.one_pass. In other runs the caller has already checked the
+     * files against the checkpoint's digest of the data. If the files have moved, they were compared when the run
+     * accepted their new paths, so this is skipped too. */
     bool is_stale = s->data.one_pass && !run->former.moved.n && warn_of_files(run, s->run_dir, check.advice);
     const struct remote_patience usual = remote_set_patience((struct remote_patience){.seconds = STORE_PATIENCE_S});
     is_stale |= warn_of_pretraining(s, check.advice);

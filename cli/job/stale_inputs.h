@@ -17,7 +17,7 @@
 struct run_files;
 
 struct stale_check {
-    const char *advice; /* how to train again; NULL: nothing is checked */
+    const char *advice; /* the warning's advice on how to train again; NULL turns the check off */
     const char *source; /* the hot_start.from that the user has named, or NULL */
 };
 

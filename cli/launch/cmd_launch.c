@@ -36,7 +36,8 @@
 
 enum { MAX_RANKS = 4096, MAX_RETRIES = 1000000, MAX_WAIT_S = 86400 };
 static const double HEALTHY_IDLE_S = 60;
-/* How long a host may take to answer. Slurm runs a node's prolog before its first step. */
+/* Time limits, in seconds, for a host to answer a login. PROLOG_S applies under Slurm, which may run a slow prolog
+ * script on a node before its first command. */
 static const double LOGIN_S = 120, PROLOG_S = 600, SHORTEST_LOGIN_S = 10, RESTART_LOGIN_S = 30;
 /* Ranks that have lost their peers end within cluster.deadline plus LOST_RANKS_END_S. While they hold the run
  * directory's lock, launch tries again every LOST_RANKS_PAUSE_S. */
@@ -46,7 +47,7 @@ struct args {
     struct common_args common;
     const char *hosts;
     size_t use, per_host, retries, wait;
-    size_t restart_wait; /* --restart-wait: seconds to wait for hosts at a restart; 0: as `wait` */
+    size_t restart_wait; /* --restart-wait: seconds to wait for hosts at a restart; 0: not given */
     size_t local;        /* the number of ranks on this host; 0 without --local */
     bool print_mpirun, sshd;
 };
@@ -112,7 +113,7 @@ struct launch {
     bool message_printed;     /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
-    double owner_ended_at; /* when the attempt that wrote `owner` ended */
+    double owner_ended_at; /* clock_seconds() at the end of the attempt that wrote the lock file's line `owner` */
     char id_option[32];
 };
 
@@ -126,7 +127,8 @@ static enum status make_command(struct launch *l, int argc, char **argv, struct 
     return ST_OK;
 }
 
-/* Puts an option after "train", unless it is there. The command has room for two. */
+/* Inserts an option after "train" in the ranks' command line, unless it is already the first option. l->command has
+ * spare room for two such options. */
 static void add_option(struct launch *l, char *option)
 {
     if (l->command[2] == option) return;
@@ -188,8 +190,8 @@ static enum status report_outcome(const struct attempt *a, struct error *err)
                             : a->st;
 }
 
-/* Returns the seconds that a host may take to answer. A restart waits less than the first attempt, since it is
- * usually for a host that is lost. */
+/* Returns the seconds to wait for a host to answer a login. By default a restart waits less than the first attempt
+ * does, because the usual reason for a restart is a lost host, which will never answer. */
 static double answer_limit_s(const struct launch *l)
 {
     if (l->n && l->args.restart_wait) return fmax((double)l->args.restart_wait, SHORTEST_LOGIN_S);
@@ -236,7 +238,7 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
     TRY(find_hosts(l, err));
     if (attempt_stopping()) return stopped("while waiting for hosts", err);
     enum status st = hosts_line(&l->hosts, l->args.use, l->args.per_host, &hosts, &n, err);
-    if (st == ST_PEER && l->n) { /* hosts answered earlier, so retry */
+    if (st == ST_PEER && l->n) { /* no hosts at a restart; they answered before, so retry */
         a->st = st;
         a->checkpoint = attempt_checkpoint(l->run_dir);
         snprintf(a->message, sizeof a->message, "%s", err->text);
@@ -260,9 +262,9 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
     return attempt_run(a, err);
 }
 
-/* Returns a number that grows whenever an attempt has made progress, so that only repeated failures at the same
- * point use up the retries. It adds up checkpoint steps. A followed job may write no checkpoint while no files
- * arrive, so its passes and its long idle attempts count too. */
+/* Returns a measure of the job's progress: the sum of its checkpoints' steps. Only repeated failures at the same
+ * value use up the retries. A followed job may write no checkpoint while no files arrive, so its passes, and its
+ * attempts that idled for long without failing, count as progress too. */
 static uint64_t progress_of(struct launch *l, const struct attempt *a)
 {
     if (!l->settings->follow.enabled) return a->earlier_checkpoints + a->checkpoint;
@@ -275,8 +277,9 @@ static bool stopped_for_hosts(const struct attempt *a)
     return a->hosts_join && a->st == ST_STOPPED && !attempt_stopping();
 }
 
-/* Whether the attempt has failed with new hosts, which are then left out. A host may answer probes and yet be unfit,
- * for example with another build. That must not end a job that ran well without it. */
+/* Whether the attempt has failed before training, with hosts that have newly joined the job. Those hosts are then
+ * excluded. A host may be reachable and yet unfit, for example with another build of mtps, and must not end a job
+ * that ran well without it. */
 static bool failed_with_newcomers(struct launch *l, const struct attempt *a)
 {
     bool has_failed = a->st != ST_OK && a->st != ST_STOPPED && a->st != ST_BUSY;
@@ -448,7 +451,8 @@ static enum status run_local(struct launch *l, int argc, char **command, int *co
     return attempt_run_local(&l->mpirun, l->args.local, command, NULL, code, err);
 }
 
-/* Runs the command in `argv`, which follows launch's own arguments. *code is that of a command run with --local. */
+/* Carries out `mtps launch` in the mode that its options select. `argv` is the command after launch's own arguments.
+ * With --local, *code gets that command's exit code. */
 static enum status run(struct launch *l, int argc, char **argv, int *code, struct error *err)
 {
     if (l->args.sshd && !argc) {

@@ -65,7 +65,7 @@ static const char AUTO_SERVERS[] = "cluster.servers=auto";
 /* What `train.batch_size: auto` would make of a configuration that has another batch. */
 struct auto_batch {
     struct run_shape shape; /* the automatic batch settings; shape.batch is 0 if there are none */
-    char with[2][48];       /* further KEY=VALUE settings that `batch_size: auto` needs */
+    char with[2][48];       /* KEY=VALUE settings to advise along with `batch_size: auto`, such as train.lanes=auto */
     size_t n_with;
 };
 
@@ -100,8 +100,9 @@ static size_t servers_of(size_t hosts, const struct cluster_cfg *c)
     return c->servers ? c->servers : at_most(hosts, c->servers_on.n);
 }
 
-/* Finds what `train.batch_size: auto` would choose. There is no such advice with train.max_steps, where another
- * batch would train on other rows, or if the configuration is not valid with auto. */
+/* Finds the batch that `train.batch_size: auto` would choose, so that the plan can advise that setting. It finds
+ * none if the configuration is invalid with `auto`, or if train.max_steps is set, since another batch size would
+ * then change how many rows are trained. */
 static enum status find_auto_batch(struct planner *p, struct error *err)
 {
     const struct common_args *given = &p->args->common;
@@ -127,8 +128,8 @@ static enum status find_auto_batch(struct planner *p, struct error *err)
     return st == ST_USAGE ? ST_OK : st;
 }
 
-/* Turns the error of a missing or unfitting hot start into a warning, since the job's memory and time can be
- * estimated without it. */
+/* If the hot start's checkpoint is missing or does not fit the model, warns and returns ST_OK, since the job's
+ * memory and time can be estimated without it. Any other status is returned unchanged. */
 static enum status excuse_hot_start(enum status st, const struct error *err)
 {
     if (st != ST_NOINPUT && st != ST_MISMATCH) return st;
@@ -341,7 +342,7 @@ static void print_option(const char *option, const char *value)
     buffer_close(&word);
 }
 
-/* Says why the command is not for the hosts that were asked for. */
+/* Prints why the advised command uses `hosts` hosts, if that is not the number given by --hosts. */
 static void print_fewer_hosts(const struct planner *p, size_t hosts)
 {
     if (hosts == p->args->hosts) return;
@@ -366,8 +367,8 @@ static void advise_command(const struct planner *p, size_t hosts)
      * which must be a worker, so each host can have only one server. */
     const bool has_too_many_servers = hosts > 1 && p->settings->cluster.servers > hosts;
     if (has_too_many_servers) print_option("--set", AUTO_SERVERS);
-    /* Prints the settings that speed the job up. They were chosen for the number of hosts that the user asked for,
-     * so for a single host only those that help there too are kept. */
+    /* Prints a --set option for each setting that speeds the job up. These were chosen for the number of hosts in
+     * --hosts. If the advised command uses a single host, those that help only on several are left out. */
     for (size_t i = 1; i < speed->n; i++) {
         if (hosts == 1 && !step_advice_helps_one(speed, i)) continue;
         if (has_too_many_servers && speed->options[i].set == AUTO_SERVERS) continue;
@@ -378,7 +379,8 @@ static void advise_command(const struct planner *p, size_t hosts)
     putchar('\n');
 }
 
-/* Advises on lanes if hosts or cores would be idle. A host needs a lane, and a core needs a block of examples. */
+/* Prints advice if some cores would be idle: to use more lanes or fewer hosts. Each host needs at least one lane of
+ * the batch, and each core at least MODEL_THREAD_ROWS examples of a lane. */
 static void advise_lanes(const struct planner *p, size_t advised_hosts)
 {
     const struct args *a = p->args;
@@ -390,8 +392,8 @@ static void advise_lanes(const struct planner *p, size_t advised_hosts)
     size_t more = settings_lanes_for(p->settings, a->hosts);
     if (used >= cores) return;
     printf("advice            only %zu of %zu cores would be used", used, cores);
-    /* More lanes are advised only if there are fewer than the available hosts, and fewer than twice the advised
-     * hosts. Otherwise something other than the lanes keeps more hosts from helping. */
+    /* The lanes are the bottleneck only if there are fewer lanes than available hosts, and fewer than twice the
+     * advised hosts. Otherwise more hosts would not help even with more lanes. */
     const bool lacks_lanes = lanes < smaller(a->hosts, 2 * advised_hosts);
     if (lacks_lanes && more > lanes && !changes_batch && shape.base % more == 0)
         printf(": plan again with --set train.lanes=%zu", more);
@@ -450,8 +452,8 @@ static enum status advise_limit(const struct planner *p, size_t hosts, struct er
     return ST_OK;
 }
 
-/* Chooses the number of hosts to advise. If the job does not fit into the available hosts' memory with the settings
- * that speed it up, it tries again without them. */
+/* Chooses how many hosts to advise. The settings that the plan suggests for speed may need more memory. So if the
+ * job does not fit on the available hosts with them, they are dropped and the hosts are chosen again. */
 static enum status choose_hosts(struct planner *p, struct host_advice *out, struct error *err)
 {
     const struct args *a = p->args;

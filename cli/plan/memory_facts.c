@@ -112,10 +112,10 @@ static bool parses_later(const struct session *s)
     return c->follow.enabled || (c->data.valid.source.files.n && !s->valid) || (c->data.eval.files.n && !s->eval);
 }
 
-/* Measures the memory for reading the raw files, by reading them again. This process found its rows in the cache and
- * skipped that step, but the job may parse further rows, or read the side tables to publish or to test
- * recommendations. Counters are computed too only for a job of one process, since each of several processes needs
- * less for them. */
+/* Measures the memory for parsing the raw files, by parsing them again. `mtps plan` may have found all rows in the
+ * cache, but the real job may parse further rows, or read the side tables to publish or to test recommendations.
+ * Counters are included only for a single-process job, because with several processes each needs less memory for
+ * them. */
 static void rehearse(struct memory_facts *f, const struct session *s)
 {
     struct error why;

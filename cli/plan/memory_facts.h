@@ -19,10 +19,10 @@ struct scored_rows {
  * files. */
 struct memory_facts {
     uint64_t preparing; /* the peak bytes so far, while preparing the data */
-    uint64_t kept;      /* what stays in use: the catalogue, the histories, the statistics */
+    uint64_t kept;      /* bytes still in use after the data is prepared, as for the catalogue and statistics */
     size_t threads;     /* the threads that have prepared the data */
-    bool has_mpi;       /* the bytes include MPI's own */
-    bool has_rehearsed; /* cached files have been parsed again, to measure the memory for parsing */
+    bool has_mpi;       /* the measuring process runs MPI, so the byte counts include MPI's memory */
+    bool has_rehearsed; /* the raw files were read again despite the cache, to measure the memory for that */
     struct raw_join_bytes sides;
     struct parquet_memory parquet;
     struct scored_rows valid, test;

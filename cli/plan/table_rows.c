@@ -16,13 +16,14 @@ struct counting {
     const char *name;
     const struct table_ids *ids;
     uint64_t least_times; /* how often an id must occur in one epoch to be admitted by the run's end */
-    bool restores;        /* evict.each_epoch restores the loaded rows */
+    bool restores;        /* evict.each_epoch resets the hot start's rows to their loaded values, which needs copies */
     struct table_rows fresh;
 };
 
 struct loaded_rows {
     uint64_t all;
-    uint64_t in_data, admitted; /* loaded rows whose id is in the data; those of them that it would admit too */
+    uint64_t in_data,
+        admitted; /* loaded rows whose id is in the data; those whose id occurs there often enough for admission */
 };
 
 static struct counting count_fresh(const struct session *s, const struct table_ids *ids, size_t table)
@@ -33,8 +34,9 @@ static struct counting count_fresh(const struct session *s, const struct table_i
                          .ids = &ids[s->tables->source[table]],
                          .least_times = (uint64_t)ceil((double)cfg.admit.min_count / epochs),
                          .restores = cfg.evict.each_epoch};
-    /* Counts all ids as admitted if their occurrences are underestimated: with data.one_pass only a sample was
-     * counted, and items also occur as sampled negatives. */
+    /* In two cases the ids' occurrences are undercounted, so all ids are assumed to pass admission. With
+     * data.one_pass only a sample of the rows was counted. And items that are drawn as negatives occur more often
+     * than the rows show. */
     if (s->spec.settings->data.one_pass || c.ids->pool_keys) c.least_times = 0;
     for (size_t i = 0; i < c.ids->distinct; i++) c.fresh.waiting += c.ids->times[i] < c.least_times;
     c.fresh.all = c.fresh.trained = c.ids->distinct - c.fresh.waiting;
@@ -49,9 +51,9 @@ static void add_loaded(const struct counting *c, uint64_t key, struct loaded_row
     loaded->admitted += i != SET_NONE && c->ids->times[i] >= c->least_times;
 }
 
-/* Estimates the table's final row counts for a run that starts from the rows `loaded`, and stores them in *most if
- * they are larger than those there. `waiting` is the number of loaded ids that are not admitted yet and do not occur
- * in the data. */
+/* Estimates how many embedding rows the table ends with if the run starts from the rows `loaded`. The estimate
+ * replaces *most unless it is smaller. `waiting` is the number of loaded ids that still await admission and do not
+ * occur in the data. */
 static void keep_larger(const struct counting *c, struct loaded_rows loaded, uint64_t waiting, struct table_rows *most)
 {
     const uint64_t added = c->fresh.all - smaller(loaded.admitted, c->fresh.all);
@@ -69,7 +71,8 @@ struct stored_table {
     struct ckpt *ckpt;
     size_t place;
     uint64_t min_count, min_step;
-    bool is_earlier_run; /* a hot start's source, whose id counts carry over towards admission */
+    bool
+        is_earlier_run; /* the checkpoint is a hot start's, so its ids' occurrences add to the new run's for admission */
 };
 
 /* Returns the index of the checkpoint's table whose name is `name` followed by `ending`, or SIZE_MAX. */
@@ -123,7 +126,8 @@ static void add_stored(const struct counting *c, struct stored_table t, struct t
     t.place = find_stored(t.ckpt, ckpt_table(t.ckpt, t.place)->name, CKPT_WAITING);
     t.min_count = 0;
     if (t.place != SIZE_MAX) waiting = count_stored(c, t);
-    /* In a hot start, a loaded id that awaits admission and occurs again in the new data is assumed to be admitted. */
+    /* The checkpoint has ids that were too rare for admission so far. A hot start adds their new occurrences to the
+     * old ones, so each such id that occurs in the new data is assumed to get a row. */
     if (t.is_earlier_run) loaded.all += waiting.in_data - waiting.admitted;
     keep_larger(c, loaded, waiting.all - waiting.in_data, out);
 }
@@ -165,7 +169,7 @@ enum status table_rows_count(const struct session *s, const struct table_ids *id
     const enum status st = earlier ? table_ids_count(earlier, earlier_ids, err) : ST_OK;
     for (size_t t = 0; st == ST_OK && t < s->tables->n; t++) {
         struct counting c = count_fresh(s, ids, t);
-        /* Without a hot start, evict.each_epoch has no loaded rows to restore. */
+        /* evict.each_epoch keeps backup copies only of rows that a hot start has loaded, so other runs need none. */
         c.restores &= s->spec.settings->hot_start.given;
         out[t] = s->tables->is_given[t] ? (struct table_rows){.all = c.ids->n_vectors} : c.fresh;
         if (s->tables->is_given[t]) continue;

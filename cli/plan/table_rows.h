@@ -10,14 +10,15 @@
 struct row_origins {
     struct ckpt *resumed;
     const struct hot_plan *hot;
-    const struct session *pretraining; /* a pretraining that has yet to write its checkpoint */
+    const struct session
+        *pretraining; /* the session of a pretraining whose rows the run will load, but which has no checkpoint yet */
 };
 
 /* The numbers of rows of one table, before any eviction. */
 struct table_rows {
     uint64_t all;
     uint64_t trained; /* the rows whose ids the data has */
-    uint64_t copies;  /* extra copies of loaded rows, kept to restore them each epoch (evict.each_epoch) */
+    uint64_t copies;  /* backup copies of loaded rows, from which evict.each_epoch resets them each epoch */
     uint64_t waiting; /* ids that admit.min_count leaves without a row */
 };
 

@@ -104,9 +104,9 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
               "%s: this side table has far fewer keys than the served one, and matches only "
               "%.3g%% of the test rows, so it may be cut off",
               table->files.v[0], 100 * (double)matched.tonight.value);
-    /* A shrunken side table gets only a warning if it has always matched a small and varying share of the rows.
-     * Without earlier tests, its former share is estimated as today's divided by `kept`, the fraction of its keys
-     * that remain. */
+    /* A side table that has shrunk gets only a warning, and no refusal, if it has always matched a small and varying
+     * share of the test rows. Without earlier retrainings to tell, its former share is estimated as today's share
+     * divided by `kept`, the fraction of its keys that remain. */
     if (matched.earlier.n ? may_shrink(&matched) : matched.tonight.value <= MOST * (float)kept) {
         log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides", doubt.text);
         return false;
@@ -121,9 +121,9 @@ static json_t *of_tonight(const json_t *tests, const char *kind)
     return json_object_get(json_array_get(tests, json_array_size(tests) - 1), kind);
 }
 
-/* Whether it is harmless that a feature has values in fewer test rows than before, because it has always been mostly
- * empty. If it now has none at all, some side table that matches few rows must have lost enough matches to explain
- * that. */
+/* Whether it is harmless that a feature has values in fewer test rows than before. That requires a feature that has
+ * always been mostly empty. If it is now completely empty, some side table that matches few rows must also have lost
+ * at least as many matches as the feature had values. */
 static bool may_vary(const struct shares *filled, const json_t *tests)
 {
     const char *name;

@@ -1,13 +1,14 @@
-/* Detects a side table that is cut off or has lost a column. That may harm the model too little to fail the
- * comparison with the served one, and would then be published.
+/* Detects a side table that is truncated or has lost a column. Such a fault may harm the new model too little to
+ * fail the comparison with the served model, so the harmed model would be published.
  *
- * So a retraining applies two checks of followed jobs: that of a table's size (side_watch.h), and the guard's rule
- * `empty_feature`. Both apply only if clearly fewer test rows get values from the table than in the previous
- * retraining. A lasting change is thus refused once, and then left to the comparison.
+ * A retraining therefore borrows two checks from followed jobs: whether the table has shrunk (side_watch.h), and
+ * whether a feature has gone empty (the guard's rule `empty_feature`). Both apply only if clearly fewer test rows
+ * get values from the table than in the previous retraining. So a lasting change is refused only once, and
+ * afterwards the comparison of the models decides.
  *
- * A *sparse* table, such as today's offers, matches only some rows, and may shrink or be empty on any day. So a fall
- * counts as a fault only if, in the earlier tests, the table matched a steady share of the rows or mostly over half,
- * or the column was filled in all rows or in a steady majority. */
+ * Some tables, such as today's offers, match only some rows, and may shrink or be empty on any day. So fewer matches
+ * count as a fault only if, in earlier retrainings, the table matched a steady share of the test rows or mostly over
+ * half. An emptier column counts only if it used to be filled in all rows or in a steady majority. */
 #ifndef MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 #define MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 

@@ -26,10 +26,10 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* the settings of the current run */
     struct promotion promotion;
-    bool is_final;        /* no other run is tried if training refuses this one (runs_choose()) */
-    bool is_from_scratch; /* it trains from scratch in spite of --hot */
+    bool is_final;        /* if the chosen run fails with ST_MISMATCH, no new run is begun instead (runs_choose()) */
+    bool is_from_scratch; /* this retraining trains from scratch, although --hot was given */
     uint64_t reissue;     /* the served model's new version without erased or unlisted ids, or 0 */
-    struct buffer typed;  /* the command line without --hot */
+    struct buffer typed;  /* the user's command line without --hot, for hints on how to train again */
 };
 
 /* ---- training ---- */
@@ -46,8 +46,8 @@ static enum status share_path(struct job *j, char path[PATH_MAX], struct error *
 }
 
 /* At the leader: `out` gets the path of the model that --hot starts from, or "" if there is none. That is usually
- * runs->source. But if the run being resumed is itself that run or the served one, it is the hot_start.from that it
- * began with, because a resume warns if that key changes. */
+ * runs->source. But the current run may be a resume of runs->source itself, or of the served run. Then `out` gets
+ * that run's original hot_start.from, because a resume warns if that key changes. */
 static void find_source(const struct run_series *runs, char out[PATH_MAX])
 {
     char path[PATH_MAX];
@@ -71,9 +71,9 @@ static enum status load_settings(struct retraining *r, const char *source, struc
     return ST_OK;
 }
 
-/* At the leader: gives the facts from which from_scratch.h decides whether to train from scratch instead of by a hot
- * start. They are zeros, which keeps the hot start, in three cases: the user has set hot_start.from; --force is
- * given, so that no test would guard a model from scratch; or train.early_stop would be invalid without the hot
+/* At the leader: gathers the facts from which from_scratch.h decides whether to train from scratch instead of by a
+ * hot start. It returns zeros, which rule out training from scratch, in three cases: the user has set
+ * hot_start.from; --force would publish the model even if it is worse; or train.early_stop is valid only in a hot
  * start. */
 static struct scratch_facts scratch_facts_of(const struct retraining *r)
 {
@@ -136,8 +136,8 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
     return st;
 }
 
-/* Trains the current run. If its hot start is called off, which stores nothing, a training from scratch takes the
- * same run directory. */
+/* Trains the current run. If from_scratch.h decides against the hot start, the first attempt ends without storing
+ * anything, and a second one trains from scratch in the same run directory. */
 static enum status train_current(struct retraining *r, struct error *err)
 {
     bool is_skipped = false;
@@ -154,7 +154,8 @@ static enum status choose_run(void *retraining, struct error *err)
     return runs_choose(&r->runs, &r->is_final, err);
 }
 
-/* Chooses a run, and trains it. The last run resumes, unless it refuses today's files. */
+/* Chooses a run, and trains it. It first tries to resume the latest run if that seems to fit. If the resume fails
+ * with ST_MISMATCH, as when the data files have changed, it begins a new run. */
 static enum status train(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
@@ -242,9 +243,9 @@ static void print_text(const struct retraining *r)
     if (p->outcome == PROMOTION_PUBLISHED) printf("%s is published in %s.\n", r->runs.current, p->options->publish);
 }
 
-/* Returns a hint to try data.shuffle=false, or "". After a model is refused, the next hot start learns its days
- * again, shuffled among the later ones. An unusual day, such as a sale, then keeps biasing the scores. Without
- * shuffling, the newest day is learnt last, and sets the mean score. */
+/* Returns a hint to try data.shuffle=false, or "". If one day's model was refused, the next hot start trains on that
+ * day again, shuffled together with the later days. An unusual day, such as a sale, thus biases the scores of every
+ * later model. Without shuffling, the newest day is learnt last, and sets the mean score. */
 static const char *hint_about_order(const struct retraining *r)
 {
     if (!r->config.options.hot || !r->settings->data.shuffle || runs_since_source(&r->runs) < 2) return "";
@@ -264,7 +265,8 @@ static void print_result(const struct retraining *r)
             r->runs.current, hint_about_order(r));
 }
 
-/* Trains, tests and publishes. The servers stop serving first, so that all ranks learn how the test has ended. */
+/* Trains a model, tests it and publishes it. The parameter servers leave their serving loop before the outcome is
+ * shared, so that every rank learns it. */
 static enum status retrain(struct retraining *r, bool *is_worse, struct error *err)
 {
     struct job *j = &r->job;
@@ -290,7 +292,7 @@ int cmd_retrain(int argc, char **argv)
     const struct retrain_options *o = &r.config.options;
     struct error err = {0};
     bool is_worse = false;
-    signals_install(); /* before other ranks are waited for */
+    signals_install(); /* early, so that a signal is handled while waiting for the other ranks */
     train_again_put_retrain(&r.typed, argc, argv);
     enum status st = retrain_config_read(argc, argv, &r.config, &err);
     if (st == ST_OK) idle_keys_warn_in_retraining(&r.config.options.common);

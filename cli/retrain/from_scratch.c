@@ -16,11 +16,11 @@ static const double MOST_MISSING = 0.05;
 
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 {
-    /* After a hot start's model was refused for publishing, only every third retraining trains a second time, from
-     * scratch. Counted from the last publication, these are the 2nd, 5th, 8th, ... if the hot start repeats learnt
-     * rows, and otherwise the 4th, 7th, 10th, ... The modulus is 4 because the second training counts as a run too.
-     * The wait lets one day of broken data pass, which may spoil two retrainings: as test rows, and then as training
-     * rows. */
+    /* While hot starts keep being refused for publishing, every third retraining also trains from scratch. Counted
+     * from the last publication, these are the 2nd, 5th, 8th, ... if the hot start repeats learnt rows, and
+     * otherwise the 4th, 7th, 10th, ... Three retrainings and one extra training make four runs, hence `% 4`.
+     * Waiting avoids a needless training after one day of broken data, which may spoil two retrainings: first as
+     * test rows, then as training rows. */
     const bool is_time = f->is_refused ? f->n_unpublished % 4 == (f->repeats_some ? 2 : 0)
                                        : f->repeats_most && f->files.reading == READ_ALL_FROM_ZERO;
     if (!f->n_unpublished || f->follows_scratch || !is_time) return SCRATCH_IS_NEEDLESS;
@@ -30,9 +30,9 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 /* How many of the learnt rows are still in the files, as estimated from the samples. */
 struct found_rows {
     double n_learnt, n_found;
-    double n_unknown;                 /* rows from the period that the model was trained on, which it has not learnt */
-    double n_inserted;                /* unlearnt rows that come before a learnt row in the files, and so shift it */
-    uint64_t labelled_tasks;          /* a learnt_task_bit() for each task with labels */
+    double n_unknown;        /* rows that are in the files and as old as the learnt ones, but were never learnt */
+    double n_inserted;       /* new rows that precede a learnt row in the files, and so change its row number */
+    uint64_t labelled_tasks; /* a learnt_task_bit() for each task with labels */
     double first_learnt, first_found; /* time of the earliest learnt row; of the earliest still in the files */
 };
 
@@ -41,7 +41,7 @@ struct search {
     struct fingerprinter *fingerprinter;
     const struct learnt_sample_head *head;
     struct key_set learnt, found;
-    double n_new, n_inserted; /* counts of sampled unlearnt rows: all; those before a learnt row */
+    double n_new, n_inserted; /* sampled rows that the model has not learnt: all, and those that precede a learnt row */
     struct found_rows *out;
 };
 
@@ -126,9 +126,9 @@ static bool trains_all_parts(const struct schema *s)
     return s->settings->train.optimizer.lr != 0;
 }
 
-/* Checks whether the files still hold the labels that the model has learnt, by comparing counts of labels. In a log
- * without times, those counts are kept by row number. So if rows have shifted (`have_moved`), an apparent loss may
- * be false, and only gets a warning. */
+/* Checks whether the files still have the labels that the model has learnt, by comparing their counts with the
+ * checkpoint's. In a log without times, labels are counted by ranges of row numbers. So if inserted rows have
+ * changed those numbers (`have_moved`), labels may only seem lost, and this just warns. */
 static enum status survey_labels(const struct session *s, bool have_moved, struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -157,9 +157,9 @@ static enum status survey_labels(const struct session *s, bool have_moved, struc
     return st;
 }
 
-/* Sets f->holds_rows: whether the files still hold the rows that the model has learnt. It looks for the checkpoint's
- * samples of those rows in the prepared data. If the run reads only new files, the old ones are known to be
- * unchanged, and only the labels are checked. */
+/* Sets f->holds_rows to whether the training files still contain the rows that the model has learnt. The checkpoint
+ * stores a sample of those rows, which is looked up in the prepared data. If the run reads only new files, the old
+ * files are known to be unchanged, and only the labels are checked. */
 static enum status survey_rows(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -168,9 +168,9 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     if (!f->holds_rows) return ST_OK;
     if (f->files.reading == READ_NEW_FILES) return survey_labels(s, false, f, err);
     TRY(find_rows(s, false, &rows, err));
-    /* A learnt row that is missing from the files is acceptable if it was corrected, and not deleted. A corrected
-     * row shows up as one that was never learnt, so there must be about as many of those as missing ones. The factor
-     * 2 allows for sampling noise. Once a hot start was refused, a few deleted rows are accepted too. */
+    /* Learnt rows may be missing from the files because they were corrected, which is acceptable, or deleted, which
+     * is not. Each corrected row also appears as an old row that was never learnt (n_unknown). So n_missing must not
+     * exceed n_unknown, times 2 for sampling noise. After a refused hot start, a few deleted rows are accepted too. */
     const double n_missing = rows.n_learnt - rows.n_found;
     f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt && (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
                     !(rows.first_found > rows.first_learnt);
@@ -180,9 +180,9 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     return survey_labels(s, rows.n_inserted > 2 * n_missing, f, err);
 }
 
-/* Sets f->repeats_some and f->repeats_most, by how many of the old model's learnt rows the hot start trains on
- * again. If the model's configuration has changed, old rows that the hot start skips may count as repeated too,
- * because the changed model would fit them best from scratch. */
+/* Sets f->repeats_some and f->repeats_most, from how many of the old model's learnt rows the hot start would train
+ * on again. After some changes of the model's configuration, even the learnt rows that the hot start skips are
+ * counted, because the changed model would do best to learn all rows from scratch. */
 static enum status find_repeats(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");

@@ -1,11 +1,11 @@
-/* Decides when `mtps retrain --hot` trains from scratch instead. A hot start that repeats learnt rows overfits, and
- * after it is refused, each later retraining would start from the same run and fail alike. This module uses the
- * decision of worker/counters/file_changes.h, and continues the list of invariants there:
+/* Decides when `mtps retrain --hot` trains from scratch instead. A hot start that trains again on learnt rows overfits,
+ * and its model may be refused for publishing. Each later retraining would then start from the same old run, and be
+ * refused too. This module builds on worker/counters/file_changes.h, and continues its numbered list of invariants:
  *
  *   6. Training from scratch loses nothing that only the checkpoint knows: the files still hold the learnt rows and
  *      labels, and all that the counters have counted. Every task has labels, and no part of the model is frozen.
- *   7. Without a refusal, it is chosen only if it costs about as much as the hot start, and surely gives the same
- *      counter values.
+ *   7. Unless a hot start was refused, training from scratch is chosen only if it costs about as much as the hot start,
+ *      and surely gives the same counter values.
  *   8. One day of broken data causes no second training, and a long outage causes one in every third retraining.
  *   9. A refused training from scratch is followed by a hot start, so neither way can block the other. */
 #ifndef MTPS_CLI_RETRAIN_FROM_SCRATCH_H
@@ -15,11 +15,11 @@
 #include "worker/session/session.h"
 
 struct scratch_facts {
-    /* The number of runs since the one that the hot start begins from, including the current run. It is 0 if
-     * training from scratch is not allowed. */
+    /* How many runs have been trained since the run that the hot start loads, including the current one. The caller
+     * sets it to 0 to forbid training from scratch. */
     uint64_t n_unpublished;
     bool follows_scratch; /* the previous run trained from scratch, and its model was not published */
-    bool is_refused;      /* the current hot start was refused; else it has not trained yet */
+    bool is_refused;      /* true: the hot start's model was refused for publishing; false: it is not trained yet */
 
     struct file_decision files;
     bool repeats_most; /* of the rows that the old model has learnt, the hot start repeats more than it skips */

@@ -27,8 +27,8 @@ bool stored_run_may_have_checkpoint(const char *run_dir)
         runs_path(manifest, runs_path(step, folder, names[n]), "MANIFEST.json");
         may = is_step(names[n]) && presence_may_exist(manifest);
     }
-    /* If the folder gave no list but its name exists, it may be a link to a disk that is not mounted, which may have
-     * checkpoints. */
+    /* If the checkpoints' folder exists but could not be listed, assumes that it has some. It may be a link to a
+     * disk that is not mounted. */
     if (!names) may |= lstat(folder, &(struct stat){0}) == 0;
     mem_free(names);
     return may;
@@ -70,8 +70,8 @@ bool stored_run_has_erased_ids(const char *run)
     return has;
 }
 
-/* Whether the run's best checkpoint, or else its newest, is usable. An older one that would be loaded in its place
- * may predate an erasure. */
+/* Whether the checkpoint that loading prefers (the run's best, or else its newest) is usable. If not, loading would
+ * fall back to an older one, which may still contain ids that were erased since. */
 static bool opens_first_choice(const char *run)
 {
     char *first = NULL, *usable = NULL;

@@ -142,9 +142,9 @@ static double mean_label(const struct sample *s, size_t task, struct range rows,
     return sums.n >= EVIDENCE_LEAST_ROWS ? sums.labels / sums.weight : (double)NAN;
 }
 
-/* Returns the factor by which the task's row weights favour its positive labels (struct label_arrival): the mean
- * row_weight, weighted by the labels, divided by the mean row_weight of the rows with label 0. NaN without row
- * weights. */
+/* Returns how much more a task's positive rows weigh than its rows with label 0, as the ratio of their mean
+ * row_weight. In the first mean, each row counts in proportion to its label. NaN without row weights. See struct
+ * label_arrival. */
 static double boost_of(const struct sample *s, size_t task, struct range rows)
 {
     double labels = 0, weighted_labels = 0, n_zeros = 0, weighted_zeros = 0;
@@ -166,7 +166,7 @@ static double boost_of(const struct sample *s, size_t task, struct range rows)
 struct survey {
     const struct settings *settings;
     struct sample log, test;
-    struct time_span period; /* the period of most test rows */
+    struct time_span period; /* the test rows' time span, from the 10 % to the 90 % quantile */
     json_t *tests;           /* the earlier tests, the oldest first */
 };
 
@@ -266,10 +266,10 @@ static json_t *describe_test(const struct survey *v)
                      json_real(v->period.first), "last", json_real(v->period.last), "labels", labels, "arrived");
 }
 
-/* Records in an earlier test which share of its labels had arrived at the time, by comparing its mean labels with
- * those that its rows now have in the training log. The rows are found by their period. Without times, only the last
- * test can be found, as the end of the log. If the rows are in files that this run does not read, those are
- * unchanged, and the earlier finding stays. */
+/* Finds what share of its labels an earlier retraining's test already had, since some labels arrive late, and stores
+ * it in `test`. The share is the test's mean label divided by the mean that the same period now has in the training
+ * log. In a log without times, only the latest test can be located, as the log's last rows. If this run does not
+ * read the files of that period, they are unchanged, and the stored share stays. */
 static void look_up_test(const struct survey *v, json_t *test, bool is_last)
 {
     const struct time_span period = period_of(test);
@@ -372,7 +372,8 @@ static struct label_rates rates_of(const struct survey *v, size_t task)
     return r;
 }
 
-/* Judges whether a task has lost its labels, which *why then describes. Warns of rates that have only fallen. */
+/* Checks whether some task has far fewer positive labels than usual, both in the test rows and in the newest
+ * training rows. If its labels seem lost, *why describes that. If the rate has merely fallen, this only warns. */
 static enum label_loss find_lost_labels(const struct survey *v, const char *test, struct error *why)
 {
     const struct settings *s = v->settings;
@@ -440,9 +441,9 @@ static double usual_mean(const json_t *tests, const char *task)
     return n ? means[(n - 1) / 2] : (double)NAN;
 }
 
-/* Estimates the mean of a task's nonzero labels in the training files that the run has not read. It makes one
- * estimate from the earlier tests and one from the current test, and takes the larger, since labels that had not yet
- * arrived make either too low. */
+/* Estimates the mean of a task's nonzero labels, such as the usual purchase amount, in the training files that the
+ * run has not read. The earlier retrainings' test rows give one estimate and the current test rows another. It
+ * returns the larger, since labels that had not arrived yet can make either too low. */
 static double label_size(const struct survey *v, const struct unread_rows *unread, size_t task)
 {
     const struct task_cfg *t = &v->settings->tasks[task];
@@ -479,9 +480,9 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
         json_t *tonight = describe_test(&v);
         broken_tables_describe(s->eval, tonight);
-        /* With --force, the test is recorded with an empty entry for how well the models order its labels. That
-         * resets the check for misplaced labels, so later tests need not rank as well as earlier ones
-         * (misplaced_labels.h). */
+        /* The check for labels on the wrong rows (misplaced_labels.h) compares how well the models rank each test
+         * with earlier tests. --force resets that check by recording an empty entry, so that later tests are not
+         * held to the earlier results. */
         if (runs->options->force) json_object_set_new(tonight, MISPLACED_LABELS_KEY, json_object());
         st = survey_labels(&v, tonight, out, err);
     }
@@ -491,8 +492,8 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
     return st;
 }
 
-/* Checks for misplaced labels only if the settings are those of the served run. Other settings may have removed a
- * task's best feature, or changed its label, which would look like that fault. */
+/* Looks for labels on the wrong rows only if the settings are those of the served run. That fault shows as a drop in
+ * ranking quality, which removing a task's best feature or changing its label would cause too. */
 enum status survey_signals(const struct settings *s, const struct run_series *runs, const struct label_signal *signals,
                            struct error *err)
 {

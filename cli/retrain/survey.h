@@ -17,9 +17,9 @@
 enum status survey_test(const struct session *s, const struct run_series *runs, struct test_facts *out,
                         struct error *err) MUST_USE;
 
-/* Adds to the current test's line in the file `tests` how well the models order its labels (signals[FACTS_TASKS]).
- * The leader calls it once the new model has passed the test. ST_DATA if the labels seem to be on the wrong rows
- * (misplaced_labels.h). */
+/* Records signals[FACTS_TASKS], how well the new and the served model rank each task's test labels, in the file
+ * `tests`, which has a line for each retraining. The leader calls it once the new model has passed the test. ST_DATA
+ * if the labels seem to be attached to the wrong rows (misplaced_labels.h). */
 enum status survey_signals(const struct settings *s, const struct run_series *runs, const struct label_signal *signals,
                            struct error *err) MUST_USE;
 

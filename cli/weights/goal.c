@@ -10,7 +10,7 @@
 
 enum {
     DEFAULT_REACH = 4, /* a default range ends at this multiple of the configured value */
-    MOST_PANELS = 4    /* the most panels of the picture when there is no constraint */
+    MOST_PANELS = 4    /* without constraints: the most other metrics that are plotted against the goal's */
 };
 
 /* ---- names ---- */
@@ -242,8 +242,8 @@ static enum status require_score(const struct settings *s, struct error *err)
 enum status goal_check_keys(const struct goal_args *args, const struct settings *s, struct error *err)
 {
     if (!args->goal) return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
-    /* data.group is checked first. Only the user can name that column, and once it is set, a hint can give a whole
-     * command that supplies the other missing keys. */
+    /* data.group is checked first, because mtps cannot guess that column. Once the user has set it, the error for
+     * any other missing key can suggest a complete command. */
     TRY(require_key(s->data.group.text, "data.group",
                     "name the column of users or requests, as in --set data.group=user", err));
     TRY(require_score(s, err));

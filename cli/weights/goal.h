@@ -23,7 +23,7 @@ enum measure_kind { MEASURE_GAUC, MEASURE_GXAUC, MEASURE_NDCG };
 /* One metric of one task. */
 struct measure {
     const char *name; /* the task and metric, such as "like.gauc" */
-    size_t task;      /* an index in settings.scores */
+    size_t task;      /* the measured task, as an index in settings.scores */
     enum measure_kind kind;
     size_t k;    /* the cutoff of nDCG */
     double sign; /* 1 if more is wanted, and -1 if less is */
@@ -47,18 +47,19 @@ struct goal {
     const char *baseline_name;
     size_t baseline;
     bool baseline_is_task;
-    /* The metrics to compute: first the goal's, then one for each constraint, and then those of other tasks, which
-     * are only reported. */
+    /* The metrics to compute, in this order: the one to optimise, one for each constraint, and then those of the
+     * other tasks, which are only reported. */
     struct measure *measures;
     size_t n_measures, n_constraints;
-    size_t n_tried;             /* each trial computes the first n_tried of `measures` */
+    size_t n_tried;             /* how many leading `measures` are computed for every set of weights that is tried */
     struct param_range *ranges; /* [ranking->n_params] */
     double margin;              /* the safety margin of the constraints, in standard errors */
     size_t trials;
     struct arena arena;
 };
 
-/* Gives ST_USAGE without a goal, a named score, groups or validation rows, which goal_open() needs. */
+/* Checks that goal_open() has what it needs: a goal in `args`, and a named score, data.group and data.valid in the
+ * settings. Gives ST_USAGE if one is missing. */
 enum status goal_check_keys(const struct goal_args *args, const struct settings *s, struct error *err) MUST_USE;
 
 /* Makes the goal from the command line. ST_USAGE names the option that is wrong. Close the goal also after a

@@ -13,8 +13,9 @@
 
 #include "common/base/compiler.h"
 
-/* VECTOR_CLONES for loops over 16-bit elements. AVX-512F lacks instructions for them, and only
- * gcc from version 12 can choose a clone for the rest of AVX-512. */
+/* NARROWING_CLONES compiles a loop over 16-bit elements for several instruction sets, as VECTOR_CLONES does for
+ * other loops. The basic AVX-512F has no 16-bit instructions, and only gcc 12 or later can dispatch on the AVX-512
+ * extensions that have them. */
 #if !defined(__x86_64__) || defined(MTPS_NO_CLONES)
 #define NARROWING_CLONES
 #elif __GNUC__ >= 12 && !defined(__clang__)

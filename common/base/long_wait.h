@@ -1,5 +1,5 @@
-/* Warns of a wait in which the caller cannot speak itself, such as a call of a file server that
- * is away. A thread writes "waited 30 s so far for WHAT" to stderr, and repeats it. */
+/* Warns while a thread is blocked and so cannot log anything itself, as in a call to an unreachable file server. A
+ * second thread repeatedly writes "waited 30 s so far for WHAT" to stderr. */
 #ifndef MTPS_BASE_LONG_WAIT_H
 #define MTPS_BASE_LONG_WAIT_H
 

@@ -1,5 +1,5 @@
-/* Finds the settings that keep a long run from the batch that `train.batch_size: auto` gives such a run
- * (shape.h), and values for them that fit it. */
+/* `train.batch_size: auto` gives a long run a large batch (shape.h), unless other settings prevent that. This module
+ * finds those settings, and suggests values for them that allow the large batch. */
 #ifndef MTPS_CONFIG_LARGE_BATCH_H
 #define MTPS_CONFIG_LARGE_BATCH_H
 
@@ -9,7 +9,7 @@
 struct large_batch {
     size_t batch;          /* the batch size that `auto` would give if no setting prevented it; 0 if none does */
     struct buffer causes;  /* clauses that name the settings */
-    struct buffer options; /* " --set KEY=VALUE" for each cause; together they give `batch` */
+    struct buffer options; /* " --set KEY=VALUE" for each such setting; together they allow the size `batch` */
 };
 
 /* Finds the settings that prevent a large batch. The settings must have their shape (shape.h) already. */

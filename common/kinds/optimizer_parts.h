@@ -35,13 +35,13 @@
 #define AS_VECTORS _Pragma("GCC unroll 1")
 
 /* Defines an optimiser's update() and update_rows() for each instruction set. `loop` is an ALWAYS_INLINE function
- * with the parameters of update(). It must give an element the same bits in a SIMD vector as in the scalar
- * remainder. It must flush tiny values of the gradient, the weight and any state that can shrink
+ * with the parameters of update(). It must compute the same bits for an element whether that falls into a SIMD
+ * vector or into the scalar remainder. It must flush tiny gradients, weights and decaying state to zero
  * (common/math/tiny.h).
  *
- * The usual small embedding widths get code of their own, so that a row needs no inner loop. The optimiser's entry
- * points to plain wrappers, so that the dynamic loader need not choose an instruction set while it relocates that
- * data. */
+ * The common embedding widths get specialised code, so that a row needs no inner loop. The optimiser's function
+ * pointers refer to plain wrappers of the multi-versioned functions. Otherwise the dynamic loader would have to
+ * choose an instruction set while it relocates those pointers. */
 #define OPTIMIZER_KERNELS(loop)                                                                                        \
     ALWAYS_INLINE void each_row(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows)       \
     {                                                                                                                  \

@@ -92,7 +92,8 @@ static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p, c
     m->bodies[m->n_bodies++] = lane;
 }
 
-/* Opens a message in the sender's shared memory, where its head says that it stands. */
+/* Receives a message that a peer on this host has left in its shared memory. The header `h` says where, and the
+ * inbox `p` is pointed at those bytes. */
 static void open_shared(struct mpi_transport *m, int lane, struct mpi_inbox *p, const struct mpi_head *h)
 {
     struct error err;

@@ -19,8 +19,9 @@ const char *azure_account(void);
  * `account` is empty if the address names none. */
 bool azure_remote_serves(struct text account);
 
-/* azure_remote_entries() gives the environment variables that define the rclone remote AZURE_REMOTE, if the user has
- * set a secret, and a final NULL. The arena remembers a failure. */
+/* azure_remote_entries() fills `out` with the NULL-terminated environment variables that pass the user's Azure
+ * secret to rclone, as the remote AZURE_REMOTE. There are none without a secret. A failed allocation is recorded in
+ * the arena. */
 enum { AZURE_REMOTE_ENTRIES = 3 };
 void azure_remote_entries(const char *out[AZURE_REMOTE_ENTRIES], struct arena *arena);
 

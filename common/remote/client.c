@@ -124,7 +124,8 @@ static int start_process(int log, pid_t *pid)
     char listen[sizeof rclone.socket.sun_path + 32];
     snprintf(listen, sizeof listen, "--rc-addr=unix://%s", rclone.socket.sun_path);
     const char *const words[] = {"rcd", listen, "--rc-no-auth", "--rc-serve",
-                                 /* Without these options, rclone would keep every answer in memory for a minute. */
+                                 /* These two options make rclone discard the result of each request after a second.
+                                  * By default it keeps them all in memory for a minute. */
                                  "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
                                  /* Turns off the timeouts of rclone's server, which would drop a reply that takes
                                   * over an hour. exchange.c has time limits of its own. */

@@ -91,7 +91,8 @@ static enum status refusal(const struct remote_location *l, const char *what, co
     return error_hint(err, ST_USAGE, "%s", hint);
 }
 
-/* Explains a refusal that other access keys would not change. ST_OK if the failure is none of those. */
+/* Sets the error for a failure that has nothing to do with the access keys, such as a missing bucket or an archived
+ * object. Returns ST_OK if the failure is of another kind. */
 static enum status explain_place(const struct remote_location *l, struct remote_failure f, struct error *err)
 {
     if (mentions(f.message, missing_bucket)) return remote_no_bucket(l, err);
@@ -119,8 +120,8 @@ static enum status explain_place(const struct remote_location *l, struct remote_
 static enum status explain_keys(const struct remote_location *l, struct remote_failure f, struct error *err)
 {
     const char *keys = where_keys_are(l->parts.store);
-    /* Missing access keys are final only if none have ever worked. Otherwise they are being renewed, and their
-     * source may come back. */
+    /* Missing access keys are a permanent error only if no request of this process has ever succeeded. Otherwise
+     * they are probably being renewed, and may come back. */
     if (mentions(f.message, missing_keys) && !f.has_worked)
         return refusal(l, "no access keys for the store were found", f.message, keys, err);
     if (mentions(f.message, refused_keys) && f.is_of_contents)

@@ -10,11 +10,11 @@ struct remote_failure {
     bool has_worked;     /* a store has answered this process before */
 };
 
-/* What may cure a refusal without anybody's help. */
+/* What mtps can try by itself after an object store has refused a request. */
 enum remote_cure {
     CURE_NONE,
-    CURE_NEW_KEYS, /* rclone reads the keys again */
-    CURE_REPEAT    /* just repeat the request: the refusal may have told rclone the bucket's region */
+    CURE_NEW_KEYS, /* have rclone reload the access keys, which may have been renewed */
+    CURE_REPEAT    /* repeat the request, since rclone may have learnt the bucket's region from the refusal */
 };
 
 /* Classifies a failed request: gives a status of remote.h, its error, and what may cure it. With ST_IO, the error's

@@ -153,7 +153,7 @@ void remote_enter_bucket(struct remote_location *l)
     const size_t n = strlen(l->bucket), end = strlen(l->fs);
     assert(!l->is_in_bucket && end + n < sizeof l->fs);
     const char *rest = l->path + n;
-    if (!n || (*rest && *rest != '/')) return; /* no bucket has such a long name */
+    if (!n || (*rest && *rest != '/')) return; /* no bucket, or its name was cut off as too long */
     rest += *rest == '/';
     memcpy(l->fs + end, l->bucket, n + 1);
     memmove(l->path, rest, strlen(rest) + 1);

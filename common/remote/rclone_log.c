@@ -44,7 +44,8 @@ static void keep_cause(const char *line)
 static void take_line(const char *line)
 {
     pthread_mutex_lock(&heard.lock);
-    /* Counts rclone's own retries: for S3, it makes a second attempt whatever it is told. */
+    /* Counts the requests that rclone repeats by itself. For S3 it makes a second attempt even though mtps has
+     * turned its retries off. */
     if (strstr(line, "pacer: low level retry 1/2")) heard.retries++;
     if (*line && !strstr(line, "DEBUG")) snprintf(heard.last_line, sizeof heard.last_line, "%.255s", line);
     keep_cause(line);

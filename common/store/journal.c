@@ -51,7 +51,7 @@ static bool is_intact(struct text line)
     return !memcmp(line.s + n, check, CHECK_BYTES);
 }
 
-/* Appends the line of a record. */
+/* Appends a journal record to `out` as one line of JSON, whose last member is a hash of the line. */
 static enum status format(const struct journal_record *record, struct buffer *out, struct error *err)
 {
     size_t start = out->n;

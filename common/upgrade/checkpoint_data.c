@@ -22,15 +22,16 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
     if (has_valid_files) TRY(digest_released(s->valid, NULL, valid, err));
     snprintf(out, SESSION_DIGEST, "%s%s%s", train, has_valid_files ? "+" : "", valid);
     if (*train && (*valid || !has_valid_files)) return ST_OK;
-    /* The digest cannot be computed in the old release's way for all of the data. So the code below compares what it
-     * can. If all agrees, `out` gets the checkpoint's own digest, and the resume goes on. An early return leaves
-     * another digest in `out`, which refuses the resume. */
+    /* For some files, such as Parquet, the old release's digest cannot be computed any more. So the code below
+     * checks only the parts that can be, and the number of training rows. If they agree, `out` gets the checkpoint's
+     * own digest, so that the caller's comparison passes. An early return leaves a different digest in `out`, and
+     * the resume is refused. */
     const char *then = ckpt_meta(ckpt)->data_digest;
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");
     if (!*train) snprintf(out, SESSION_DIGEST, "%s", s->data_digest);
-    /* If the old digest of the training files could be computed, the checkpoint's digest must begin with it. An
-     * empty `train` always passes. */
+    /* The checkpoint's digest must begin with `train`, the training files' digest in the old form. That is empty if
+     * it cannot be computed, and then always passes. */
     if (strncmp(train, then, strlen(train)) != 0) return ST_OK;
     bool has_count = rows && rows->type == DTYPE_U64 && rows->rows == 1;
     if (!has_count || *(const uint64_t *)rows->data != dataset_rows(s->train)) return ST_OK;

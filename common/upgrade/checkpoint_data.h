@@ -14,9 +14,9 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
 /* Whether more rows may have labels today than the checkpoint has counted. Releases up to 0.11.0 took the quiet
  * nights of an event log for outages, and left the rows of those hours without labels. */
 bool upgrade_may_have_gained_labels(const struct session *s, const struct ckpt *from);
-/* Counts each task's share of labelled rows again, and raises the stored share where an earlier release found too
- * few. A task's loss is divided by that share, so with too low a share the task would outweigh the others. All
- * workers call it. */
+/* Recounts which share of the rows has a label for each task, and raises the checkpoint's stored share if an earlier
+ * release undercounted it. A task's loss is divided by that share, so too low a share would let the task outweigh
+ * the others. All workers call it. */
 enum status upgrade_recount_labels(struct session *s, const struct fit_source *stored, struct error *err) MUST_USE;
 
 /* A finished run whose checkpoint has no states of its counters. */
@@ -26,7 +26,8 @@ struct uncounted_run {
     const bool *is_wanted;   /* [then->data.n_counters] the counters whose states are needed */
     struct carried *carried; /* receives the states of the counters */
 };
-/* Computes the counters' states anew from the run's training files. It only warns if these cannot be read. */
+/* Rebuilds the counters' states, which an earlier release's checkpoint lacks, by reading the run's training files.
+ * Unreadable files give only a warning. */
 enum status upgrade_count_files(const struct uncounted_run *g, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
-/* The reader of checkpoints: it converts what earlier releases stored about a followed job's event logs, in its
- * checkpoints and in its journal. */
+/* Converts what earlier releases stored about a followed job's event logs, in checkpoints and in the journal, to the
+ * present form. */
 #ifndef MTPS_UPGRADE_CHECKPOINT_JOINS_H
 #define MTPS_UPGRADE_CHECKPOINT_JOINS_H
 
@@ -8,7 +8,7 @@
 /* The files of an event log that a followed job has read, as the checkpoints of early releases list them. */
 struct released_files {
     struct released_file {
-        const char *path, *text; /* a file, and its record as "BYTES MODIFIED HASH" */
+        const char *path, *text; /* the file's path, and its size, time and hash as the text "BYTES MODIFIED HASH" */
     } * v;
     size_t n;
 };

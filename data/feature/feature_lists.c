@@ -11,7 +11,7 @@
 
 static bool add_piece(struct feature_scratch *x, size_t *n, struct text piece)
 {
-    if (!piece.n) return true; /* nothing between two separators is no item */
+    if (!piece.n) return true; /* skips an empty item, as in "a,,b" */
     if (!ARRAY_RESERVE(x->items, x->max_items, *n + 1)) return false;
     x->items[(*n)++] = (struct list_item){piece, NULL};
     return true;
@@ -64,13 +64,14 @@ static bool add_typed(const struct values_cfg *values, const struct datum *list,
         if (datum_is_list(&item)) datum_as_pair(&item, pair);
         struct text id = values_trim(datum_text(values, pair[0], x->room + i * VALUES_ID));
         if (values_missing(id) && !pair[1]) continue;
-        if (!id.n) id = raw_text_of("null"); /* a weight without an id is parsed first, and dropped later */
+        if (!id.n) id = raw_text_of("null"); /* a placeholder; the item is dropped after its weight is parsed */
         x->items[(*n)++] = (struct list_item){id, pair[1]};
     }
     return true;
 }
 
-/* Moves the weights of x->items into x->weights. It drops items that weigh nothing, and weights without an id. */
+/* Parses the weight of each list item in x->items into x->weights. Items with the weight 0 or without an id are
+ * dropped, and *n is updated. */
 static enum status take_weights(const struct schema *s, size_t feature, struct feature_scratch *x, size_t *n,
                                 struct error *err)
 {
@@ -96,7 +97,8 @@ static enum status take_weights(const struct schema *s, size_t feature, struct f
     return ST_OK;
 }
 
-/* Puts all items of the feature into x->items, with their weights. */
+/* Splits a list feature's value in one row into x->items, before any filtering. Weights that are written with the
+ * items stay attached to them. */
 static enum status written_pieces(const struct schema *s, size_t feature, const struct raw_field *fields,
                                   struct feature_scratch *x, char *buf, size_t *n, struct error *err)
 {
@@ -120,8 +122,8 @@ static enum status written_pieces(const struct schema *s, size_t feature, const 
         struct value v;
         TRY(feature_evaluate(s, &p->expr, fields, x, &v, err));
         struct text t = value_id_text(&v, buf);
-        const bool is_list =
-            split && t.n && strchr(split, ',') && memchr(t.s, ',', t.n); /* 3,7 is two items, not 3.7 */
+        const bool is_list = split && t.n && strchr(split, ',') &&
+                             memchr(t.s, ',', t.n); /* with `split` at commas, 3,7 is a list and not a decimal number */
         if (v.kind == VALUE_STRING && !is_list) t = feature_result_id(values_of(s), t, buf);
         if (t.s && cuts)
             ok = cut_items(x, &t, 1, c, p->skipped, n);
@@ -166,7 +168,7 @@ static size_t first_kept(const struct feature_cfg *c, size_t *n)
     return c->keep == KEEP_LAST ? all - *n : 0;
 }
 
-/* Copies the kept keys of a list whose ids are hashed already. */
+/* Copies the keys of a list whose ids are already hashed, cut to the feature's `max_len`. */
 static enum status copy_keys(const struct feature_cfg *c, const struct datum *list, struct feature_keys *out,
                              struct error *err)
 {
@@ -233,7 +235,7 @@ static enum status single_text(const struct schema *s, size_t feature, const str
     TRY(feature_text(s, feature, fields, x, buf, &t, err));
     if (t.s && !t.n) t.s = NULL;
     if (t.s && s->plan->features[feature].from == FROM_EXPR && t.s != buf) {
-        /* Copy the text, since the next evaluation may overwrite it. */
+        /* Copies the id's text to `buf`, since evaluating the next expression may overwrite the original. */
         if (t.n > ID_TEXT) t.n = ID_TEXT;
         memcpy(buf, t.s, t.n);
         t.s = buf;

@@ -26,7 +26,7 @@ static double take_value(const struct sorted *s, size_t *at)
 struct frequent {
     double least; /* the number of examples from which a value is frequent */
     size_t n;
-    double rare; /* examples with rare values */
+    double rare; /* the number of examples whose value is not a frequent one */
 };
 
 static struct frequent count_frequent(const struct sorted *s, double least)
@@ -56,17 +56,17 @@ static struct frequent find_frequent(const struct sorted *s, size_t buckets)
     return f;
 }
 
-/* Whether to close the current bucket, which has `filled` examples of rare values, before the next value, which has
- * `next` examples. `rest` describes the values that still need buckets, and `buckets` is how many are left. Both
- * include the current bucket. */
+/* Decides whether a bucket of a numeric feature ends before the next distinct value. The bucket has `filled`
+ * examples so far, and the next value has `next`. `buckets` is the number of buckets left, and `rest` describes the
+ * values left to place. Both include the current bucket. */
 static bool ends_before(const struct frequent *rest, size_t buckets, double filled, double next)
 {
     if (buckets <= rest->n) return false;
     size_t spare = buckets - rest->n;
     if (next < rest->least) return filled + next / 2 >= rest->rare / (double)spare;
-    /* The next value is frequent, and gets a bucket of its own. Closing the current bucket uses up one of those for
-     * rare values. The last of these is used up only if it has at least half of the remaining examples of rare
-     * values. */
+    /* The next value is frequent enough for a bucket of its own. Ending the current bucket before it spends one of
+     * the `spare` buckets, which the rare values share. The last spare bucket is spent only if it has at least half
+     * of the remaining examples with rare values. */
     return spare > 1 || 2 * filled >= rest->rare;
 }
 
@@ -98,8 +98,8 @@ void fit_choose_boundaries(const float *values, const uint64_t *counts, size_t n
 bool fit_is_rounding_noise(double low, double high)
 {
     double spread = high - low;
-    /* A spread of 1 or more never counts as noise. A constant column is divided by 1 instead of its spread, which
-     * would leave such values too large. */
+    /* A range of 1 or more never counts as rounding noise, however large the values are. A column that counts as
+     * constant is not scaled, so differences of that size would reach the model unscaled. */
     return spread < 1 && spread <= 4 * (double)FLT_EPSILON * fmax(fabs(low), fabs(high));
 }
 
@@ -114,7 +114,8 @@ static void settle_column(struct fit_column *c, struct fit_observed *o, uint64_t
     if (fit_is_rounding_noise(low, high)) high = low;
     o->low = low;
     o->high = high;
-    /* Transforms keep the order of numbers, so it is enough to transform the lowest and the highest. */
+    /* Finds the transforms whose input is constant. Transforms are monotonic, so it is enough to test whether the
+     * column's lowest and highest values become equal. */
     for (size_t t = 0; t < c->cfg->n_transforms; t++) {
         double x = fit_transform_first(c, low, t);
         if (x != fit_transform_first(c, high, t)) continue;

@@ -13,10 +13,9 @@
  * boundary; no values at all give 0. */
 void fit_choose_boundaries(const float *values, const uint64_t *counts, size_t n, size_t buckets, float *boundaries);
 
-/* Gives a scale of exactly 0 to each `standardize` and `minmax` whose input is constant
- * up to rounding. Call it when the defaults, the statistics and f->observed are known;
- * rows is the number of training rows. It adds the default to the observed range of a
- * column that has missing values. */
+/* Sets the scale of a `standardize` or `minmax` transform to exactly 0 if its input is constant apart from rounding
+ * errors. If a column has missing values, its default first joins its range in f->observed. Call it once the
+ * defaults, the statistics and f->observed are known. `rows` is the number of training rows. */
 void fit_settle_constants(struct fit *f, uint64_t rows);
 
 /* Whether low and high differ by no more than the rounding of a few float operations. */

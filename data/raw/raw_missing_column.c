@@ -76,8 +76,8 @@ static const char *other_separator(const struct file_start *h, const char *confi
     return NULL;
 }
 
-/* Counts the titles and comments above the header. A title has fewer values than the rows, or is padded with empty
- * ones, as spreadsheets do. */
+/* Counts the lines above a file's header that are titles or # comments. A title line has fewer fields than the data
+ * rows, or ends in empty fields, as in a spreadsheet's export. */
 static size_t count_titles(const struct file_start *h, const char *separator)
 {
     if (h->n < 3) return 0;
@@ -154,8 +154,8 @@ static void find_cause(const struct source_cfg *source, struct file_start *h, ch
                  other, other);
     else if (titles > source->skip_lines)
         snprintf(out, size, "the file's first line looks like a title: set skip_lines: %zu next to `files`", titles);
-    /* If the advice tells the user to add a setting next to the key `files`, it also offers --set. The files may
-     * come from the command line, and no configuration then has that key. */
+    /* If the message advises adding a setting beside the key `files`, this appends how to do so with --set. The
+     * files may have been given on the command line, and the user then has no such key to edit. */
     size_t n = strlen(out);
     if (source->key && raw_text_ends_with(out, "`files`"))
         snprintf(out + n, size - n, ", or with --set %s.KEY=VALUE", source->key);

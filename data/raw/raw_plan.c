@@ -1,4 +1,5 @@
-/* Finds where each column of a raw comes from: the main rows, a side table, an event log or a counter. */
+/* Finds where each column that a struct raw reads comes from: the log's own rows, a side table, an event log or a
+ * counter. */
 #include <assert.h>
 #include <string.h>
 
@@ -79,15 +80,16 @@ static enum status no_column(const struct raw_columns *known, const char *name, 
     return ST_USAGE;
 }
 
-/* Whether the column is a history counter of a log without times. Such a column is missing in raw rows, because it
- * is built later, from the selected prepared rows. */
+/* Whether the column is a counter that lists a user's history in a log without times. Raw rows lack such a column,
+ * because it is computed later, from the prepared rows that training selects. */
 static bool is_untimed(const struct raw *r, const char *name)
 {
     const struct counter_cfg *c = counter_named(r->data, name);
     return c && counter_is_untimed(c);
 }
 
-/* Who has a column: -1 main, a join, COLUMN_OF_COUNTER, or nobody. Sparse text may have any. */
+/* Returns where a column comes from: -1 for the log's own rows, a join's index, COLUMN_OF_COUNTER, or OF_NOBODY if
+ * nothing provides it. A `sparse` text format has no header, so any unknown name counts as the log's own. */
 static int owner_of(const struct raw *r, const struct raw_columns *known, bool sparse, const char *name)
 {
     size_t i = name_index_find(&r->known, name);

@@ -98,8 +98,9 @@ static enum status join_moments(struct raw *r, const struct raw_field *main, str
     return ST_OK;
 }
 
-/* Looks up the row's counter values in a followed job. ST_DATA means a bad row. The row's own event is parsed only
- * to detect that: a row whose event cannot be parsed was not counted, and is bad here as in any other run. */
+/* Looks up the row's counter values in a followed job. ST_DATA means a bad row. The row's own contribution to each
+ * counter is parsed too, only to find bad values: a row that the counters could not count is a bad row, as it is in
+ * any other run. */
 static enum status join_counts(struct raw *r, const struct raw_field *main, struct error *err)
 {
     struct counted *c = &r->counted;

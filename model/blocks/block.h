@@ -59,8 +59,9 @@ struct block_width {
 #define INPUTS_AT(type, field) OPTION_STRINGS, AT(type, field), .role = OPTION_ROLE_INPUTS
 #define WIDTH_AT(type, field) OPTION_STRING, AT(type, field), .role = OPTION_ROLE_WIDTH
 
-/* A node of the model's graph. One entry of model.blocks gives one block for each of its tasks and each of its
- * `count`. Features are blocks, too: they have no kind and one field, and read only their attention target. */
+/* A node of the model's graph. One entry of model.blocks expands to several blocks if it has `for` (one for each
+ * task) or `count`. Each feature is a block too, with a NULL `kind` and a single field. A feature has no input,
+ * except for the target of its attention if it has one. */
 struct block {
     const char *name;              /* NAME[/TASK][/NUMBER], the prefix of its tensors */
     const char *stem;              /* NAME, without the task and the number */
@@ -102,7 +103,7 @@ enum block_flags {
 struct shaping {
     struct graph *graph; /* the features, the tasks and the blocks before this one */
     struct block *block;
-    void *options;       /* the block's options, in which the function may fill in more */
+    void *options;       /* the block's options; shape() may store computed values in them */
     struct arena *arena; /* the graph's arena */
     struct error *err;
 };

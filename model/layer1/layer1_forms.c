@@ -7,9 +7,10 @@
 
 #include "model/layer1/layer1_impl.h"
 
-/* The cost of the three matrix products (forward, input gradient, weight gradient) for one float of an embedding
- * row, when rows are gathered for each example or projected once for each id. Those of gather skip the zeros that
- * ReLU leaves in dy, and those of project are small. */
+/* The cost, for one float of an embedding row, of the three matrix products (forward, input gradient, weight
+ * gradient). GATHER_COST applies if each example's embedding is multiplied. It is below 3 because those products
+ * skip the zeros that ReLU leaves in the gradient. PROJECT_COST applies if each distinct id's embedding is
+ * multiplied once. It is higher because those products are small. */
 static const double GATHER_COST = 2.3, PROJECT_COST = 5.4;
 /* The cost of adding an id's embedding, already multiplied by the weights, to one example's output, forward and
  * backward. */

@@ -13,8 +13,8 @@ static inline bool list_product_is_large(size_t items, size_t in, size_t out)
     return items >= LEAST_SIZE && in >= LEAST_SIZE && out >= LEAST_SIZE && in * out >= LEAST_WEIGHTS;
 }
 
-/* Computes a product of training whose b is not packed. With bf16 NULL it is in f32. Otherwise b
- * is packed into space[bf16_packed(g->k, g->n)]. */
+/* Computes the matrix product `g` during training, for a right operand b that is not packed yet. It runs in f32 if
+ * `bf16` is NULL. Otherwise it runs in bf16, after packing b into the scratch space[bf16_packed(g->k, g->n)]. */
 static inline void list_product(const struct bf16_kernels *bf16, const struct gemm *g, void *space)
 {
     if (bf16 == NULL) {

@@ -29,9 +29,10 @@ static struct terms list_terms(struct plan *p)
     return t;
 }
 
-/* Whether these columns can be a task's logit without a copy. Linear terms and the bias tower are added to a logit
- * in place, so nothing else may need its value. A tower's last layer does not read its output in the backward pass.
- * An op may, so its output qualifies only if nothing is added. */
+/* Whether a node's output columns can serve as a task's logit without a copy. Linear terms and the bias tower are
+ * added to a logit in place, so nothing else may need the original value. A tower's last layer qualifies, as its
+ * backward pass does not read its output. Any other op's backward pass may, so an op qualifies only if the model
+ * adds no such terms. */
 static bool can_be_logit(const struct plan *p, struct plan_piece piece)
 {
     const struct plan_node *node = node_of(p, piece);
@@ -58,8 +59,8 @@ static bool need_no_sum(const struct plan *p, const struct terms *t)
         for (size_t j = 0; j < k; j++)
             if (pieces_are_equal(t->piece[j], t->piece[k])) return false;
     }
-    /* If a wide or linear block adds its terms straight to the logits, the tasks' logits must be adjacent columns,
-     * since it adds to all of them at once. */
+    /* A wide or linear block that adds directly to the logits updates all tasks in one pass. So if the model has
+     * one, the tasks' logits must be adjacent columns. */
     if (p->m->n_direct == 0) return true;
     for (size_t k = 1; k < t->n; k++)
         if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k]))) return false;
@@ -101,7 +102,8 @@ void outputs_add_logits(struct plan *p)
 
 /* ---- the retrieval task ---- */
 
-/* Returns a block's columns as an input of retrieval's softmax, which reads them and writes their gradients. */
+/* Returns the columns of block b's output for use by the retrieval softmax, and counts the softmax as one more
+ * reader of them. */
 static struct plan_piece softmax_input(struct plan *p, const struct block *b)
 {
     const struct plan_piece piece = node_source(p, plan_of(p, b));
@@ -159,8 +161,9 @@ void outputs_add_bias_tower(struct plan *p)
     p->bias_outputs = plan_scratch(p, m->n_ranking, sizeof *p->bias_outputs);
     const struct plan_value in = bias_inputs(p);
     for (size_t k = 0; k < m->n_ranking; k++) {
-        /* The hidden layers use tanh, because with so few inputs all ReLUs might be inactive for one of them, which
-         * would then get no gradient. The last layer starts at 0, so a new tower changes no output. */
+        /* The bias tower's hidden layers use tanh. Its inputs take few values, such as positions, and all ReLUs
+         * might be inactive for one value, which would then never be learnt. The last layer starts at 0, so adding a
+         * new tower changes no prediction. */
         const struct plan_stack tower = {.name = plan_text(p, "bias/%s", m->tasks[k].name),
                                          .hidden = {.layers = m->cfg.bias_tower.layers, .activation = ACT_TANH},
                                          .out = 1,

@@ -182,7 +182,8 @@ static enum status take_message(struct relay *r, struct error *err)
 
 /* ---- back to the workers ---- */
 
-/* Assembles the part of the reply that all workers share. */
+/* Merges the servers' replies into the part that every worker gets alike: the step, the flags and the dense
+ * parameters. */
 static struct wire_answer common_answer(struct relay *r)
 {
     struct wire_answer all = {.step = r->links->answer.step,
@@ -272,8 +273,9 @@ static enum status take_answer(struct relay *r, struct error *err)
     return ST_OK;
 }
 
-/* Lists the inbox of the next message in each direction. Nothing can be forwarded until all messages have arrived,
- * so waiting for them in a fixed order costs no time. */
+/* Lists at most two inboxes: that of the next server whose reply is due, and that of the next worker whose message
+ * is due. The relay forwards nothing until it has heard from all servers, or all workers, so waiting for them in a
+ * fixed order costs no time. */
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES])
 {
     size_t n = 0;

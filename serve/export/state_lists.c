@@ -119,8 +119,8 @@ static enum status sort_bin(const struct state_lists *l, size_t bin, struct sort
 
 /* ---- against a base ---- */
 
-/* Whether the counter state at index `place` of one file in the base's chain counts: it is not empty, and no newer
- * file has its key. So each group of the base is found once. */
+/* The base version's counter states lie in a chain of files, where newer ones override older ones. Returns whether
+ * entry `place` of the file `layer` is in force: it is not empty, and no newer file has its key. */
 static bool is_current(const struct counter_states *base, const struct counter_states *layer, size_t place)
 {
     uint64_t key = layer->keys.keys[place];
@@ -159,8 +159,8 @@ static size_t first_place(const struct subtraction *s, const struct counter_stat
     return low;
 }
 
-/* Records in the delta the counter groups that are gone. It adds an empty state for each group in the current bin (a
- * hash range of keys) that this file of the base version has, and the new states lack. */
+/* Marks in the delta the counter groups that have disappeared since the base version. For each key in the current
+ * hash range that is in force in the base's file `layer`, but absent from the new states, it adds an empty state. */
 static void keep_removals(struct subtraction *s, const struct counter_states *layer)
 {
     const struct sorted_bin *b = &s->sorted;

@@ -14,8 +14,9 @@ enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* the most rows and metered wor
 
 /* ---- training ---- */
 
-/* Deduces two statistics of training for a bundle that stores none. An id was never missing if the missing value has
- * no embedding row, and the mean probability of a task is about its base rate. */
+/* For a bundle that stores no statistics of its training rows, infers two of them from the model. An id feature was
+ * never missing in training if its table has no embedding row for the missing value. And a task's mean prediction is
+ * about its base rate of positives. */
 static void deduce_training(struct skew_sampler *s)
 {
     const struct mtps_model *m = s->model;
@@ -55,8 +56,8 @@ void skew_sampler_close(struct skew_sampler *s)
 
 /* ---- requests ---- */
 
-/* How a feature depends on the recommended item: not at all, through one of its columns, or through a counter. If
- * both apply, the counter decides. */
+/* How a feature depends on the recommended item: not at all, through one of the item's columns, or through a
+ * counter. A feature that does both counts as OF_ITEM_COUNTER. */
 enum item_use { NOT_OF_ITEM, OF_ITEM_COLUMN, OF_ITEM_COUNTER };
 
 static enum item_use more_of(enum item_use a, enum item_use b)
@@ -83,10 +84,10 @@ static enum item_use use_of_feature(const struct mtps_model *m, size_t feature)
     return use;
 }
 
-/* Clears the sampled statistics of the features that depend on recommended items, since they would look like skew.
- * The model has chosen these items, so they may well be newer or more expensive than those in training, and the user
- * has not had them yet. The share of missing values is kept, because it reveals a column that the items lack. For a
- * feature that reads a counter, that is cleared too. */
+/* For a request to recommend, discards the sampled statistics of features that depend on the item. The model itself
+ * chose these items, so they may be newer or more expensive than in training without any skew in the request. Only a
+ * feature's share of missing values is kept, since it reveals a column that the items lack. A feature that reads a
+ * counter loses that too, because recommended items are new to the user. */
 static void forget_items(struct skew_sampler *s)
 {
     for (size_t i = 0; i < s->model->schema->n_features; i++) {

@@ -39,8 +39,8 @@ struct open_keys {
     struct text *out[BLOCK];
 };
 
-/* Finds a key's index as lookup_find_in() does, but almost without branches. Only about half of the keys of
- * user-item pairs exist, so the processor could not predict a branch. */
+/* Returns the key's index, or SIZE_MAX, like lookup_find_in() but almost without branches. For counters of user-item
+ * pairs, only about half of the keys looked up exist, so a branch on that would often be mispredicted. */
 static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
 {
     size_t first = k->directory[entry], end = k->directory[entry + 1];

@@ -36,9 +36,9 @@ struct counter_states {
     size_t n_bytes;
     bool is_checked;                   /* if false, each state is checked when it is found */
     const struct counter_states *base; /* the counter's states in the next older file, or NULL */
-    /* The states in the packed form (packed_states.h), or NULL if the newest file does not use it. If it is set, it
-     * has the states of all groups. The other members then hold only the state of the counter's prior, which smooths
-     * its values. */
+    /* The counter's states in the compact form of packed_states.h, or NULL if the bundle's newest file does not use
+     * that form. If set, it has the states of all groups. The struct's other members then hold just one state: that
+     * of the prior, the overall mean towards which the counter is smoothed. */
     const struct packed_family *packed;
     size_t slot; /* the counter's index among those in `packed` */
 };
@@ -58,10 +58,10 @@ struct loaded_counters {
 };
 
 struct mtps_model;
-/* Fills m->counters, once the model's parts and its base are open. check: look at every key and
- * every state of the files that no other model has checked. */
+/* Opens the bundle's counter states into m->counters. The model's files, and the base of a delta, must be open
+ * already. With `check`, it validates every key and state, except in files that another model has already validated. */
 enum status counter_states_load(struct mtps_model *m, bool check, struct error *err) MUST_USE;
-/* Opens the sections with one counter's states in one file. ST_DATA names the section. */
+/* Opens one counter's states in one file of a bundle. With ST_DATA, the error names the damaged section of the file. */
 enum status counter_states_open(const struct bundle *file, const struct counter_cfg *cfg, bool check,
                                 struct counter_states *out, struct error *err) MUST_USE;
 

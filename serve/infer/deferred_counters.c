@@ -40,7 +40,8 @@ struct deferred_counters {
 
 /* ---- the plan ---- */
 
-/* Accepts only a counter that is read as a number, since other uses need the value's text. */
+/* Computing a whole chunk at once gives only numbers. So it suits a counter only if the model reads the value as a
+ * number, and not as a text. */
 bool deferred_counters_suit(const struct loaded_counter *c)
 {
     return counter_has_totals(c->cfg) && c->clock != SIZE_MAX && c->cfg->of.n > 0 &&
@@ -136,8 +137,9 @@ enum status deferred_counters_note(struct deferred_counters *l, struct row_parse
     return meter_add(&parser->meter, METER_VALUES, l->n * COUNTER_STEPS, err);
 }
 
-/* For time expression k, finds the time at which each row reads the counters that use it, and records how old these
- * counters are then. Consecutive rows with the same time, as a request's mostly are, are handled together. */
+/* Converts each row's value of time expression k into the time as of which its counters are computed. It also
+ * records how old those counters' states are at that time, for the warning about stale counters. Consecutive rows
+ * with the same time, which is usual in a request, are handled together. */
 static void read_clock(struct deferred_counters *l, struct row_history *h, size_t k, const bool *is_noted, size_t n)
 {
     struct noted_clock *clock = &l->clocks[k];

@@ -1,8 +1,8 @@
 /* Computes numeric counters for all rows of a chunk at once, which is faster than row by row. While a row is parsed,
- * only its times and the keys of its counter groups are noted. Vector code then computes the values from each
- * group's cached totals, with the same bits as row_history_count(). Totals hold only after a certain time
- * (group_totals.settled). A row that is not later than that, or whose group has events in the request, is computed
- * from the group's full state. */
+ * only its times and the keys of its counter groups are saved. Vector code then computes the values from each
+ * group's cached sum of events, with the same bits as row_history_count(). That sum is valid only for rows later
+ * than group_totals.settled. Earlier rows, and rows whose group has events in the request itself, are computed from
+ * the group's full state instead. */
 #ifndef MTPS_SERVE_INFER_DEFERRED_COUNTERS_H
 #define MTPS_SERVE_INFER_DEFERRED_COUNTERS_H
 
@@ -22,13 +22,13 @@ enum status deferred_counters_create(const struct mtps_model *m, const bool *col
  * values of these expressions make up the keys of its groups. */
 size_t deferred_counters_n_parts(const struct deferred_counters *l);
 struct counter_part_place deferred_counters_part(const struct deferred_counters *l, size_t k);
-/* Evaluates the counters' `of` expressions, such as user_id, into parts[n_parts], for the row that the parser has
- * just read. The parser must have read their columns. */
+/* For the row that the parser has just read, evaluates each expression that the counters group by (their `of`, such
+ * as user_id), into parts[n_parts]. The parser must have read the columns of those expressions. */
 enum status deferred_counters_read_parts(const struct deferred_counters *l, struct row_parser *parser, uint64_t *parts,
                                          struct error *err) MUST_USE;
 
-/* Notes a row of the chunk, whose counters are computed later: its values of the counters' `of` in `parts`, and the
- * parser's times. */
+/* Saves what is needed to compute the counters of row `row` later, together with the rest of its chunk: the row's
+ * times, from the parser, and `parts`, from deferred_counters_read_parts(). */
 enum status deferred_counters_note(struct deferred_counters *l, struct row_parser *parser, const uint64_t *parts,
                                    size_t row, struct error *err) MUST_USE;
 /* Computes the counters' values for the chunk's first n rows. is_noted[n] marks the rows that were passed to

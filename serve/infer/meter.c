@@ -181,8 +181,9 @@ enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error 
 enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c, struct error *err)
 {
     uint64_t steps = 0, width = model_layer1_width(c->model->model);
-    /* Each unknown id costs a lookup and the drawing of its initial embedding row. That row may also have to be
-     * multiplied by the first layer, so the cost grows with the layer's width. */
+    /* Charges each id of the row as if it were unknown: for a lookup, and for generating its initial embedding row.
+     * That row may also have to be multiplied by the first layer's weights, so the charge grows with that layer's
+     * width. */
     if (m->limit)
         for (size_t i = 0; i < c->model->schema->n_ids; i++)
             steps += (c->ids[i].n - c->ids[i].off[c->n_rows - 1]) *

@@ -16,7 +16,7 @@ enum meter_part { METER_VALUES, METER_MODEL, METER_SEARCH, METER_FILTER, METER_P
 
 /* The work for one key of an id feature, in steps of about a nanosecond. */
 struct key_steps {
-    uint64_t in_row;        /* the work of hashing and pooling a key */
+    uint64_t in_row;        /* the cost of hashing one id in a row, and of pooling its embedding */
     uint64_t per_candidate; /* the work of attending to one list item, for each candidate */
     uint64_t if_unknown;    /* the work of making an embedding row that the bundle lacks */
 };
@@ -76,7 +76,8 @@ static inline MUST_USE enum status meter_add(struct meter *m, enum meter_part pa
 /* Counts the work that features will do on these columns[n] of a row's fields. */
 enum status meter_add_fields(struct meter *m, const struct raw_field *fields, const size_t *columns, size_t n,
                              struct error *err) MUST_USE;
-/* Counts the work for the keys of the row that is being added to the chunk. */
+/* Adds the cost of hashing and pooling the ids of the row being added to the chunk to the request's total. Fails
+ * once that total exceeds the limit. */
 enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error *err) MUST_USE;
 /* Counts the work of looking up the keys of the chunk's last row, as if the bundle had none of them. */
 enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c, struct error *err) MUST_USE;

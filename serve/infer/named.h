@@ -7,9 +7,10 @@
 #include "data/feature/ranking/ranking.h"
 #include "serve/infer/loaded.h"
 
-/* Compiles the scores, and adds their columns to m->schema. */
+/* Compiles the expressions of the model's named scores, and adds the columns that they read to m->schema. */
 enum status named_load(struct mtps_model *m, struct error *err) MUST_USE;
-/* Lists the named scores that callers get, once the tasks are listed. */
+/* Builds the list of the named scores that the model offers to callers. The model's list of offered tasks must be
+ * built first. */
 enum status named_list(struct mtps_model *m, struct error *err) MUST_USE;
 
 /* Returns the name of a task that is withheld from callers but read by ranking.scores[score], or NULL. */
@@ -19,11 +20,12 @@ const char *named_withheld_task(const struct mtps_model *m, size_t score);
 struct named_work {
     struct ranking_work *work;
     struct text *texts; /* [ranking.n_columns] the current row's cells that the scores read */
-    char *digits;       /* [ranking.n_columns, COUNTER_DIGITS] for the texts of counters */
+    char *digits;       /* [ranking.n_columns, COUNTER_DIGITS] room to print counters' values as text */
     double *terms;      /* [CHUNK_ROWS, n_terms] the scores' subexpressions that read only a row's columns */
     float *tasks;       /* [CHUNK_ROWS, n_tasks] the tasks' scores, including withheld ones */
     double *exact;      /* [CHUNK_ROWS, n_named] the results of named_compute_exact() */
-    /* Scratch for computing named scores that read only counters (named.of_counters), if the model has such. */
+    /* Scratch for the fast path that applies if the named scores read no columns other than counters
+     * (named.of_counters). */
     struct ranking_work *counted_work;
     double *counts; /* [ranking.n_columns, CHUNK_ROWS] room for the counters' values */
 };
@@ -45,8 +47,8 @@ const double *named_compute_exact(struct mtps_scorer *s, const struct ranking_ro
 void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params, float *out,
                    size_t out_stride);
 
-/* Fills keys[n] with score `by` of each row, for sorting. The scores[n, mtps_n_scores] are those computed last, and
- * a named score is taken before it was rounded to a float. */
+/* Fills keys[n] with each row's score number `by`, as a key for sorting. scores[n, mtps_n_scores] must be the
+ * scorer's latest result, because for a named score the key is the unrounded double that the scorer still holds. */
 void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores, size_t n, double *keys);
 
 /* Two functions for a model whose named scores read only counters (named.of_counters). named_counter() returns the
@@ -54,12 +56,13 @@ void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores
  * NULL, sends its own value for any of these counters. */
 const struct loaded_counter *named_counter(const struct mtps_model *m, size_t column);
 bool named_has_sent_counter(const struct mtps_scorer *s, const struct mtps_value *row);
-/* Computes named scores as named_compute() does, but from the counters' values in s->named.counts[n_columns,
- * rows->n] in place of rows->terms. */
+/* Like named_compute(), for named scores whose only columns are counters. It reads the counters' values from
+ * s->named.counts[n_columns, rows->n], and not from rows->terms. */
 void named_compute_counted(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params, float *out,
                            size_t out_stride);
 
-/* Adds the named scores to scores[n_rows, n_outputs + n_named], whose tasks are filled in, as mtps_combine() does. */
+/* Implements mtps_combine(). Each row of scores[n_rows, n_outputs + n_named] begins with the tasks' scores, and this
+ * computes the named scores that follow them. */
 enum mtps_status named_complete(struct mtps_scorer *s, const struct mtps_value *rows, size_t n_rows,
                                 const double *params, float *scores, struct mtps_error *error);
 

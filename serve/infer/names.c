@@ -86,7 +86,7 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
     const struct data_cfg *data = &model->settings->data;
     enum status st = find_needs(n, err);
     for (size_t i = 0; st == ST_OK && i < n->n_wide; i++) st = add_input(n, &n->inputs, n->forms[i].name, err);
-    assert(st != ST_OK || n->inputs.n == n->n_wide); /* names are distinct, so indices agree */
+    assert(st != ST_OK || n->inputs.n == n->n_wide); /* no name repeats, so the set numbers them like `forms` */
     for (size_t i = 0; st == ST_OK && i < data->n_counters; i++) st = add_times(n, &data->counters[i].time, err);
     const struct node *retired = node_get(model->bundle->header, "retired");
     for (size_t i = 0; st == ST_OK && retired && retired->kind == NODE_LIST && i < retired->n; i++)

@@ -14,7 +14,7 @@
 struct names {
     const struct mtps_model *model;
     size_t n_inputs, n_tasks, n_named;
-    size_t n_wide;                  /* the number of inputs, including the optional ones */
+    size_t n_wide;                  /* the number of all inputs: the first n_inputs, and then the optional ones */
     const struct mtps_input *forms; /* [n_wide] the description of each input */
     struct text_set inputs;         /* the inputs' names, numbered like `forms` */
     struct text_set outer;          /* the names of nested objects: "a" and "a.b" for an input "a.b.c" */
@@ -29,8 +29,9 @@ struct names {
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err) MUST_USE;
 void names_close(struct names *n);
 
-/* Returns the index of the input with this name, or SIZE_MAX. `after` is the input that was found before this one,
- * or SIZE_MAX; requests that keep the model's order are not hashed. */
+/* Returns the index of the input with this name, or SIZE_MAX. `after` is the index that the previous call found, or
+ * SIZE_MAX. The input after it is tried first, so a request that lists its inputs in the model's order needs no
+ * hashing. */
 size_t names_input(const struct names *n, struct text name, size_t after);
 /* The outputs are the tasks, then the named scores. */
 static inline size_t names_n_outputs(const struct names *n)

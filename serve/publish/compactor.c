@@ -38,9 +38,9 @@ static size_t count_layers(const struct compactor *c)
     return layers;
 }
 
-/* Merges the newest k *layers*, where a layer is one part, or the parts that the servers have written for one
- * version. k is the largest number for which the oldest of the k layers is no larger than the others together. So a
- * large layer is rewritten only once as many bytes have been added after it. */
+/* Returns how many of the newest parts to merge. Parts are taken in whole *layers*: a layer is one part, or all
+ * parts that the servers have written for one version. It takes the most layers such that the oldest is no larger
+ * than the others together. So a large layer is rewritten only after as many new bytes have been added. */
 size_t compactor_plan(const struct chain_part *parts, size_t n)
 {
     size_t inputs = 0;
@@ -70,7 +70,8 @@ static void *run_compaction(void *arg)
     return NULL;
 }
 
-/* Starts at most one merge, of parts that are newer than the inputs of all running ones. */
+/* Starts at most one background merge. It considers only the parts that are newer than the inputs of all running
+ * merges, so that no two merges share an input. */
 void compactor_start(struct compactor *c)
 {
     struct compaction *job = NULL;

@@ -1,14 +1,13 @@
-/* The chain of parts that holds a model's embedding rows, newest first, and the threads that
- * keep it short.
+/* Compacts the files (parts) that hold a published model's embedding rows, by merging them on background threads.
+ * The parts form a chain, newest first, in which newer rows override older ones.
  *
- * A *layer* is one part, or the slices that the servers have written for one version. The newest
- * layers are merged when there are at least four, and the oldest of them is no larger than the
- * others together. A row is therefore rewritten about log(model / delta) times, the chain has
- * about as many layers, and it takes at most about twice the space of the model. The merge that
- * reaches the oldest layer yields a full copy of the model.
+ * A *layer* is one part, or all the parts that the servers have written for one version. The newest layers are
+ * merged when there are at least four, and the oldest of them is no larger than the others together. So a row is
+ * rewritten about log(model size / delta size) times, the chain has about as many layers, and it takes at most about
+ * twice the model's space. A merge that includes the oldest layer yields a full copy of the model.
  *
- * A merged part gives the same scores as its inputs. It replaces them from the next version
- * on, so no version ever changes. One thread at a time calls these functions. */
+ * A merged part gives the same scores as its inputs. Only later versions use it, so a published version never
+ * changes. One thread at a time calls these functions. */
 #ifndef MTPS_SERVE_PUBLISH_COMPACTOR_H
 #define MTPS_SERVE_PUBLISH_COMPACTOR_H
 
@@ -20,7 +19,7 @@ enum { COMPACTOR_THREADS = 3 }; /* merges that run at once, so that a long one d
 struct compaction {
     struct background thread;
     atomic_bool cancel, done;
-    size_t above; /* the number of parts in the chain that are newer than this merge's inputs */
+    size_t above; /* the index of this merge's first input in the chain, which lists the newest part first */
     struct chain_part inputs[PARTS_MAX_OF_ROWS];
     struct stored_part output;
     struct row_merge merge;
@@ -31,12 +30,13 @@ struct compaction {
 
 struct compactor { /* begins zeroed, with the folder set */
     const struct version_folder *folder;
-    struct row_shape shape; /* may change only while the chain is empty */
+    struct row_shape
+        shape; /* what the parts contain, such as the tables; may change only while the chain has no parts */
     struct chain_part chain[PARTS_MAX_OF_ROWS];
     size_t n;
-    /* If this is not 0, a chain of at least so many bytes is never merged into one part, because the parameter
-     * servers can write all rows anew in parallel. needs_all is set instead, to ask for a version with all rows, and
-     * stays set until the chain is emptied. */
+    /* If not 0, the size in bytes from which the whole chain is no longer merged into one part, because the
+     * parameter servers can write all rows anew in parallel. The compactor sets needs_all instead, which asks that
+     * the next version hold all embedding rows. That flag stays set until the chain is emptied. */
     uint64_t too_large;
     bool needs_all;
     struct compaction compactions[COMPACTOR_THREADS];
@@ -44,12 +44,13 @@ struct compactor { /* begins zeroed, with the folder set */
 
 /* Cancels all merges and empties the chain. It also closes a compactor. */
 void compactor_clear(struct compactor *c);
-/* Replaces the inputs of finished merges by their results in the chain of parts, and makes sure that one more part
- * fits. It empties the chain if a part is damaged or missing. Failures are logged. */
+/* Applies the background merges that have finished: in the chain of parts, each one's result replaces its inputs. It
+ * also makes room in the chain for one more part. If a part is damaged or missing, it empties the chain. Failures
+ * are only logged. */
 void compactor_collect(struct compactor *c);
-/* Is there a merge for compactor_collect() to put in? */
+/* Whether a background merge has finished, and awaits compactor_collect(). */
 bool compactor_has_finished(const struct compactor *c);
-/* Adds the newest part, after compactor_collect(). */
+/* Puts a newly written part at the front of the chain. Call compactor_collect() first, which makes room for it. */
 void compactor_add(struct compactor *c, const struct chain_part *part);
 /* Whether the chain of parts has grown so much that the next version should hold all rows instead of adding to it.
  * This is for jobs that publish once and exit: their background merges never finish, so the chain would grow without

@@ -181,14 +181,14 @@ struct comparing {
     struct mtps_model *candidate, *served;
     struct mtps_scorer *scorer; /* scores with the served model; the members below are for that model too */
     const char **names;         /* [n_inputs] the raw columns to read for the served model's inputs */
-    size_t n_kept;              /* the number of columns kept: those in `names`, and the item's for a retrieval task */
-    ptrdiff_t *shared;          /* [n_wide] the index of each served input among the candidate model's, or -1 */
+    size_t n_kept;     /* the raw columns read for each row: `names`, plus the item's id for a retrieval task */
+    ptrdiff_t *shared; /* [n_wide] the index of each served input among the candidate model's, or -1 */
     struct mtps_value *request; /* [n_wide] the current row's inputs */
     float *scores;              /* [n_outputs] the current row's scores */
     size_t *output;             /* [n_tasks of the candidate] the served model's output for each task, if any */
-    /* This member and the next are used only with a retrieval task. */
+    /* `recommender` and `user` are set only if the candidate model has a retrieval task. */
     struct mtps_scorer *recommender; /* recommends with the candidate model */
-    struct mtps_value *user;         /* [n_wide of the candidate] the row for which it recommends */
+    struct mtps_value *user;         /* [the candidate model's n_wide] the input values of the user to recommend for */
     /* The served model's catalogue; set only with `catalogue: table`. */
     const struct item_index *served_items;
     struct mtps_value *new_items; /* [n_new_items] the item ids that the candidate model has and the served one lacks */
@@ -225,9 +225,9 @@ static bool is_listed(struct mtps_scorer *scorer, const struct mtps_query *query
     return false;
 }
 
-/* Whether a model recommends this item to the user in `row`; the item's columns in `row` are cleared first. If the
- * item is not in the list, a second list that allows seen items is tried. One of the two compared models may have
- * learnt this very row, and would otherwise drop the item as seen. */
+/* Whether a model recommends `item` to the user in `row`. The item's columns in `row` are cleared first. If the
+ * usual list lacks the item, a list that may include seen items is checked too. One of the two compared models may
+ * have learnt this very row, and would otherwise be penalised for leaving the item out as seen. */
 static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, struct mtps_value *row, struct text item,
                        struct mtps_query query)
 {
@@ -315,8 +315,8 @@ static enum status match_names(struct comparing *c, struct error *err)
         c->names[i] = served->inputs.v[i].name;
         c->shared[i] = find_value(own, c->names[i]);
     }
-    /* The served model is sent the counter values that the candidate gets. Its own stored counters lack the rows
-     * that came after it was published. */
+    /* The served model is given the counter values that were computed for the candidate model. The counters in its
+     * own bundle are outdated, since they lack the rows that arrived after it was published. */
     for (size_t i = served->inputs.n; i < served->inputs.n_wide; i++) {
         const char *name = served->inputs.v[i].name;
         bool is_counter = loaded_history_counter(&served->history, name) != NULL;
@@ -324,7 +324,7 @@ static enum status match_names(struct comparing *c, struct error *err)
         if (!is_counter && c->spec->has_same_tables) c->shared[i] = find_place(own, name);
         const struct counter_cfg *counter = counter_named(&served->settings->data, name);
         if (counter && counter_is_untimed(counter))
-            c->shared[i] = -1; /* a counter without times cannot be computed from the files */
+            c->shared[i] = -1; /* except for a history without times, which cannot be computed from raw rows */
     }
     mtps_scorer_set_wide_rows(c->scorer, true);
     for (size_t k = 0; k < own->outputs.n; k++) {

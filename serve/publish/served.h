@@ -16,7 +16,7 @@ struct served_version {
     uint64_t step;        /* the training step of its model */
     char id[BUNDLE_ID];   /* identifies the version's contents */
     char job[SERVED_JOB]; /* the followed job that has published it, or "" */
-    bool is_exported;     /* `mtps export` wrote the version; also true if it cannot be read */
+    bool is_exported;     /* written by `mtps export` and not published by a job; also true if it is unreadable */
     double written;       /* when the version was written, in Unix seconds */
 };
 /* Describes the served version of a folder. `number` is the highest there, or 0. */
@@ -31,7 +31,7 @@ bool served_check_clients(const char *dir, const struct mtps_model *candidate, j
  * For a retrieval task a score is 1 if the row's item is in the list that mtps_recommend() gives its user by
  * default, and else 0. The lists have as many items as the first K of metrics.top_k. */
 struct paired_scores {
-    bool is_served; /* the served model has this task too, and the rows are fit to compare the two */
+    bool is_served; /* the task can be compared: the served model has it too, and the rows suit it */
     size_t n;
     struct paired_row {
         float label, weight, duration, candidate, served;
@@ -46,8 +46,8 @@ struct served_comparison {
     uint64_t first_row;
     const struct followed_counts *counts; /* the counters' states, as in score_rows_spec; NULL: they start from zero */
     struct paired_scores *tasks;          /* [n_tasks], zeroed; receives the result */
-    /* Whether the served model and the candidate both get the side tables of `settings`. Rows of items that only the
-     * candidate has are then left out. */
+    /* If set, the served model is scored with the side tables of `settings`, like the candidate to replace it,
+     * instead of with its own. Rows whose item only the candidate knows are then left out. */
     bool has_same_tables;
 };
 enum status served_compare(const char *dir, const char *candidate, const struct served_comparison *c,

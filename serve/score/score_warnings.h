@@ -27,8 +27,8 @@ void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer
 void score_warnings_log(const struct score_warnings *w, const char *what);
 /* Warns if one of the model's side tables, which the bundle contains, matches hardly any row. `what` names the rows. */
 void score_warnings_log_join(const struct score_warnings *w, size_t join, const char *what);
-/* Warns if far more rows lack a match in a side table than in training. It judges the bundle's copy of the table, or
- * else the table's files. */
+/* Warns if far more scored rows lack a match in side table `join` than training rows did. It uses the matches in the
+ * bundle's copy of the table if there is one, and otherwise those in the table's files. */
 void score_warnings_log_gaps(const struct score_warnings *w, size_t join, const char *what);
 /* Warns if the scorer has computed counters for rows that the bundle's states may have counted already. */
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what);

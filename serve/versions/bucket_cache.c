@@ -58,7 +58,8 @@ static enum status update_warm_up(struct bucket_cache *c, const struct bucket_in
     return ST_OK;
 }
 
-/* Copies the store's erased ids. The folder keeps the further ones that exports into it have brought. */
+/* Copies the list of erased ids from the object store into the local folder. Ids that only the folder lists, because
+ * a model was exported into it, are kept. */
 static enum status copy_erasures(const struct bucket_cache *c, const struct bucket_index *x, struct error *err)
 {
     const char *folder = c->files.folder.dir;
@@ -87,9 +88,8 @@ static enum status check_presence(struct round *r, const struct bucket_version *
     return st;
 }
 
-/* Whether a local version may be kept: the store still has it, or its number is below those of the versions just
- * fetched. The version with the highest number is served, so one that the store has deleted must not stay above the
- * fetched ones. */
+/* Whether a local version may be kept: the object store still has it, or it is older than the versions just fetched.
+ * The highest local version is the one served, so a newer one that was deleted from the store must be removed. */
 static bool is_not_in_the_way(void *round, uint64_t version)
 {
     const struct round *r = round;

@@ -50,8 +50,9 @@ static enum status stamp_object(const char *address, uint64_t *out, struct error
     return ST_OK;
 }
 
-/* Downloads and verifies one file. Many versions in a row may name one large, damaged part. It is downloaded again
- * only after it has changed, or if it has failed only once, since that may have been the download's fault. */
+/* Downloads one file and verifies its checksums. Many versions may share one large file, so a damaged one is not
+ * downloaded for each of them. It gets a second try, since the first download may have been at fault, and further
+ * ones only after the object has changed. */
 static enum status download(struct bucket_files *f, const char *address, const char *id, const char *temp,
                             struct error *err)
 {
@@ -119,9 +120,10 @@ enum status bucket_files_note_source(const struct bucket_files *f, const struct 
     return file_write_atomic(path, &stamp, sizeof stamp, err);
 }
 
-/* Turns a temporary folder with a downloaded model file into the local version. If that version exists because the
- * store has replaced it, only the model file is exchanged, so readers never see the number vanish. The file gets the
- * object's modification time, from which a job tells which rows the version may have learnt. */
+/* Makes a downloaded model file, in the folder `temp`, the local version with v's number. If that version exists
+ * already, because its object was replaced in the store, only the model file is swapped, so readers never see the
+ * version vanish. The file gets the object's modification time, from which a job infers which rows the version may
+ * have learnt. */
 static enum status commit(const struct bucket_files *f, const struct bucket_version *v, const char *temp,
                           const char *model, struct error *err)
 {
@@ -135,7 +137,7 @@ static enum status commit(const struct bucket_files *f, const struct bucket_vers
     return bucket_files_note_source(f, v, err);
 }
 
-/* Where a version stands in a chain of deltas. */
+/* The position of a version that is being fetched within a chain of deltas, each of which builds on a base version. */
 struct chain {
     size_t above;   /* the number of deltas that build on this version */
     uint64_t limit; /* if this version is a delta, its base must have a number below this */
@@ -233,7 +235,8 @@ enum status bucket_files_open(struct bucket_files *f, const char *dir, struct er
     f->mode = folder.st_mode & ALLPERMS;
     TRY(take_lock(f, err));
     TRY(version_folder_sweep(&f->folder, err));
-    /* A file that was damaged on this disk would otherwise never be fetched again. */
+    /* Removes files that were damaged on the local disk. Only missing files are downloaded, so a damaged one would
+     * otherwise stay for ever. */
     return version_folder_remove_damaged(&f->folder, err);
 }
 

@@ -36,7 +36,8 @@ enum status bucket_files_restore(struct bucket_files *f, struct error *err) MUST
 enum status bucket_files_fetch(struct bucket_files *f, const struct bucket_version *v, bool is_alone,
                                struct error *err) MUST_USE;
 
-/* Notes that the local version with v's number is what was uploaded as v, which then need not be downloaded. */
+/* Records that the store's version `v` was uploaded from the local version with the same number, so that it is not
+ * downloaded again. */
 enum status bucket_files_note_source(const struct bucket_files *f, const struct bucket_version *v,
                                      struct error *err) MUST_USE;
 

@@ -111,9 +111,9 @@ static double until_at(const struct erased_ids *ids, size_t i)
     return ids->until ? ids->until[i] : (double)INFINITY;
 }
 
-/* Returns the time up to which an id's rows are erased: the later of the stored time `had` (NaN for a new id) and
- * the `added` one, preferring a finite time to an infinite one. An infinite `added` is first replaced by
- * learnt_until, the end of the model's data, if that is finite. */
+/* Returns the time up to which an id's rows count as erased, given the stored time `had` (NaN for a new id) and the
+ * time `added` of a new erasure. The later one wins, but a finite time always beats an infinite one. An infinite
+ * `added` is first replaced by learnt_until, the time at which the model's data end, if that is finite. */
 static double merge_until(double had, double added, double learnt_until)
 {
     if (isinf(added) && isfinite(learnt_until)) added = learnt_until;
@@ -150,9 +150,9 @@ static bool merge(const struct erasures *old, const struct added_erasures *added
 
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed, struct error *err)
 {
-    /* In a log without times, the rows that an id had before its erasure are listed one by one, and an id without
-     * such a list loses all its rows. If an id has just been erased again, the stored list lacks its newer rows. So
-     * the added list replaces it, even if that is empty. */
+    /* Chooses which list of the erased ids' earlier rows to keep. A log without times needs that list to tell old
+     * rows from new ones; an id without listed rows has all its rows skipped. After a new erasure the stored list
+     * lacks the id's latest rows, so the added list replaces it, even if the added one is empty. */
     const struct erased_ids *listing = added->ids.n_rows || added->are_fresh ? &added->ids : &e->ids;
     const size_t most = e->ids.n + added->ids.n + 1;
     struct erasures all = {0};

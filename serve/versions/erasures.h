@@ -26,10 +26,11 @@ enum status erasures_write(const char *folder, const struct erasures *e, struct 
 struct added_erasures {
     struct erased_ids ids;
     double learnt_until; /* the last time in the model's data, or NaN; replaces infinite times in ids.until */
-    bool are_fresh;      /* the ids have just been erased, perhaps for a second time */
+    bool are_fresh;      /* the ids come from a new erasure, so any stored list of their earlier rows is outdated */
 };
-/* Adds erased ids. An id that is there already keeps the later of its finite times in `until`. For a log without
- * times, the added list of the ids' old rows replaces the stored one. *has_changed may be NULL. */
+/* Adds erased ids to `e`. Each id has a time in `until`, up to which its rows are erased; an id that `e` already has
+ * keeps the later finite one. In a log without times, an id's earlier rows are listed instead, and the added list
+ * replaces the stored one. has_changed may be NULL. */
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed,
                          struct error *err) MUST_USE;
 

@@ -148,7 +148,7 @@ enum status version_folder_commit(const struct version_folder *f, const char *te
 void version_folder_discard(const char *temp)
 {
     enum status st = file_remove_tree(temp, NULL);
-    (void)st; /* the next removal of temporary files tries again */
+    (void)st; /* ignored: version_folder_sweep() later removes what is left */
 }
 
 typedef bool entry_test(const void *arg, const char *path, const char *name);
@@ -348,7 +348,8 @@ enum status version_folder_trim(const struct version_folder *f, struct known_ver
                                 const struct part_ids *in_use, struct error *err)
 {
     TRY(update_known(f, known, err));
-    /* The newest version is damaged, but may yet be restored, and then needs its parts. */
+    /* Removes nothing while the newest version is damaged. It is unknown which shared files (parts) that version
+     * needs, and somebody may still restore it. */
     if (known->n && known->v[0].is_damaged) return ST_OK;
     for (size_t i = 0, newer = 0; i < known->n; i++) {
         struct known_version *v = &known->v[i];

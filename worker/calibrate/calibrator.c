@@ -152,8 +152,8 @@ json_t *calibrator_comparison(const struct calibration *c, const char *what, con
 {
     const struct settings *s = c->schema->settings;
     json_t *tasks = json_object();
-    /* A full evaluation has a result for every score. Otherwise there is one for each task's own score, and those
-     * are the first scores. */
+    /* With `measured`, `before` and `after` have a result for every entry of s->scores. Otherwise they have one for
+     * each task, which correspond to the first n_tasks entries of s->scores. */
     size_t n_results = measured ? s->n_scores : s->n_tasks;
     for (size_t k = 0; k < n_results; k++) {
         if (!c->maps[s->scores[k].task] || !after[k].rows) continue;

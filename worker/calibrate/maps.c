@@ -97,9 +97,10 @@ static struct expectation expectation_of(const struct histogram *h, const struct
     return sum;
 }
 
-/* Estimates how much the segments' true logit offsets vary, by the method of moments: it takes the part of their
- * squared errors under `overall`, the map of all rows, that exceeds sampling noise. `overall` was fitted on each
- * segment's rows too, so the expected noise is lowered by the segment's share of all rows. */
+/* Estimates the variance of the true logit offsets between segments (the values of calibration.by), by the method of
+ * moments. `overall` is the calibration map for all rows. The estimate is the part of the segments' squared errors
+ * under that map that exceeds sampling noise. The map was fitted on each segment's own rows too, so a segment's
+ * expected noise is reduced by its share of all rows. */
 static double level_variance(const struct schema *schema, const struct evidence *e, size_t task,
                              const struct calibration_map *overall)
 {
@@ -167,8 +168,8 @@ static double gain_of(const struct histogram *h, const struct calibration_map *m
 
 void maps_shrink(struct calibration *c, const struct evidence *e)
 {
-    /* Fitting a map to independent rows lowers their summed log loss by about 1 by chance. More is allowed, since
-     * the rows of one list or user are alike. */
+    /* The drop in summed log loss that a calibration map is assumed to achieve by chance alone. For independent rows
+     * it would be about 1. It is set higher, since the rows of one list or user are correlated. */
     const double chance = 10;
     const double enough = (double)c->schema->settings->calibration.min_rows;
     struct histogram h;

@@ -18,8 +18,9 @@ enum status maps_fit(const struct schema *schema, const struct evidence *e, stru
  * did. */
 bool maps_warn_if_full(const struct calibration *c);
 
-/* Shrinks the maps of each task with fewer than calibration.min_rows rows towards the identity. They keep rows /
- * min_rows of their corrections, or more if they fit the rows far better than chance explains. */
+/* Weakens the calibration of each task that has fewer than calibration.min_rows rows, by shrinking its maps towards
+ * the identity. The maps keep the fraction rows / min_rows of their correction, or more if they improve the fit far
+ * more than chance could. */
 void maps_shrink(struct calibration *c, const struct evidence *e);
 
 /* Whether the histograms have positives and negatives of the task. */

@@ -8,8 +8,8 @@
 static enum status make_marks(struct session *s, struct error *err)
 {
     s->imported = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->imported);
-    /* The session also counts tables of vectors as imported, since their rows come from a side table. That follows
-     * from the configuration, so checkpoints need not record it. */
+    /* Starts by marking the tables of vectors as imported, since their rows come from a side table. Checkpoints need
+     * not record those marks, because the configuration implies them. */
     if (s->imported) memcpy(s->imported, s->tables->is_given, s->tables->n * sizeof *s->imported);
     return arena_status(s->tables->arena, "imported tables", err);
 }

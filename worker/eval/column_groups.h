@@ -1,6 +1,6 @@
-/* For each column, the features that are computed from it (data/feature/column_sources.h). Shuffling
- * them together shows what the column is worth, since each alone may only repeat the others.
- * A counter that gives an age or seconds is also computed from its time. */
+/* Groups the features by the raw columns that they are computed from (data/feature/column_sources.h), for
+ * permutation importance. A column's worth shows only if all its features are shuffled together, since they may be
+ * redundant with each other. A counter that gives an age or seconds also belongs to the group of its time column. */
 #ifndef MTPS_WORKER_EVAL_COLUMN_GROUPS_H
 #define MTPS_WORKER_EVAL_COLUMN_GROUPS_H
 

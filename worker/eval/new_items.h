@@ -49,8 +49,9 @@ struct new_items_recall {
     } clusters[NEW_ITEMS_CLUSTERS];
 };
 
-/* new_items_open() begins a search for each query's best items among those that training never saw. *out is NULL if
- * there is nothing to measure, which the next three functions accept. Close it also after a failure. */
+/* new_items_open() begins a search for each query's best items among those that training never saw. It sets *out to
+ * NULL if there is nothing to measure, and the other functions on a search accept NULL. Close *out also after a
+ * failure. */
 struct new_items_search;
 enum status new_items_open(const struct new_items_queries *of, struct new_items_search **out,
                            struct error *err) MUST_USE;

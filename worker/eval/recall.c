@@ -27,8 +27,8 @@ enum { SLICE_BYTES = 8 << 20 }; /* the least bytes of vectors in a slice of the 
 
 enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
 
-/* The kinds of test items whose shares are reported: those that no list can contain, those that the user has seen,
- * and those of users whom the model does not know. */
+/* Kinds of test items, whose shares are reported beside the recall: items that can never be recommended to the user,
+ * items that the user has already seen, and items of users whom the model does not know. */
 enum target_kind { TARGET_UNREACHABLE, TARGET_SEEN, TARGET_OF_UNKNOWN, N_TARGET_KINDS };
 
 struct totals {
@@ -69,7 +69,8 @@ struct recall {
     bool *is_known;                /* [n_queries] whether the model knows the query's user */
     uint32_t *orders[N_RANKERS];   /* [n_items] each baseline's order of the catalogue's items; the model has none */
     uint32_t *n_seen_targets;      /* [n_queries] test items that the user has seen already */
-    struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] of the model and each baseline */
+    struct list_hits
+        *hits; /* [n_queries, N_RANKERS, top_k.n] each query's hits, by the model and each baseline, at each K */
     struct recall_thread *threads;
     size_t n_threads;
     atomic_size_t next; /* the next query to rank */
@@ -150,9 +151,10 @@ static enum status make_tables(struct recall *r, struct error *err)
     return ST_OK;
 }
 
-/* Returns how many items' vectors are computed and searched at a time (a slice of the catalogue): at least one block
- * for each thread. Very many queries get larger slices. Between slices each query's best items must be kept, so
- * slicing saves memory only if those take less than the items' vectors. */
+/* Returns how many of the catalogue's items have their vectors computed and searched at a time: at least one
+ * SCORE_BLOCK for each thread. Searching in slices saves the memory for all vectors, but each query's best items
+ * (n_listed in all) must be kept between slices. So with very many queries the slices grow, as smaller ones would
+ * save nothing. */
 static size_t items_of_slice(size_t n_items, size_t width, size_t n_listed, size_t threads)
 {
     const size_t round = threads * SCORE_BLOCK;
@@ -303,8 +305,8 @@ static void list_popular(const struct recall *r, enum ranker ranker, struct top_
         if (!top_list_excludes(list, order[i])) list->v[list->n++].place = order[i];
 }
 
-/* Records a query's hits for the model and each baseline. `found` has the model's best items for a known user, which
- * are overwritten. */
+/* Counts how many of a query's test items the model's list and each baseline's list contain. `found` holds the
+ * model's best items if it knows the user. Its array is reused for the baselines' lists, and so overwritten. */
 static void note_query(struct recall *r, struct recall_thread *t, size_t query, const struct top_list *found)
 {
     const struct query *q = &r->queries.v[query];
@@ -322,8 +324,8 @@ static void note_query(struct recall *r, struct recall_thread *t, size_t query, 
     for (size_t i = 0; i < n_seen; i++) t->is_seen[t->seen[i] / 64] = 0;
 }
 
-/* Prepares the search for one query's best items in the current slice of the catalogue. It becomes number n in this
- * thread's batch of queries. */
+/* Sets up query number `query` as entry n of this thread's next search, which covers one slice of the catalogue. It
+ * excludes the user's seen items, and continues from the best items of the earlier slices. */
 static void begin_query(const struct recall *r, struct recall_thread *t, size_t query, size_t n)
 {
     const size_t width = r->slice.width, n_seen = queries_seen(&r->queries, query, t->seen);
@@ -402,8 +404,9 @@ static enum status make_lists(struct recall *r, struct error *err)
 
 /* Sums over the queries of one user. */
 struct user_sums {
-    struct list_hits *hits;      /* [N_RANKERS, top_k.n] of the model and each baseline */
-    struct list_hits when_known; /* the model's hits at the first K, on the queries for which it knows the user */
+    struct list_hits *hits; /* [N_RANKERS, top_k.n] the user's hits, by the model and each baseline, at each K */
+    struct list_hits
+        when_known; /* the model's hits at the first K of metrics.top_k, only over queries whose user it knows */
     double targets[N_TARGET_KINDS];
 };
 
@@ -515,7 +518,7 @@ static bool are_lists_served(const struct scorer_spec *spec)
     catalogue_columns(spec->session->catalogue, &n_columns);
     bool counters_move = n_own_counters && seen_clock(&s->data);
     bool cells_move = n_columns > 1 && earlier_rest(spec);
-    bool has_unfit_items = spec->session->items->n_bad_cells > 0; /* serving omits items with bad values */
+    bool has_unfit_items = spec->session->items->n_bad_cells > 0; /* `mtps serve` leaves such items out */
     return !s->ranking.scores.n && !counters_move && !cells_move && !has_unfit_items;
 }
 

@@ -30,8 +30,9 @@ struct user_recalls {
 };
 void user_recalls_close(struct user_recalls *u);
 
-/* Collective. Measures one retrieval task, counted from 0, on the users of spec->data whose hash is
- * divisible by `one_in`. The leader's `users` are replaced, unless the pointer is NULL at all workers. */
+/* Collective. Measures a retrieval task; `task` is its index among the retrieval tasks. Only 1 in `one_in` users of
+ * spec->data is measured, chosen by hash. At the leader, `users` gets each user's recall in place of its old
+ * contents. It must be NULL at all workers or at none. */
 enum status recall_measure(const struct scorer_spec *spec, size_t task, uint64_t one_in, struct metric_result *out,
                            struct user_recalls *users, struct error *err) MUST_USE;
 

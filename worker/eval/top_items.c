@@ -67,8 +67,8 @@ static bool any_above(const float *scores, float least)
     return any;
 }
 
-/* Updates a query's best k with the n items from `first` on, whose scores are scores[n]. That array is padded to a
- * multiple of GROUP, since so many scores are compared at once. */
+/* Offers n items, starting at index `first`, to one query's list of its best k. scores[n] are their scores for that
+ * query. The array must be padded to a multiple of GROUP, since GROUP scores are compared at once. */
 static void offer(struct top_list *l, size_t k, const float *scores, size_t first, size_t n, size_t first_place)
 {
     float least = l->n < k ? -INFINITY : l->v[0].score;

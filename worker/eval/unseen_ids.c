@@ -1,5 +1,6 @@
-/* Counts the ids that training never saw (unseen_ids.h). A pull of an unknown key gives its initial row, which is a
- * function of the key. So comparing with that row needs no extra request to the servers. */
+/* Counts the scored ids that training never saw (unseen_ids.h). For an unknown key, the servers return the initial
+ * embedding row, which depends only on the key. So a worker recognises such an id by computing that row itself,
+ * without an extra request to the servers. */
 #include "worker/eval/unseen_ids.h"
 
 #include <string.h>
@@ -105,7 +106,8 @@ struct unseen_count unseen_of(const struct unseen *u, size_t feature)
     return u->counts[feature];
 }
 
-/* The setting that may have left a trained id without a row, or NULL. */
+/* Returns the name of an eviction or admission setting by which this feature's ids may lack an embedding row
+ * although training saw them, or NULL. */
 static const char *limit_of(const struct session *s, size_t feature)
 {
     const struct settings *settings = s->spec.settings;

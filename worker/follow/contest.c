@@ -48,8 +48,8 @@ static uint64_t hash_pairs(const struct pairs_cfg *pairs, uint64_t hash)
     return hash;
 }
 
-/* Hashes the settings that shape a retrieval task's recommendations. Without such a task, nothing that is compared
- * with the served version reads them. */
+/* Hashes the settings that decide which items a retrieval task recommends, including the named scores. It is 0
+ * without a retrieval task, since these settings then affect nothing that is compared with the served version. */
 uint64_t contest_hash_ranking(const struct settings *s)
 {
     if (!s->retrieve) return 0;
@@ -69,9 +69,9 @@ static enum status hash_current_tables(struct follow_run *f, uint64_t *out, stru
     return st;
 }
 
-/* Whether this job has published the served version: it must have this job's id, and the journal must have recorded
- * it. A version with the id but beyond the journal's last one was published from a copy of the run directory. In old
- * formats neither the version nor the journal has a job id, which counts as a match. */
+/* Whether this job has published the served version. The version must carry this job's id, and must not be newer
+ * than `last`, the last version in the journal. A newer one with the same id was published from a copy of the run
+ * directory. In old formats neither the version nor the journal has a job id, which counts as a match. */
 static bool is_own(const struct served_version *served, const struct version_record *last)
 {
     if (!last || served->is_exported) return false;
@@ -79,8 +79,8 @@ static bool is_own(const struct served_version *served, const struct version_rec
     return served->number < last->number || (served->number == last->number && served->step == last->step);
 }
 
-/* Whether the served version counts as another job's. It no longer does once the journal has recorded a version that
- * replaces it, even if that version has not been written yet. */
+/* Whether another job has published the served version, and this job has not replaced it yet. It counts as replaced
+ * as soon as the journal records a successor, even before that successor's files are written. */
 static bool is_other_job(const struct served_version *served, const struct version_record *last)
 {
     bool is_being_replaced = last && last->replaces && *served->id && !strcmp(last->replaces, served->id);
@@ -138,10 +138,10 @@ struct trial_rows {
     bool has_same_tables;                 /* both models get the same side tables */
 };
 
-/* Chooses the rows of a pass on which the model is compared with the served version. The true counter states are
- * known only for the last delivery of a new pass. So if that has at least half of the rows, it alone is taken.
- * Otherwise all rows are, with counters that start from zero, which favours a model that was trained when the log
- * was young and the counts were low. */
+/* Chooses the rows of a pass on which the model is compared with the served version. Exact counter values are
+ * available only for the last delivery of a newly read pass. So that delivery alone is used if it has at least half
+ * of the pass's rows. Otherwise all rows are used, with counters that start from zero. That favours a model that was
+ * trained early in the log, when counts were low. */
 static struct trial_rows rows_of_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_record *record = &p->record->pass;
@@ -219,8 +219,9 @@ static struct task_evidence losses_of(const struct session *s, size_t task, cons
 
 struct round {
     struct contest contest;
-    const struct contest_record *earlier; /* an earlier comparison lost to the served version, or NULL */
-    bool is_held;                         /* a pass has harmed the model */
+    const struct contest_record
+        *earlier;                 /* the last comparison with this served version if the model lost it; else NULL */
+    bool is_held;                 /* a pass has harmed the model */
     bool is_other_model;          /* the model itself may differ from the served version's, not only its side tables */
     bool is_fresh;                /* the served version has not learnt the rows of this comparison */
     struct paired_scores *scores; /* [n_tasks] */
@@ -239,8 +240,8 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
     return (struct loss_pair){0};
 }
 
-/* Whether the model is not clearly worse than the served version when both have the same side tables. A newer table
- * would otherwise flatter it. */
+/* Whether the model also passes the comparison when the served version is given the model's side tables. Otherwise a
+ * worse model could win only because its side tables are newer. */
 static bool matches_with_same_tables(const struct follow_run *f, const struct round *r, size_t task, bool must_prove,
                                      char *why, size_t size)
 {
@@ -254,10 +255,11 @@ static bool matches_with_same_tables(const struct follow_run *f, const struct ro
     return false;
 }
 
-/* Decides from a comparison's losses whether the model may replace the served version. It must prove to be as good
- * if another job made that version, if a pass has harmed it, or if it has lost before. Otherwise, and for tasks with
- * few labels, it only must not be clearly worse. Rows that the served version may have learnt favour that version.
- * So a win on them counts, but their losses are not carried into later comparisons. */
+/* Decides from the two models' losses whether the job's model may replace the served version. The model must prove
+ * to be as good if another job made that version, if a pass has harmed the model, or if the model has lost an
+ * earlier comparison. Otherwise, and in tasks with few labels, it is enough not to be clearly worse. If the served
+ * version may have learnt the compared rows, it has an advantage. A win by the model then still counts, but these
+ * losses are not added to those of later comparisons. */
 static void judge_round(const struct follow_run *f, struct round *r)
 {
     const struct settings *s = f->settings;
@@ -284,9 +286,9 @@ static void judge_round(const struct follow_run *f, struct round *r)
         if (matches || !counts) continue;
         snprintf(r->why, sizeof r->why, "%stask %s %s", r->contest.change, name, why);
     }
-    /* Two models without a labelled task in common cannot be compared, so a model that must prove itself is held
-     * back. The exception is a job that has replaced all tasks of its own served version, since it would never
-     * publish again. */
+    /* If the two models share no task with labels, they cannot be compared, so a model that must prove to be as good
+     * is held back. The exception is a job that has replaced all tasks of its own served version, since it could
+     * otherwise never publish again. */
     if (needs_proof && !has_evidence && (shares_task || r->contest.is_other_job))
         snprintf(r->why, sizeof r->why, "the two models have no labelled task in common");
     r->outcome.matches = !*r->why;
@@ -317,8 +319,9 @@ static enum status score_with_same_tables(struct follow_run *f, const struct ver
     return st == ST_PEER ? st : ST_OK;
 }
 
-/* Scores the model and the served version on the pass, and records the outcome. If they cannot be compared, a new
- * job and a model that has lost before stay unpublished, and any other model is accepted. */
+/* Scores the model and the served version on the pass, and records the outcome. If they cannot be compared, the
+ * model stays unpublished when another job made the served version, or when the model has lost an earlier
+ * comparison. Otherwise it is accepted. */
 static enum status compare_on_pass(struct follow_run *f, const struct follow_pass *p, struct round *r,
                                    struct arena *arena, struct error *err)
 {
@@ -374,16 +377,16 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p, s
     if (!r.contest.is_open && !(is_doubted && r.contest.served->number)) return ST_OK;
     r.is_held = review->is_held;
     bool is_other_job = r.contest.is_other_job;
-    /* A replayed pass needs no comparison if the journal has a later comparison, or a later version of this job,
-     * since that has decided whether the model is published. A later version does not count while another job's
-     * version is being served. */
+    /* When a pass is replayed after a resume, its comparison is skipped if the journal already tells whether the
+     * model was published: by a later comparison, or by a later version of this job. Such a version tells nothing
+     * while another job's version is being served. */
     bool is_decided = has_record_after(f, RECORD_CONTEST, p->record->n) ||
                       (!is_other_job && has_record_after(f, RECORD_VERSION, p->record->n));
     if (p->replayed && is_decided) return ST_OK;
 
-    /* A job that takes over from another may be working through old files. On those it would unfairly beat a served
-     * version that has moved on to newer data. So it is compared only on files newer than that version, or on the
-     * newest pass. */
+    /* A job that replaces another job may still be working through old files. On those its model would unfairly beat
+     * the served version, which has adapted to newer data. So the two are compared only on files newer than the
+     * served version, or once the job has caught up with the log. */
     r.is_fresh = !is_other_job || p->modified > r.contest.served->written;
     bool is_latest = p->number == journal_last_pass(f->journal) && !p->backlog.files;
     if (!r.is_fresh && !is_latest) return ST_OK;

@@ -27,8 +27,9 @@ static size_t n_offered(const struct guard *g)
     return n;
 }
 
-/* Marks the model as unfit while a served named score would be left out because it reads a new task that is not
- * served yet. Clients rely on those scores, and on the first one as the default of ranking. */
+/* A named score cannot be served while it reads a new task that is not fit to be served yet. If clients rely on such
+ * a score, this marks the whole model as unfit. They rely on every score that is served already, and on the first
+ * score, which is the default for ranking. */
 static void keep_scores(struct guard *g)
 {
     for (size_t i = 0; g->review.fit && i < g->ranking->n_scores; i++) {
@@ -79,8 +80,9 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
     progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights, b->durations,
                     factors ? factors->of_task : NULL);
     pass_groups_add(&g->groups, g->spec.session, b, logits);
-    /* Keeps the logits that training computes for sampled rows in the second half of a pass, just before it learns
-     * them (the *late* scores). With dropout none are kept, since it makes them worse than they are in serving. */
+    /* In the second half of a pass, saves the logits that training has computed for the guard's sampled rows. They
+     * show how well the model predicts those rows just before learning them. With dropout none are saved, since
+     * dropout makes them worse than the served model's would be. */
     if (2 * step < n_steps || has_dropout(g->spec.session)) return;
     for (size_t i = 0; i < b->n_rows; i++) {
         if (!sample_has(g->shift, b->row[i])) continue;
@@ -89,8 +91,9 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
     }
 }
 
-/* Stores the logits that one worker computed in the second half of the pass into g->late, at their rows' indices in
- * the sample. The call for worker 0 comes first, and first sets all to NaN, which means no logit. */
+/* Receives the logits that worker `from` saved during the second half of the pass, and stores them in g->late by
+ * each row's index in the guard's sample. Worker 0's call comes first, and begins by filling g->late with NaN, which
+ * means no logit. */
 static enum status take_late_rows(void *arg, size_t from, struct text bytes, struct error *err)
 {
     struct guard *g = arg;
@@ -137,8 +140,8 @@ static void collect_evidence(struct guard *g, size_t k, struct task_evidence *e)
     e->unlearnt = raw.unlearnt;
 }
 
-/* Judges one task after the pass, and updates its state. The review keeps the first reason against any served task,
- * and the first against any new one. */
+/* Judges whether task k is fit to be served after the pass, and updates its record. g->review keeps only two reasons
+ * for failure: the first from a task that is already served, and the first from a new task. */
 static void review_task(struct guard *g, size_t k, const struct contest_record *contest)
 {
     const struct task_cfg *task = &g->settings->tasks[k];

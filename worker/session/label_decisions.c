@@ -113,9 +113,10 @@ static double strongest_other(const struct settings *s, const struct fit *fit, s
     return most;
 }
 
-/* Returns the effective loss weight to advise for regression tasks. It is the largest weight among the tasks whose
- * losses need no scaling, such as binary ones, or 1 if there are none. A weight above 1 counts as 1, since the user
- * means to favour that task. But it counts in full if that task's loss would otherwise dominate the regressions. */
+/* Returns the effective loss weight that would balance a regression task with the tasks whose losses need no
+ * scaling, such as binary ones. It is the largest of their weights, or 1 if there are none. Their weights are capped
+ * at 1, since a larger one means that the user favours that task. The cap is dropped if that task's loss would then
+ * dominate the regressions. */
 static double fitting_strength(const struct settings *s, const struct fit *fit)
 {
     double usual = 0, most = 0;
@@ -148,7 +149,7 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
     if (!drowns && (is_rare || STARVES * own >= other)) return;
     const double fitting = fitting_strength(s, fit);
     const double advised = label_rules_weight_to_write(fit, k, fitting);
-    if (follows_advice(t, advised)) return; /* it has the advised weight, so another regression is at fault */
+    if (follows_advice(t, advised)) return; /* already as advised, so another regression causes the imbalance */
     log_line(LOG_WARN, "data",
              "task %s: with weight %g, its loss counts %.3g times as much as suits its labels, so %s; "
              "write `standardize: true` and `weight: %.*g` to balance it",

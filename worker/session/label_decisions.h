@@ -5,8 +5,9 @@
 
 #include "data/feature/fit.h"
 
-/* Records the decisions on labels at the leader, after a hot start has carried over its scales. It also warns of a
- * regression whose weight lets it drown the other tasks, or starves it. */
+/* Records each task's label standardisation, loss weight and placeholders among the run's decisions. The leader
+ * calls it after a hot start has copied the old label scales into `fit`. It also warns if a regression task's
+ * weighted loss is far larger or far smaller than the other tasks'. */
 void label_decisions_record(const struct settings *s, const struct fit *fit);
 
 #endif

@@ -1,4 +1,5 @@
-/* The parts of a run's state that every session has (worker/state/parts.h). */
+/* Creates, saves, loads and inherits the kinds of training state that every session has besides its weights, such as
+ * the features' statistics (worker/state/parts.h). */
 #include <string.h>
 
 #include "common/base/log.h"
@@ -154,8 +155,9 @@ static bool has_training_only(const struct settings *s)
 enum status load_forms(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
-    /* A session that only scores may lack the training-only features, so the stored choice for each feature would
-     * not fit it. It does not need that choice, which changes only speed and rounding. */
+    /* The checkpoint stores, for each feature, which of two equivalent ways the first layer computes it. A session
+     * that only scores may lack the training-only features, so that list would not fit it. It does without the list,
+     * which affects only speed and rounding. */
     if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings)) return ST_OK;
     const struct named_array *forms = ckpt_find_state(from, "layer1_project");
     if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)

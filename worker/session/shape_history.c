@@ -99,8 +99,9 @@ static bool has_ids(const struct schema *schema)
     return false;
 }
 
-/* Loads the factor on the network's learning rate after the first epoch. The resume that adds epochs decides it, and
- * its checkpoints carry it to later resumes. */
+/* Loads the factor that lowers the dense network's learning rate after the first epoch, so that a small batch does
+ * not overfit. It is computed when a resume first adds epochs to a run, and later resumes read it from the
+ * checkpoint. */
 static enum status load_later_rate(struct session *s, struct ckpt *from, struct error *err)
 {
     const struct named_array *a = ckpt_find_state(from, "later_rate");
@@ -133,7 +134,8 @@ enum status load_layout(struct run_parts *state, struct ckpt *from, struct error
     s->shape_step = stored.now.first_step;
     s->keeps_shape = step_shapes_equal(&stored.now, &wanted);
     s->kept_sweeps = stored.now.sweeps;
-    /* Batch settings under which no step was taken are simply replaced. */
+    /* Adds the checkpoint's batch settings to the history, since this resume changes them. If no step was taken with
+     * them, they are dropped instead. */
     if (!s->keeps_shape && s->shape_step < wanted.first_step) {
         v[n++] = stored.now;
         s->shape_step = wanted.first_step;

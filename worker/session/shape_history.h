@@ -13,15 +13,16 @@
 struct step_shapes shape_history(const struct session *s);
 /* Whether checkpoints must store the history of batch settings, because their configuration does not imply it. */
 bool shape_history_is_stored(const struct session *s);
-/* Returns what to add to a step to count it as if the run had always had the present batch settings
- * (step_shapes_shift()). */
+/* Returns the offset that converts the run's step number into the number it would have if the run had always used
+ * the present batch size (step_shapes_shift()). */
 int64_t shape_history_shift(const struct session *s);
 /* Returns the first step under the present batch settings that begins an epoch. */
 uint64_t shape_history_first_epoch(const struct session *s);
 /* The first step after this epoch, which counts from 0; or UINT64_MAX if the rows never repeat. */
 uint64_t shape_history_epoch_end(const struct session *s, size_t epoch);
 
-/* The step with which a run has done so many epochs of n rows. */
+/* Returns the step at which a run completes `epochs` epochs of n rows each, given the batch sizes that it has had in
+ * `shapes`. */
 uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs);
 
 #endif

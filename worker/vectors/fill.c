@@ -24,8 +24,9 @@ struct filling {
     size_t table, dim; /* the table's index in the model, and its width */
     bool puts, removes_unlisted;
     struct vector_counts counts;
-    struct wire_keys *pulls; /* [tables->n] the keys to pull from the servers; only those of `table` are set */
-    float **pulled;          /* [tables->n] where the pulled rows go */
+    struct wire_keys
+        *pulls;     /* [tables->n] a pull request for the servers; only the table being filled has keys in it */
+    float **pulled; /* [tables->n] where the pulled rows go */
     float *stored, *mean;
     uint64_t *listed; /* the keys of all ids that the side table's files have had so far */
     size_t n_listed, max_listed;
@@ -209,9 +210,9 @@ static enum status add_newer(const struct session *s, struct client *client, str
     return ST_OK;
 }
 
-/* Warns of each column of vectors that the run cannot read from a side table. Either no side table has it any more,
- * or the scored files have a column of the same name, which takes precedence. Returns whether the latter is the
- * reason for all such columns. */
+/* Warns of each configured column of pretrained vectors that cannot be read from a side table. Either the column is
+ * gone from all side tables, or the scored files have a column of the same name, which hides it. Returns true if
+ * some column is hidden and none is gone. */
 static bool warn_of_hidden(const struct schema *schema)
 {
     bool some_hidden = false, some_gone = false;

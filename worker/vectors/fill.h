@@ -17,16 +17,16 @@ struct vector_fill {
     bool keeps_unlisted; /* even with is_whole, an id that the files lack keeps its vector */
     /* The erased ids, which get no vectors. NULL: those that the session's run has stored. */
     const struct erased_ids *erased;
-    /* Gets the message if the vectors come from another encoder than those already loaded, which is then no failure.
-     * May be NULL. */
+    /* If not NULL, vectors from another encoder (embedding model) than the loaded ones are accepted, and the message
+     * about that is stored here instead of being returned as an error. */
     struct error *new_encoder;
 };
 
 /* Checks the files' vectors, and changes nothing. ST_DATA names a bad vector, and ST_MISMATCH says that the vectors
  * come from another encoder than those on the servers. */
 enum status vectors_check(const struct vector_fill *fill, struct vector_counts *counts, struct error *err) MUST_USE;
-/* Sets the servers' rows that differ from the files' vectors. It fails like vectors_check(), but some are then set
- * already. */
+/* Writes the files' vectors to the servers, wherever they differ from the servers' embedding rows. It fails for the
+ * same reasons as vectors_check(), but may have written some rows by then. */
 enum status vectors_put(const struct vector_fill *fill, struct vector_counts *counts, struct error *err) MUST_USE;
 
 /* For a new run or a hot start: makes all tables of vectors equal to their files, and logs the counts. */

@@ -179,8 +179,8 @@ static enum status add_votes(void *inspection, const struct raw_row *row, UNUSED
     return ST_OK;
 }
 
-/* Votes on the width of each column's vectors. Often only the newer items have one, so columns that begin empty are
- * read to their end. */
+/* Finds each column's usual vector width, by a majority vote over a sample of the side table's rows. Often only the
+ * newer items have a vector, so the whole table is read if a column is empty in the sample. */
 static enum status collect_votes(const struct data_cfg *table, struct row_sample *sample, struct error *err)
 {
     const struct inspection *s = sample->arg;
@@ -345,9 +345,9 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
     return size;
 }
 
-/* Returns the name of the feature that reads the vector, such as item_content, or item_content2 for the second
- * vector. With `list`, the feature averages the vectors over that history. Without, the name is also that of the
- * embedding table. */
+/* Returns the name of the feature that reads the vector column `v`, such as item_content, or item_content2 for a
+ * second such column. If `list` names a history, the feature is the mean of the vectors of its items. If `list` is
+ * NULL, the name also serves for the embedding table. */
 static const char *name_of(struct guess *g, const struct guess_vector *v, const char *list)
 {
     /* In a ranking model the feature can simply have the name of the vector's column (data/feature/vector_tables.h). */

@@ -14,7 +14,7 @@ struct guess_vector {
     const char *key; /* the column that the side table is joined on */
     size_t width;
     double rows;      /* the side table's rows, estimated */
-    double unlisted;  /* the share of a feed's rows whose key the side table lacks */
+    double unlisted;  /* the share of the log's rows whose key has no vector in the side table; only for a feed */
     const char *mean; /* the draft's feature that averages these vectors over a history, or NULL */
     struct guess_vector *next;
 };
@@ -23,7 +23,7 @@ struct guess_vector {
 enum status guess_vectors_find(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 void guess_vectors_leave_out(const struct guess *g, struct raw_columns *known);
 bool guess_is_vector(const struct guess *g, const char *column);
-/* Whether a cell looks like a vector in a form that is not read, such as tensor([0.1, ...]). */
+/* Whether a cell looks like a vector printed in a form that mtps cannot parse, such as tensor([0.1, ...]). */
 bool guess_vector_is_printed(struct text cell);
 bool guess_vector_describes(const struct guess_vector *v, const struct guess_column *key);
 /* The size of all vectors that describe the values of a column, side by side. Without any, both members are 0. */
@@ -36,7 +36,8 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
  * the history `list`, or if that is NULL, take those of the row's own id. */
 struct list_cfg guess_vector_names(struct guess *g, const struct guess_column *key, const char *list);
 
-/* Append the vectors' entries to `features` and to `tables`. A feed reads only the vectors of its items. */
+/* These three functions append the pretrained vectors' entries to the draft's `features` and `tables`. A feed's
+ * draft gets only the vectors that describe its items. */
 void guess_vectors_write_features(struct guess *g, struct buffer *b);
 void guess_vectors_write_means(struct guess *g, const struct guess_column *key, const char *list, struct buffer *b);
 void guess_vectors_write_tables(struct guess *g, struct buffer *b);

@@ -90,7 +90,8 @@ bool name_tells_shown(const char *name);
 bool name_tells_chosen(const char *name);
 /* Whether the name is that of a statistic, a price or a category, which are known before the user reacts. */
 bool name_tells_known(const char *name);
-/* Whether some word of the name is an action, and none makes it a statistic or a category. */
+/* Whether a column's name speaks of a user's action, such as `watched` or `dwell`. It does not if another of its
+ * words, such as `avg` or `count`, marks a statistic or a category. */
 bool name_tells_deed(const char *name);
 
 #endif

@@ -30,8 +30,8 @@ static const struct schema_default {
     {OF_TORCH, "model_config.dssm*", "temperature", "1", "user_tower"},
     {OF_TORCH, "model_config.deepfm", "wide_embedding_dim", "4", NULL},
     {OF_TORCH, "model_config.wide_and_deep", "wide_embedding_dim", "4", NULL},
-    /* The next three defaults are added only to a network that has the field in the entry's last column, such as
-     * `activation`. */
+    /* Each of the next three defaults is added only if the imported network has the field that is named last on that
+     * line. For example, final_activation is added only beside `activation`. */
     {OF_EASYREC, "*mlp", "final_activation", "relu", "activation"},
     {OF_EASYREC, "*mlp", "use_final_bn", "true", "use_bn"},
     {OF_EASYREC, "*mlp", "use_bias", "false", "use_bn"},

@@ -1,6 +1,6 @@
-/* Finds the column of each feature, and what that column holds. TorchEasyRec's fg_mode says
- * so, but its default means encoded data, and people often try an import on raw data. So a
- * feature is read as raw, with a warning, if the data cannot be what the mode says. */
+/* Finds each imported feature's column, and whether that column holds raw values or values that were encoded
+ * beforehand, such as bucket indices. TorchEasyRec's fg_mode declares which, and defaults to encoded. But people
+ * often try an import on raw data, so a feature whose values cannot be encoded ones is read as raw, with a warning. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -86,7 +86,7 @@ static void choose_column(struct easyrec *e, const struct raw_columns *header, s
 struct encoded_column {
     struct easyrec_feature *feature;
     size_t n_boundaries;
-    const char *raw_separator; /* a separator that only raw data have; NULL if none is written */
+    const char *raw_separator; /* the feature's configured list separator, if encoded data use another; else NULL */
     bool has_raw_separator;
     /* How many numbers the column has, and how many of them cannot be the index of one of the feature's buckets. */
     uint64_t n_numbers, n_foreign;
@@ -97,7 +97,8 @@ struct encoded_columns {
     size_t n;
 };
 
-/* Counts the cell's number, and whether it is no valid bucket index. The first number of a list stands for the list. */
+/* Counts a numeric cell in c->n_numbers, and also in c->n_foreign if its value cannot be a bucket index. Of a list,
+ * only the first number is examined. */
 static void count_number(struct encoded_column *c, struct text cell)
 {
     char text[64];

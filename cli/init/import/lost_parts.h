@@ -9,8 +9,8 @@
 #define IMPORT_NO_DENSE_L2 "dense layers have no L2 penalty; use weight_decay in train.optimizer"
 #define IMPORT_STANDARDIZED "the draft standardizes the numbers that it does not normalize"
 #define IMPORT_STACKED_CROSS "the MLP is stacked on the cross layers, instead of standing beside them"
-/* The end of a reason, which points to an example of model.blocks. The command finds the file in an installed mtps
- * too. */
+/* A suffix for the message that explains why the draft lacks part of an imported model. It gives the command that
+ * prints the example configs/blocks/NAME.yaml, which also works in an installed mtps without the source tree. */
 #define IMPORT_BLOCKS_OF(name)                                                                                         \
     "; `mtps config definition configs/blocks/" name ".yaml` prints the model.blocks to adapt"
 
@@ -18,9 +18,9 @@
  * import_tell_lost(). The name may be NULL. */
 void import_lose(struct guess *g, const char *what, const char *name, const char *why);
 
-/* Reports a setting that the importer has not read, in the draft and as a warning on the terminal. If `why` begins
- * with "not needed", mtps does that by itself, and only the draft lists it. With a minor_name, it hardly bears on
- * the model, and the terminal shows only that name. */
+/* Reports the setting `what` as not imported, with the reason `why`, in the draft and as a warning on the terminal.
+ * If `why` begins with "not needed", mtps behaves that way anyway, and only the draft lists the setting. A
+ * `minor_name` marks a setting that hardly affects the model; the terminal then shows only that name. */
 void import_unread(struct guess *g, const char *what, const char *why, const char *minor_name);
 
 /* Tells the user that the `layers` of the draft's network `key` are assumed, since the imported file does not give

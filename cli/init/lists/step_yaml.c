@@ -10,8 +10,8 @@
  * user and class. */
 enum { MOST_TASTES = 3 };
 
-/* Returns the index of the goal's task. In a feed with several tasks, the first takes all events and the second is
- * the goal. */
+/* Returns the index of the feed's task for the goal, its most important kind of event. That is the second task if
+ * there are several, since the first is then trained on events of all kinds. */
 static size_t goal_of(const struct step *s)
 {
     assert(s->feed->n_tasks && !s->feed->n_ranking_tasks);

@@ -21,10 +21,11 @@ struct busy_id {
     const char *text;
     uint64_t key;
     double rows;
-    uint32_t code; /* the id's code in its column; NO_VALUE for a user outside the sample */
+    uint32_t code; /* the id's index among its column's distinct values; NO_VALUE for a user outside the sample */
 };
 
-/* The usual numbers of rows for an id of the user's or the item's column. */
+/* Statistics of how many rows the ids of the user or item column have, against which an id is judged as unusually
+ * frequent. */
 struct census {
     struct log_reading *l;
     const struct event_column *c;
@@ -162,9 +163,10 @@ static void warn_of(const struct census *s, const struct busy_id *id, const char
              s->of_users ? "user" : "item", id->text, s->c->column->name, fmin(99, 100 * id->rows / s->rows), advice);
 }
 
-/* Finds the ids that stand for no single user or item, such as a guest id or a bot. It adds their keys to `skipped`,
- * so that they do not distort the log's statistics, and a filter against them to r->usable. A log with labels gets
- * no filter: a ranking model must serve guests too, and its real users have many rows a day, like bots. */
+/* Finds the ids that stand for no single user or item, such as a guest id or a bot. Their keys are added to
+ * `skipped`, so that they do not distort the log's statistics. A filter that drops their rows is added to r->usable,
+ * except in a log with labels: a ranking model must serve guests too, and there real users have as many rows a day
+ * as bots. */
 static enum status judge_ids(struct census s, struct guess_retrieval *r, struct key_set *skipped, struct error *err)
 {
     struct guess *g = s.l->g;

@@ -43,8 +43,9 @@ static bool decides(struct log_reading *l, const struct event_column *owner, con
 
 /* ---- by name ---- */
 
-/* Rates a column whose name suggests the role. Fitting values count for more than any name, so a mostly empty
- * user_id gives way to a visitor's id. */
+/* Scores column c as a candidate for `role` (such as the user), by its name and its values; 0 if it is no candidate.
+ * A column whose values suit the role beats one that only has a better name, so visitor_id wins over a mostly empty
+ * user_id. */
 static double merit_of_named(struct log_reading *l, const struct event_column *c, enum column_role role, unsigned hint)
 {
     int match = (int)name_says(c->column->name, role);
@@ -93,8 +94,8 @@ static bool is_candidate(const struct log_reading *l, const struct event_column 
     return !is_measure && p->bytes <= LONGEST_ID * p->values && 10 * c->keys.n <= 9 * c->present;
 }
 
-/* Whether a is a better id than b. Of two columns that say the same, such as an id and a title, the shorter one is
- * the id. */
+/* Whether column a is a better id than column b, when both identify the same thing. The one with shorter texts wins,
+ * so an item's id is preferred to its title. */
 static bool is_better_id(const struct event_column *a, const struct event_column *b)
 {
     uint64_t a_bytes = a->column->profile->bytes, b_bytes = b->column->profile->bytes;
@@ -114,7 +115,8 @@ static bool is_described(struct log_reading *l, const struct event_column *c)
     return false;
 }
 
-/* The candidate ids that no other column determines, the most varied first. */
+/* The columns that may be ids, except those determined by another column, as a category is by its item. The column
+ * whose values have the highest entropy comes first. */
 struct free_ids {
     struct event_column *v[EVENT_COLUMNS];
     size_t n;
@@ -124,8 +126,8 @@ static struct free_ids find_free_ids(struct log_reading *l)
 {
     struct free_ids ids = {0};
     LOG_COLUMNS (c, l) {
-        /* Skips numbers with a long tail (column->log, set in a log with labels), which are more likely durations
-         * than ids. */
+        /* Also skips numeric columns with a long-tailed distribution (the flag column->log, set only if the data
+         * have labels). They are more likely durations than ids. */
         if (!is_candidate(l, c) || c->column->log || is_described(l, c)) continue;
         if (l->user.c && decides(l, c, l->user.c)) continue; /* Each value has one user, as a session does. */
         size_t i = ids.n++;
@@ -153,11 +155,13 @@ bool log_has_visits(struct log_reading *l, const struct event_column *a, const s
 {
     enum { LONG_VISIT = 30 };
     if (!a || !b || !log_has_clock(l)) return false;
-    /* A short-lived item with many rows is as bursty as a long visit. So if a's values have many rows each, they
-     * count as visitors only if their rows are more evenly spread than those of b. */
+    /* Rows that come in bursts suggest a user's visits, but a popular, short-lived item has such bursts too. So if
+     * column a has many rows for each value, it passes only if its values are more equally frequent than those of
+     * column b. */
     if (a->present > LONG_VISIT * a->keys.n && evenness(a) < 1.15 * evenness(b)) return false;
     double lead = pattern_burstiness(&l->table, a, l->time.c) - pattern_burstiness(&l->table, b, l->time.c);
-    /* By chance alone, the two columns' burstiness differs by about 1 / sqrt(rows). */
+    /* Column a must be clearly burstier in time than column b. The margin grows for small tables, since chance alone
+     * gives a difference of about 1 / sqrt(rows). */
     return lead > 0.1 + 3 / sqrt((double)l->table.n_rows);
 }
 
@@ -171,8 +175,9 @@ static enum user_sign sign_of_user(struct log_reading *l, const struct event_col
      * spread and the files are sorted by b. */
     if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b)) return USER_NONE;
     if (log_has_visits(l, a, b)) return USER_VISITS;
-    /* The tests below are weak evidence that a is the user. They are skipped if a is much less evenly spread than b,
-     * and in a wide table without times, which is rarely a log of events. */
+    /* The remaining tests give only weak evidence that column a is the user. They are skipped if a's values are much
+     * less equally frequent than those of column b, which suggests items. They are also skipped in a wide table
+     * without times, which is rarely a log of events. */
     if ((!l->time.c && l->g->n_own > 5) || evenness(b) > 1.4 * evenness(a)) return USER_NONE;
     if (pattern_is_contiguous(&l->table, a) && !pattern_is_contiguous(&l->table, b)) return USER_SORTED;
     if (evenness(a) > 1.4 * evenness(b)) return USER_EVEN;
@@ -213,9 +218,9 @@ static bool runs_with_clock(const struct log_reading *l, const struct event_colu
     return 2 * near > l->table.n_rows;
 }
 
-/* Whether the column, which looks like a user's id, may rather describe a request, as a search's parameters do.
- * Those also recur in several requests, but they are quantities, or depend on the item, or occur only briefly. Small
- * numbers count too, since they may be days as well as people. */
+/* Whether a column that looks like a user id may instead be a parameter of the request, such as a search's number of
+ * guests. Both recur over several requests. The signs of a parameter include: its values are quantities, or small
+ * numbers such as days; they depend on the item; or each occurs only within a few hours. */
 static bool is_of_request(struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -225,8 +230,9 @@ static bool is_of_request(struct log_reading *l, const struct event_column *c)
            pattern_is_brief(&l->table, c, l->time.c);
 }
 
-/* Rates the column as the user, given the shown lists or sessions. A region is also constant in each of them, but
- * has far fewer values than there are users. */
+/* Scores column c as the user id, in a log whose column of shown lists or sessions is known; 0 if it is unfit. A
+ * user id is constant within each list or session. So is a region, which is ruled out by having far fewer distinct
+ * values. */
 static double as_user_of_visits(struct log_reading *l, const struct event_column *c)
 {
     const struct event_column *visit = l->list.c ? l->list.c : l->session.c;

@@ -62,8 +62,9 @@ static void join(struct merging *m, uint32_t a, uint32_t b)
     m->n_kinds--;
 }
 
-/* Merges two kinds of events, to reduce their number: the pair with the fewest rows among those that show the same
- * degree of user interest (enum interest). The goal is never merged. */
+/* Merges two kinds of events into one, since a draft allows only so many. It picks the pair with the fewest rows
+ * among the kinds that show the same degree of user interest (enum interest). The goal, the most important kind, is
+ * never merged. */
 static void join_rarest(struct merging *m, const char *goal)
 {
     _Static_assert(INTEREST_PURCHASE + 2 <= GUESS_BEHAVIOURS, "two kinds must be alike");

@@ -35,9 +35,10 @@ static bool has_sure_label(const struct guess *g)
         const struct guess_column *c = &g->columns[i];
         unsigned hints = guess_hints(c->name);
         if (!guess_may_be_label(c) || (is_named_log && hints & HINT_POSITION && has_many_numbers(c))) continue;
-        /* A column of the main files is a label if it is named like an outcome or a quantity. Any suitable column of
-         * a side table is one too, unless the log has columns named like a user and an item. The table then probably
-         * describes those, so its column must be named like an outcome. */
+        /* A column of the main files counts as a label if it is named like an outcome or a quantity. A side table's
+         * column counts whatever its name, unless the main files have columns named like a user and an item. In that
+         * case the side table probably holds attributes of users or items, so its column counts only if named like
+         * an outcome. */
         if (i >= g->n_own ? !is_named_log || hints & HINT_OUTCOME : hints & (HINT_OUTCOME | HINT_AMOUNT)) return true;
     }
     return false;
@@ -79,8 +80,8 @@ static bool is_explained(struct log_reading *l, struct guess_column *column)
     return log_is_attribute(l, c);
 }
 
-/* Sets *found to whether some column with two values is a label. ST_USAGE if it is unclear whether such a column
- * holds labels or kinds of events. */
+/* Sets *found to whether one of the log's two-valued columns, such as 0/1, is a label. Gives ST_USAGE if such a
+ * column could equally name two kinds of events, such as view and purchase. */
 static enum status find_label(struct log_reading *l, bool *found, struct error *err)
 {
     const struct guess_column *unclear = NULL;

@@ -123,7 +123,8 @@ static double number_of(const struct values_cfg *cfg, struct value v)
     return value_number(&v, &x) ? x : (double)NAN;
 }
 
-/* Computes a formula for one row. Cells that it refuses are passed on as a text, so that they are reported as bad. */
+/* Evaluates the expression `f` for one row. If that fails, a numeric result becomes NaN, and a text result becomes
+ * the input cells joined by " | ", so that the caller reports them as a bad value. */
 static void compute(struct formula *f, const struct raw_row *row, const struct formula_reader *r)
 {
     const size_t n = expr_n_columns(f->expr);

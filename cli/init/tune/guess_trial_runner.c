@@ -32,7 +32,7 @@ enum { N_SIGNALS = sizeof stop_signals / sizeof *stop_signals };
 static volatile sig_atomic_t stopped;
 
 struct fold_run {
-    const char *dir; /* the run's folder; NULL if the fold was not reached */
+    const char *dir; /* the folder of this fold's training; NULL if that was never started */
     struct fork_server *server;
     bool is_staged;
     size_t n_scores; /* the scores that have been read from this run */
@@ -55,7 +55,8 @@ static enum status start_child(const struct trial_runner *r, struct fork_server 
 {
     struct error why;
     if (fork_server_begin(server, argv, r->input ? r->input : "/dev/null", output, &why) == ST_OK) return ST_OK;
-    /* Without /proc there are no trials, but the draft is still useful. */
+    /* Only a lack of processes or memory is an error. After any other failure, as on a system without /proc, init
+     * goes on without trials, since the draft is still useful. */
     if (errno != EAGAIN && errno != ENOMEM) return ST_OK;
     return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
 }
@@ -131,7 +132,8 @@ static void read_line(void *arg, const struct run_log_line *line)
         double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
         double auc = metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5);
         if (has_lists(s->g)) auc = metric(metrics, t->loss == LOSS_BCE ? "list_auc" : "gxauc", auc);
-        /* This variance is exact for an AUC of 0.5, and near DeLong's estimate for better models. */
+        /* Estimates the AUC's sampling variance as auc (1 - auc) / (3 rows p (1 - p)), where p is the rate of
+         * positives. That is exact for an AUC of 0.5, and near DeLong's estimate for better models. */
         double rate = t->loss == LOSS_BCE ? t->sum / (double)t->labelled : 0.5;
         double events = fmax(1, metric(metrics, "rows", 0) * rate * (1 - rate));
         s->result.variance += auc * (1 - auc) / (3 * events * n * n);
@@ -166,7 +168,8 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold, 
     const char *config = guess_print(g, "%s.yaml", dir);
     const char *cache = guess_print(g, "--set=data.cache=%s/cache%zu", r->dir, index);
     const bool validates = fold->valid_where || !g->retrieval;
-    /* The interval between validations is a little short, so that rounding cannot move the last one past the end. */
+    /* A staged trial is validated TRIAL_STAGES times, at equal intervals. The factor 0.9999 keeps rounding from
+     * moving the last validation past the end of training. */
     const double share = run->is_staged ? 0.9999 / TRIAL_STAGES : 1;
     const char *period = guess_print(g, "--set=train.eval_every=%.10g epochs", share * strtod(g->plan.epochs, NULL));
     TRY(guess_status(g, ST_OK, err));
@@ -315,8 +318,9 @@ static enum status copy_row(void *arg, const struct raw_row *row, struct error *
     return w->text.failed ? guess_no_memory(err) : ST_OK;
 }
 
-/* Lists the columns of the file into which the trials' sample is copied. That is one file, so it must also hold the
- * columns that come from folder names or only from later files. A column of --drop may be the key of a join. */
+/* Lists the columns to write when a sample of the training rows is copied into one file for the trials. They include
+ * columns that come from folder names or exist only in later files. Columns removed by --drop are included too if
+ * there are joins, since they may be join keys. */
 static enum status list_columns(struct guess *g, struct list_cfg *out, struct error *err)
 {
     struct raw_columns known;
@@ -361,8 +365,8 @@ enum status trial_runner_sample(struct trial_runner *r, const char *hash, double
 
 /* ---- opening and closing ---- */
 
-/* Finds the saved copy of streamed rows, which children get as their standard input. Standard input and the output
- * of a command can be read only once. */
+/* If the training rows come from standard input or a command, sets r->input to the file in which they were saved.
+ * Such a stream can be read only once, so each trial process gets that file as its standard input. */
 static enum status find_input(struct trial_runner *r, struct error *err)
 {
     struct source_cfg unexploded = r->g->data.train;

@@ -26,8 +26,8 @@ struct trial_result {
      * labels. */
     double constant;
     double variance; /* of `auc`, from the chance in the validation rows */
-    /* For a retrieval task, in place of the other members: the recall at 20, and the number of users that it is
-     * measured on. */
+    /* A retrieval task's result: recall@20, and the number of users that it is measured on. The struct's other
+     * members do not apply to such a task. */
     double recall, users;
 };
 

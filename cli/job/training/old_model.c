@@ -59,7 +59,7 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
 {
     then->cache = now->cache;
     then->one_pass = false;
-    if (!then->group.text) then->group = now->group; /* so that the old model gets metrics such as GAUC too */
+    if (!then->group.text) then->group = now->group; /* with the new data.group, the old model gets a GAUC too */
     then->eval = as_read_by(&then->eval, now->eval);
     if (!is_on_eval) {
         then->holdout = now->holdout; /* lets the cached rows be reused: their key depends on data.holdout */
@@ -75,9 +75,9 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
             then->joins[i].source.files = now->joins[i].source.files;
 }
 
-/* Lets the old model's counters continue from the states in its checkpoint, since the new files come after the old
- * run's. It does so exactly as a hot start with unchanged settings would, so that such a run's cached rows are
- * reused. */
+/* Makes the old model's counters continue from the states in its checkpoint, since the test rows come after the rows
+ * that it was trained on. The states are loaded as for a hot start with unchanged settings, so that the prepared
+ * rows are the same as that hot start's, and the cache can serve both. */
 static enum status continue_counters(struct measuring *m, struct error *err)
 {
     struct settings *then = m->job.settings, unchanged = *then;
@@ -113,8 +113,8 @@ static enum status prepare(struct measuring *m, const char *path, const struct s
 
 /* ---- the model ---- */
 
-/* Loads the old model with the embedding rows that the data needs. A retrieval task scores all items, and so gets
- * all rows. */
+/* Loads the old model's checkpoint into the servers, with only the embedding rows of the ids in `data`. A retrieval
+ * model scores the whole catalogue, so all its embedding rows are loaded. */
 static enum status load(struct measuring *m, struct dataset *data, struct error *err)
 {
     const struct job *j = &m->job;
@@ -124,8 +124,8 @@ static enum status load(struct measuring *m, struct dataset *data, struct error 
     if (st == ST_OK) st = saver_load_keys(j->session, j->client, m->ckpt, keys, err);
     arena_close(&arena);
     TRY(st);
-    /* Reloads the tables of pretrained vectors from today's files. If they do not fit, that is no error: they are
-     * meant for the new model, which checks them itself, and may have another length than the old model's. */
+    /* Adds the pretrained vectors from the side tables' current files. ST_DATA is ignored: the files are meant for
+     * the new model, which checks them itself, and their vectors may have another width than the old model's. */
     st = vectors_refresh(j->session, j->client, m->ckpt, err);
     return st == ST_DATA ? ST_OK : st;
 }
@@ -141,7 +141,7 @@ static enum status score(struct measuring *m, struct error *err)
                                        .uncalibrated = !m->is_on_eval};
     enum status st = j->leader ? load(m, scorer.data, err) : ST_OK;
     if (st != ST_OK && !saver_may_be_damage(st)) return st;
-    if (st != ST_OK) m->obstacle = *err; /* a damaged checkpoint is left for the hot start to report */
+    if (st != ST_OK) m->obstacle = *err; /* skips measuring; the hot start itself will report the damage */
     TRY(crew_tell(&j->crew, &st, sizeof st, "the old model's tables", err));
     if (st != ST_OK) return ST_OK;
     TRY(session_share_calibration(j->session, err));
@@ -196,7 +196,7 @@ enum status old_model_measure(struct job *j, const char *path, struct error *err
     }
     if (j->leader && *m.obstacle.text)
         log_line(LOG_INFO, "hot", "the old model is not measured for comparison: %s", m.obstacle.text);
-    j->serving = m.job.serving; /* true only after a failure, which then ends all ranks */
+    j->serving = m.job.serving; /* the servers still serve only after a failure, which ends all ranks */
     if (!job_aborts(j, st)) close_measuring(&m);
     mem_free(told);
     return st;

@@ -161,8 +161,8 @@ static struct temp_name read_name(const char *name)
     return (struct temp_name){stem, NULL, true};
 }
 
-/* The seconds since a file was last written, or 0 if unknown. A new file beside it tells
- * the time by the clock that stamped it, from which this host's may differ. */
+/* Returns the seconds since a file was last written, or 0 if unknown. A file server's clock may differ from this
+ * host's, so the present time is read from the timestamp of a new file in the same folder. */
 static double age_of(int fd, const char *dir)
 {
     char path[PATH_MAX];
@@ -179,7 +179,8 @@ static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
     if (!name->was_locked) return age_of(fd, dir) > UNLOCKED_ABANDONED_S;
     enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
-    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* no writer is named, so a free lock means abandoned */
+    if (!name->holder && lock == FILE_LOCK_TAKEN)
+        return true; /* no process is named or holds the lock, so it is abandoned */
     enum holder_state state = holder_state(name->holder ? name->holder : "", lock);
     if (state == HOLDER_OUT_OF_SIGHT) return age_of(fd, dir) > ABANDONED_S;
     return state == HOLDER_GONE;

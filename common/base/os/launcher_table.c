@@ -9,7 +9,7 @@
 /* The condition under which a launcher's environment variables describe this process, and are not just inherited. */
 enum condition {
     ALWAYS,
-    AFTER_FIRST,      /* only if the rank is above 0, since batch scripts export these variables too */
+    AFTER_FIRST,      /* only if the variables give a rank above 0; batch scripts set them too */
     IN_STEP,          /* only if the process is a task of the Slurm job step that they describe */
     PMI_OF_STEP,      /* the process is a task of the Slurm step, and srun's PMI has set the variables */
     PMI_NOT_OF_SLURM, /* only if the PMI (process manager) variables come from a launcher other than srun */
@@ -24,8 +24,9 @@ struct launcher {
     bool connects; /* the launcher's processes can form one MPI job */
 };
 
-/* The known launchers. The first row that fits decides, so a launcher stands before those under which it may itself
- * be started. If it has started only one process, and without MPI, the later rows decide. */
+/* The known launchers, of which the first that matches the environment counts. One launcher may run inside another,
+ * such as mpirun in a Slurm job, so the inner one is listed first. A launcher without MPI that has started only one
+ * process is passed over. */
 // clang-format off
 static const struct launcher launchers[] = {
     {"mpirun", "OMPI_COMM_WORLD_SIZE", "OMPI_COMM_WORLD_RANK", "OMPI_COMM_WORLD_SIZE", LAUNCHER_OPEN_MPI_4, ALWAYS, true},
@@ -86,8 +87,9 @@ static bool fits(const struct launcher_facts *f, const struct launcher *l)
     if (!text_of(f, l->mark) || (l->size && !text_of(f, l->size))) return false;
     if (l->condition == ALWAYS) return true;
     if (l->condition == AFTER_FIRST) return number_of(f, l->rank) > 0;
-    /* For a launcher without MPI, a process that a script starts in the terminal of `srun --pty` is no rank, since
-     * it is the only one that the user sees. With MPI (below) it is one, because the other ranks wait for it. */
+    /* Decides about a process that a script has started in the terminal of `srun --pty`. Without MPI it does not
+     * count as a rank, since the user sees no other process. With MPI (the last line) it does, because the other
+     * ranks wait for it. */
     if (l->condition == IN_STEP) return f->place == SLURM_IN_TASK;
     const char *step = step_of_pmi(f, l);
     if (l->condition == PMI_NOT_OF_SLURM) return !step;

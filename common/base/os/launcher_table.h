@@ -22,7 +22,7 @@ enum slurm_place {
 struct launcher_facts {
     const char *const *environment; /* NAME=VALUE; ends with NULL */
     enum slurm_place place;
-    bool size_was_removed; /* a parent script has unset the variable with the MPI job's size */
+    bool size_was_removed; /* a script between the launcher and this process has unset the MPI job's size variable */
 };
 
 /* The variables that give the size of an MPI job. The list ends with NULL. */

@@ -17,8 +17,8 @@ static enum status check_path_or_address(const char *key, const char *text, stru
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
 }
 
-/* Whether `files`, a path or pattern of the data, includes the address. A pattern includes the contents of the
- * folders that it matches only in a followed job. */
+/* Whether `address` is, or lies inside, the data that `files` names. A wildcard pattern in `files` is expanded only
+ * for a followed job, where it also covers everything inside the folders that it matches. */
 static bool covers(const struct settings *s, const char *files, const char *address)
 {
     size_t n = strlen(files);

@@ -130,9 +130,9 @@ static enum status align_pair(struct alignment *a, const struct block_cfg *seque
     return ST_OK;
 }
 
-/* Aligns the list counters that one `sequence` block reads, so that element k of each comes from the same row. Each
- * list is paired with the first one whose settings count the same rows. A list without such a partner is compared
- * with the block's first list, and the differing setting is reported. */
+/* Aligns the list counters that one `sequence` block reads, so that element k of each list comes from the same log
+ * row. Each list is aligned with the first earlier list that counts the same rows. If there is none, a warning names
+ * a setting in which it differs from the block's first list. */
 static enum status align_sequence(struct alignment *a, size_t block, size_t *lists, struct error *err)
 {
     const struct data_cfg *data = &a->s->data;
@@ -166,9 +166,10 @@ static void insert_once(struct list_cfg *sorted, const char *text)
     sorted->v[at] = text;
 }
 
-/* Fills in `beside` and `filler` of a list counter that is aligned with others, such as a user's items with their
- * categories. `beside` gets the `value` expressions of all those lists. `filler` is the id that pads this list when
- * a row has a value only for the others. If all have the same `value`, no padding is needed, and both stay empty. */
+/* Sets up the padding of a list counter that is aligned with others, such as a user's items with their categories.
+ * If a row has a value for only some of these lists, the rest get the id `filler`, so that all stay aligned.
+ * `beside` gets the `value` expressions of all these lists. If those are all the same, no padding is needed, and
+ * both members stay empty. */
 static enum status fill_beside(struct alignment *a, size_t counter, struct error *err)
 {
     struct data_cfg *data = &a->s->data;

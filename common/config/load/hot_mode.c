@@ -44,9 +44,9 @@ static bool share_a_file(const struct list_cfg *a, const struct list_cfg *b)
     return false;
 }
 
-/* Whether the run adds a task, and trains for several epochs on other files than the checkpoint did. The network
- * should then not be loaded: on top of a loaded network, the added task overfits in the second epoch. A fresh
- * network overfits more slowly, but only on files that the loaded embeddings have not learnt. */
+/* Whether the hot start adds a task, and trains for several epochs on files that the checkpoint was not trained on.
+ * Only the embeddings should be loaded then, because on a loaded dense network the added task overfits in the second
+ * epoch. A fresh network overfits more slowly, provided that the loaded embeddings have not learnt the same files. */
 static bool repeats_added_task(const struct settings *s, const char *config)
 {
     struct settings *then = NULL;

@@ -1,6 +1,7 @@
-/* Chooses the task and metric of a hot start's early stopping again, once its checkpoint is known. Loading has
- * already replaced a rule that does not suit the tasks (check/stop_rule.h), but it could not know which tasks are
- * new, and a new task is the one to follow. `config` is the checkpoint's configuration, or NULL. */
+/* Chooses which task and metric a hot start's early stopping watches, once the checkpoint is known. Loading the
+ * configuration has already replaced a choice that does not suit the tasks (check/stop_rule.h). But only the
+ * checkpoint tells which tasks are new, and a new task is the one to watch. In these functions, `config` is the
+ * checkpoint's configuration, or NULL. */
 #ifndef MTPS_CONFIG_LOAD_HOT_STOP_H
 #define MTPS_CONFIG_LOAD_HOT_STOP_H
 

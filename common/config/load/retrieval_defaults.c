@@ -320,9 +320,9 @@ static const char *earlier_task(const struct filling *f, size_t task)
     return first < count(tasks, NODE_MAP) ? tasks->keys[first]->text : NULL;
 }
 
-/* Whether the key of this default takes the checkpoint's value instead. Most keys do, even if a hot start changes
- * the kind of model or job, because the loaded weights were trained with them. Keys that depend on the kind of job,
- * such as the epochs, do so only within the same run or from one followed job to another. */
+/* Whether the key of the default `row` takes its value from the checkpoint instead. Most keys do, because the loaded
+ * weights were trained with those values. Keys whose defaults differ between followed jobs and finished runs, such
+ * as the epochs, do so only within the same run, or from one followed job to another. */
 static bool is_inherited(const struct filling *f, const struct retrieval_default *row, size_t task)
 {
     if (!f->earlier) return false;
@@ -359,9 +359,9 @@ static enum status add_row(const struct filling *f, const struct retrieval_defau
     return put_at(f, &place, value);
 }
 
-/* Copies the keys of the item's embedding table into each entry of `tables` that the defaults have added for item
- * biases. A table of biases without an entry follows the item's table in admission and eviction, and it would lose
- * that by getting an entry. */
+/* Copies the settings of the item's embedding table into each entry of `tables` that the defaults have added for
+ * item biases. A bias table shares the admission and eviction of the item's table only while it has no entry, so an
+ * added entry must repeat those settings. */
 static enum status complete_bias_tables(const struct filling *f, size_t n_written)
 {
     const struct node *tables = child(f->root, "tables");

@@ -13,18 +13,18 @@
 /* ---- for commands ---- */
 
 enum inheritance {
-    INHERIT_RUN,    /* inherits from the same run: a resume, a replay, or scoring */
+    INHERIT_RUN,    /* the checkpoint is this run's own, as in a resume, a replay or scoring */
     INHERIT_WEIGHTS /* inherits for a hot start: all but the epochs and the schedule */
 };
 
-/* Loads the settings again, and fills some keys that the user's file leaves out from `config`, a checkpoint's stored
- * configuration. They are the keys of retrieval_defaults[], those that would be inferred from the data
+/* Reloads the settings, taking some keys that the user's file omits from `config`, a checkpoint's stored
+ * configuration. These are the keys of retrieval_defaults[], those that would be inferred from the data
  * (open_keys.h), and those whose default has changed between releases (common/upgrade/config.h). With a NULL
  * `config` they get their defaults again.
  *
- * The caller's own changes to `s` are lost, except for s->log. Texts and arrays of the earlier settings stay valid.
- * `s` is unchanged after a failure, if the file leaves out no such key, or if it was not loaded from a file. But
- * INHERIT_RUN applies own_dim_keep() to any settings. */
+ * Changes that the caller has made to `s` are lost, except for s->log. Pointers into the earlier settings stay
+ * valid. Nothing is reloaded after a failure, if the file omits no such key, or if `s` was not loaded from a file.
+ * With INHERIT_RUN, tasks with `own_dim: auto` get their stored values even if nothing is reloaded (own_dim_keep()). */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
 /* The stored configurations from which a run takes the keys that its file leaves out, one for each kind of key. Each
@@ -45,8 +45,8 @@ enum retrieval_trait {
     RETRIEVES_BESIDE_RANKING = 1 << 1,
     RETRIEVES_FINISHED = 1 << 2,
     RETRIEVES_FOLLOWED = 1 << 3,
-    /* The remaining conditions depend on which keys the configuration file sets. They restrict when a default
-     * applies, but not when a key is inherited from a checkpoint. */
+    /* The conditions from here on test which keys the user's file sets. They matter only for choosing a default.
+     * Whether a key takes a checkpoint's value does not depend on them. */
     RETRIEVES_UNTUNED = 1 << 4,
     RETRIEVES_AT_USUAL_RATES = 1 << 5,
     RETRIEVES_WITH_OTHER_OPTIMIZER = 1 << 6,
@@ -72,9 +72,9 @@ struct retrieval_trait_text {
 };
 extern const struct retrieval_trait_text retrieval_traits[];
 
-/* Adds the defaults of retrieval to the user's configuration tree `written`, where it lacks those keys. `earlier` is
- * the tree of a checkpoint's configuration, whose values may replace the defaults, or NULL. `written` has not been
- * validated yet; its errors are reported later. */
+/* Adds the defaults of retrieval to `written`, the user's YAML tree, for the keys that it lacks. If `earlier`, the
+ * tree of a checkpoint's configuration, is not NULL, its values may be used instead of the defaults. `written` may
+ * still be invalid; that is reported later. */
 enum status retrieval_defaults_add(struct arena *a, struct node *written, const struct node *earlier,
                                    enum inheritance how, struct error *err) MUST_USE;
 

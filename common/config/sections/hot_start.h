@@ -10,7 +10,8 @@ enum hot_state { HOT_KEEP, HOT_RESET };
 enum hot_statistics { HOT_STATISTICS_KEEP, HOT_STATISTICS_FIT };
 enum hot_resize { HOT_RESIZE_ERROR, HOT_RESIZE_PAD, HOT_RESIZE_CUT };
 
-/* Loaded values become shrink * value + noise * a normal number. */
+/* Perturbs the weights that a hot start loads: each becomes shrink * weight + noise * a standard normal random
+ * number. */
 struct perturb_cfg {
     const char *name; /* a pattern of the tables and tensors to perturb */
     double shrink, noise;
@@ -19,13 +20,14 @@ struct perturb_cfg {
 
 struct freeze_cfg {
     struct list_cfg names; /* patterns of the tables and tensors to freeze */
-    uint64_t until;        /* the step from which the frozen weights learn; UINT64_MAX = never */
+    uint64_t until;        /* the step at which the frozen weights begin to learn; UINT64_MAX: never */
     struct origin at;
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp, open; /* steps: loaded weights stay frozen; new losses ramp up; gates admit new experts */
-    const char *gate;              /* a new task's gate starts "uniform", or like that of the task with this name */
+    uint64_t only_new, ramp,
+        open;         /* numbers of steps: to freeze loaded weights, to ramp up new losses, to phase in new experts */
+    const char *gate; /* a new task's gate starts "uniform", or like that of the task with this name */
 };
 
 struct hot_start_cfg {

@@ -1,5 +1,6 @@
-/* Writes and reads settings as one line of flow-style YAML. Bundles store
- * this form, which the scoring library can parse without libfyaml. Commands lose their arguments in it. */
+/* Writes and reads settings as one line of flow-style YAML. Bundles store this form, which the scoring library can
+ * parse without libfyaml. External commands in the settings are stored without their arguments, which may hold
+ * passwords. */
 #include <string.h>
 
 #include "common/base/containers/buffer.h"

@@ -2,7 +2,8 @@
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 
-/* (1 + y) softplus(z) - y z: y softplus(-z) is y (softplus(z) - z). */
+/* Returns the loss for the logit z and the label y, and sets *dz to its derivative. The loss y softplus(-z) +
+ * softplus(z) equals (1 + y) softplus(z) - y z, since softplus(-z) = softplus(z) - z. */
 static double value(UNUSED double parameter, double z, double y, double *dz)
 {
     double e = fmath_exp(z < 0 ? z : -z);

@@ -29,7 +29,7 @@ enum {
 struct scan_test {
     const int8_t *codes; /* [n_groups, SCAN_GROUP] the query's int8 codes */
     size_t n_groups;
-    int32_t sum; /* the sum of the query's codes */
+    int32_t sum; /* the sum of all int8 values in `codes` */
     float step, slack, floor;
 };
 

@@ -10,8 +10,9 @@
  * write to a file. */
 enum { CKPT_SPARSE_THREADS = 3 };
 
-/* Writes the same bytes as ckpt_sparse_write(). The pool has CKPT_SPARSE_THREADS threads, or is NULL. With a pool, a
- * chunk of rows from `source` must stay valid until `source` has given the following one and is asked again. */
+/* Writes a checkpoint's file of embedding rows, byte for byte like ckpt_sparse_write(), but on the threads of
+ * `pool`. That has CKPT_SPARSE_THREADS threads, or is NULL. With a pool, a chunk of rows is written while the next
+ * is fetched, so each chunk from `source` must stay valid until the second call after it. */
 enum status ckpt_sparse_write_on(struct threads *pool, const char *temp, size_t index, size_t n_servers,
                                  const struct ckpt_table *tables, size_t n_tables, const struct ckpt_row_source *source,
                                  void (*progress)(void *, uint64_t), void *progress_arg, struct ckpt_file_info *info,

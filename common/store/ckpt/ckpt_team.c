@@ -9,10 +9,11 @@
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/verified_files.h"
 
-enum { LEAST_SHARED_BYTES = 8 << 20 }; /* the leader verifies fewer bytes alone, in a few milliseconds */
+enum { LEAST_SHARED_BYTES = 8 << 20 }; /* below this total size the leader verifies the files alone, in milliseconds */
 #define NOBODY UINT32_MAX
 
-/* The leader's message that tells the workers which checkpoint files to verify. An empty one ends their help. */
+/* The leader's message that tells each worker which checkpoint files to verify. An empty message tells the workers
+ * that there is nothing more to verify. */
 struct order {
     char folder[CKPT_PATH];
     char sha256[SHA256_HEX]; /* the hash of the checkpoint's manifest */
@@ -48,7 +49,7 @@ static enum status read_if_own(void *reading, UNUSED size_t thread, size_t i, UN
 static void read_own(const struct order *order, struct manifest *m, size_t member)
 {
     const enum status st = parallel_for(0, m->n_files, read_if_own, &(struct reading){order, m, member}, NULL);
-    (void)st; /* ignored: the leader reads the files that are left */
+    (void)st; /* a failure is harmless: the leader verifies any file that this worker has not */
 }
 
 /* ---- the other members ---- */

@@ -14,7 +14,7 @@
 #include "common/store/ckpt/indexed_file.h"
 
 enum {
-    BUFFER_BYTES = 1 << 20, /* the buffer of the widest column */
+    BUFFER_BYTES = 1 << 20, /* the size of the write buffer for the widest column; narrower ones need less */
     MOST_BUFFER_ROWS = 8192,
     MOST_CHUNK_BYTES = 16 << 20,
     DIRECT_ROWS = 1024,        /* shorter runs of rows are buffered, to save system calls */
@@ -31,9 +31,10 @@ struct open_list {
     const struct ckpt_column *columns;
     size_t n_columns;
     uint64_t widths[CKPT_COLUMNS];
-    size_t rows, chunk_rows; /* rows written, and rows of an HDF5 chunk, which is 0 until the layout is chosen */
+    size_t rows, chunk_rows; /* the rows written so far; the rows in each HDF5 chunk, or 0 until that is chosen */
     struct h5_data *data[CKPT_COLUMNS]; /* each column's HDF5 dataset, if the list has chunks */
-    struct words offsets, pieces;       /* the file's index: HDF5 chunk offsets; keys and checksums of row blocks */
+    struct words offsets,
+        pieces; /* for the file's index: the HDF5 chunks' offsets; a key and checksums for each PIECE_ROWS rows */
     char *buffers[CKPT_COLUMNS];
     size_t n_buffered, capacity; /* the rows in the buffers, and the room for them */
 };
@@ -106,7 +107,7 @@ void list_writer_destroy(struct list_writer *w)
     if (!w) return;
     close_list(&w->list);
     enum status closed = h5_close(w->h5, NULL);
-    (void)closed; /* the file is still open only after another failure */
+    (void)closed; /* ignored: if the file was still open, an earlier failure has been reported */
     if (w->fd >= 0) close(w->fd);
     mem_free(w->index.v);
     mem_free(w);
@@ -117,8 +118,8 @@ struct h5 *list_writer_h5(struct list_writer *w)
     return w->h5;
 }
 
-/* Writes the last words of the file's index. They have the checksum of the bytes that hold no rows, which can be
- * computed only now that HDF5 has written its last byte. */
+/* Appends the trailer of the file's index. It includes a checksum of all bytes that are not row data, such as HDF5's
+ * metadata, so it can be computed only after HDF5 has finished writing. */
 static enum status complete_index(struct list_writer *w, uint64_t offset, struct error *err)
 {
     const uint64_t tail[TAIL_WORDS] = {
@@ -194,7 +195,7 @@ static enum status add_chunk(struct list_writer *w, struct error *err)
     struct open_list *l = &w->list;
     uint64_t offsets[CKPT_COLUMNS];
     if (w->cached_bytes > CACHED_BYTES) {
-        release_cache(w); /* a good moment: no page before the new chunk will be written again */
+        release_cache(w); /* safe here, since no page before the new HDF5 chunk will be written again */
         w->cached_bytes = 0;
     }
     for (size_t i = 0; i < l->n_columns; i++) {
@@ -206,7 +207,7 @@ static enum status add_chunk(struct list_writer *w, struct error *err)
     return add_words(&l->offsets, offsets, l->n_columns, err);
 }
 
-/* Makes contiguous datasets for the buffered rows, which are all that the list has. */
+/* Creates contiguous HDF5 datasets for a list so short that all its rows are still in the write buffers. */
 static enum status add_only_chunk(struct list_writer *w, struct error *err)
 {
     struct open_list *l = &w->list;
@@ -239,8 +240,8 @@ static void start_writeback(struct list_writer *w)
     w->dirty_bytes = 0;
 }
 
-/* Writes the range `rows` of each column in `values`. Only the last call for a list may end between multiples of
- * PIECE_ROWS. */
+/* Writes the rows in the range `rows` of each column values[i] to the file. Checksums cover PIECE_ROWS rows each, so
+ * every call but a list's last must write a multiple of that many rows. */
 static enum status write_rows(struct list_writer *w, const void *const *values, struct range rows, struct error *err)
 {
     struct open_list *l = &w->list;

@@ -6,9 +6,9 @@
 
 enum { MOST_PATTERNS = 6 };
 
-/* The checkpoint's arrays, as names or patterns, for each kind of training state. A bundle gets the `served` ones
- * unchanged. It also has the counters, the statistics of lists and the catalogue, but in another form, so those are
- * among `others`. */
+/* The names, or name patterns, of the checkpoint's arrays for each kind of training state. The `served` arrays are
+ * copied into a bundle unchanged, and the `others` are not. The counters, list statistics and catalogue are among
+ * `others`, because a bundle stores them in a different format. */
 static const struct {
     const char *served[MOST_PATTERNS], *others[MOST_PATTERNS];
 } ARRAYS[N_STATE_PARTS] = {

@@ -34,9 +34,10 @@ struct mirror {
 
     pthread_mutex_t mutex; /* guards the members below */
     pthread_cond_t changed;
-    uint64_t drawn;  /* the number of the newest request for an update; 0 until the job has something to copy */
+    uint64_t drawn;  /* update requests are numbered; this is the newest number, or 0 before the first */
     uint64_t urgent; /* the number of the newest request by mirror_secure_all() */
-    uint64_t tried, has_journal, has_all; /* the newest update tried; with the journal uploaded; with all files */
+    uint64_t tried, has_journal,
+        has_all; /* newest request number that was: attempted; met for the journal; met for all files */
     bool haul_is_over;
     struct outcome journal, all; /* whether the last update has mirrored the journal, and all files */
     struct mirror_pins pins;
@@ -63,7 +64,7 @@ static void set_pins(void *mirror, struct mirror_pins pins)
 
 struct round {
     uint64_t ticket;
-    bool tidies; /* mirror_secure_all() is waiting for this update */
+    bool tidies; /* a caller of mirror_secure_all() is waiting for this update of the mirror */
     bool is_new_attempt;
     enum copier_reach reach;
     struct outcome outcome;
@@ -96,8 +97,9 @@ static void run_round(struct mirror *m, struct round *r)
                           : generation_check(m->tenure.address, m->tenure.generation, &o->err);
 }
 
-/* Tells the waiting threads the outcome of an update of the mirror. A failed upload of a checkpoint normally does
- * not fail the threads that wait only for the journal. It does if the mirror's index needs that checkpoint. */
+/* Stores the outcome of one update of the mirror, and wakes the threads that wait for it. If only a checkpoint's
+ * upload has failed, threads that wait just for the journal still succeed. The exception is a checkpoint without
+ * which the mirror's index cannot be written. */
 static void publish_round(struct mirror *m, const struct round *r)
 {
     const struct copier *c = &m->copier;

@@ -27,7 +27,7 @@ struct mirror_spec {
     /* Set if the job was restarted automatically. It then fails instead of taking the mirror over, if the run has
      * meanwhile been started elsewhere. */
     bool yields;
-    struct mirror_pulse pulse; /* called during long waits for the object store; its error ends the wait */
+    struct mirror_pulse pulse; /* a callback for long waits on the object store; returning an error ends the wait */
 };
 
 /* Takes the mirror over from any earlier job, and restores the run directory from it if that is empty or older.
@@ -49,7 +49,7 @@ enum status mirror_set_config(struct mirror *m, const char *config, struct error
 enum mirror_training {
     MIRROR_UNTRAINED, /* this job has not trained yet: the mirror stays finished or unfinished, as it was */
     MIRROR_TRAINING,
-    MIRROR_TRAINED /* the step at which the run was asked to stop is saved */
+    MIRROR_TRAINED /* training has reached its last step, or the step to pause at, and has saved it */
 };
 void mirror_set_training(struct mirror *m, enum mirror_training training);
 

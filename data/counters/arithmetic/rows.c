@@ -124,8 +124,8 @@ struct counter_row counter_record_row_of(struct counter_family family, size_t i,
         id += stored[k].id_length;
     }
     if (isnan(stored[i].known)) row.lacks_outcome = is_list(family, i) ? stored[i].rank != 0 : stored[i].number != 0;
-    /* A record has no flag for its optional fingerprint. The padding after the ids is shorter than a fingerprint, so
-     * there is one if this many bytes remain. */
+    /* Reads the row's optional fingerprint, a hash at the end of its record. No flag says whether there is one. But
+     * mere padding is always shorter than a fingerprint, so the bytes that remain after the ids tell. */
     if ((size_t)(end - id) >= sizeof row.fingerprint)
         memcpy(&row.fingerprint, end - sizeof row.fingerprint, sizeof row.fingerprint);
     return row;
@@ -363,16 +363,16 @@ static double prior_at(const struct rows_run *run, size_t i, double time)
                                       : run->lanes[i].prior;
 }
 
-/* A batch of consecutive rows of one group, whose counter values are computed together. `times` are the distinct
- * times of those rows that need values. */
+/* Consecutive rows of one counter group, whose values are computed together with vector code. Rows at the same time
+ * have the same values, so `times` lists each time once. Rows that need no values are left out of it. */
 struct stretch {
     const struct timed_row *first, *end;
     double times[TOTALS_ROWS];
     size_t n_times;
 };
 
-/* Advances `s` to the group's next batch of rows, which has at most TOTALS_ROWS distinct times of rows that need
- * values. */
+/* Advances `s` to the next consecutive rows of the counter group. It takes rows until `times` is full, with
+ * TOTALS_ROWS distinct times. Rows that need no counter values add no time. */
 static void take_stretch(struct stretch *s, const struct timed_row *group_end)
 {
     s->n_times = 0;
@@ -427,7 +427,7 @@ static enum status give_values(struct rows_run *run, const struct timed_row *row
                            lane->n_events);
     }
     for (s.end = rows; s.end < rows + n;) {
-        size_t k = 0; /* how many of the batch's distinct times have had their values computed */
+        size_t k = 0; /* how many entries of s.times have been handled */
         take_stretch(&s, rows + n);
         if (s.n_times >= LEAST_TIMES) find_columns(run, &s);
         for (const struct timed_row *row = s.first; row < s.end; row++) {

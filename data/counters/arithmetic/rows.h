@@ -42,8 +42,9 @@ void counter_record_add(struct counter_family family, const struct counter_row *
 /* Adds a row's fingerprint to its record, which is the last in `set` and begins at the byte `at`. */
 void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint);
 
-/* Unpacks from a row's record what counter i of the family, the counters that share their groups, has read of that
- * row. Its key is the record's, and not the one of counter i. The result points into the record. */
+/* Unpacks one row's input to counter i (its group, time and event) from the row's record. A record serves a whole
+ * family of counters, those with the same `of` and `time`. So the result has the record's group key, and not the key
+ * that counter i has for that group. The result points into the record. */
 struct counter_row counter_record_row_of(struct counter_family family, size_t i, const struct counter_record *r);
 /* Returns when the event that a row gives the family's counter i became known, or NaN if it gives none. That is
  * event.known of counter_record_row_of(), without unpacking the rest. */
@@ -69,25 +70,27 @@ struct counter_rows_spec {
      * one group must all stay valid until the next group, or the next call of take_state(). NULL: all states are
      * empty. */
     struct text (*find_state)(void *arg, const struct counter_group *group);
-    /* Receives values[family.n], the counter values of one row, which are valid during the call. The rows of a group
-     * come together, in the order of time. NULL: no values are computed. */
+    /* A callback that receives one row's value for each counter, as values[family.n], valid during the call. It is
+     * called group by group, and within a group in the order of time. NULL: no values are computed. */
     enum status (*take_values)(void *arg, const struct counter_record *row, const struct counter_value *values,
                                struct error *err);
-    /* A callback that receives a group's new counter state, if the rows add events to it. The state is valid during
-     * the call. Before each call, the group's row values have been delivered, and find_state() has been called for
-     * it once more. NULL: no states are computed. */
+    /* A callback that receives a group's new counter state, valid during the call, if the rows have added events to
+     * the group. By then take_values() has been called for all of the group's rows, and find_state() has just been
+     * called for the group again. NULL: no states are computed. */
     enum status (*take_state)(void *arg, const struct counter_group *group, struct text state, struct error *err);
     double horizon; /* events known after this time stay pending, and are not folded into the totals */
     void *arg;
 };
 
-/* counter_rows_run() works out the values and new states of a set of rows. Besides the set, it takes at most
- * COUNTER_ROW_BYTES for each row, and COUNTER_EVENT_BYTES for each event of the largest group. */
+/* counter_rows_run() computes each row's counter values and each group's new counter states, for the row records in
+ * `set`. Its extra memory is at most COUNTER_ROW_BYTES for each row, plus COUNTER_EVENT_BYTES for each event of the
+ * largest group. */
 enum { COUNTER_ROW_BYTES = 80, COUNTER_EVENT_BYTES = sizeof(struct counter_event) };
 enum status counter_rows_run(const struct counter_rows_spec *spec, struct text set, struct error *err) MUST_USE;
 
-/* counter_rows_first_events() adds one counter's events in a set of rows to `first`. That collects the log's
- * earliest events, from which `prior: auto` estimates the overall mean. */
+/* counter_rows_first_events() passes one counter's events, from the row records in `set`, to `first`. That struct
+ * keeps the log's earliest events, from which `prior: auto` estimates the overall mean that a counter is smoothed
+ * towards. */
 struct counter_first_events;
 void counter_rows_first_events(struct counter_family family, size_t counter, struct text set,
                                struct counter_first_events *first);

@@ -16,8 +16,8 @@ struct counter_totals {
     double last, n, sum;
 };
 
-/* Sums up all events of a group's state, pending ones too. The totals serve every row that is later than their
- * `last`. `w` is only used for its memory. */
+/* Sums all events in a group's counter state, including the recent ones that it stores individually. The result is
+ * valid for any row whose time is after its member `last`. `w` serves only as scratch memory. */
 struct counter_totals counter_totals_of(struct counter_walk *w, const struct counter_cfg *cfg, struct text state);
 
 enum { TOTALS_ROWS = 128 };

@@ -10,8 +10,9 @@
 
 enum {
     MOST_PIVOTS = 127,
-    /* How the memory is divided, in eighths. Four are for the piece being counted: one for its rows, and three for
-     * sorting them. Two are for the bins into which larger sets of rows are split. */
+    /* The memory budget, in eighths. PIECE_PARTS are for the rows that are counted at once (a *piece*): one eighth
+     * for the rows themselves, and three for sorting them. BINS_PARTS are for the bins of the on-disk sort, which
+     * splits the rows into such pieces. */
     MEMORY_PARTS = 8,
     PIECE_PARTS = 4,
     BINS_PARTS = 2,
@@ -81,9 +82,9 @@ static enum status take_state(void *arg, const struct counter_group *group, stru
     return kept->failed ? mem_error(err, "a counter's state", state.n) : ST_OK;
 }
 
-/* After a piece of rows is counted, deals with the states that were carried in from the previous piece and got no
- * new events. If their group continues in the next piece, they are carried on. Otherwise they are final, and go to
- * take_state(). */
+/* Call after counting a piece of the sorted rows. It handles the counter states of the previous piece's last group
+ * to which this piece added no events. If that group's rows may continue in the next piece, the states are kept for
+ * it. Otherwise they are final, and go to take_state(). */
 static enum status settle(struct pieces *p, struct error *err)
 {
     const struct counter_rows_spec *spec = p->spec;
@@ -264,8 +265,8 @@ static uint64_t piece_bytes_of(uint64_t memory)
     return memory / MEMORY_PARTS < LEAST_PIECE_BYTES ? LEAST_PIECE_BYTES : memory / MEMORY_PARTS;
 }
 
-/* Rows that are counted all at once may exceed the size of a piece, because they can also use the memory that is
- * reserved for splitting rows into pieces. */
+/* The limit is larger than one piece (the rows counted at once after an on-disk sort), because rows that need no
+ * such sort can also use the memory reserved for it. */
 bool counter_pieces_are_needed(uint64_t bytes, uint64_t memory)
 {
     return bytes > piece_bytes_of(memory) * (PIECE_PARTS + BINS_PARTS) / PIECE_PARTS;

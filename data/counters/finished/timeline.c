@@ -1,4 +1,5 @@
-/* The counts of events are exact, so no result depends on how the rows were divided among processes. */
+/* Counts a log's events in periods of ten minutes (timeline.h). The counts are exact, so no result depends on how
+ * the rows were divided among processes. */
 #include "data/counters/finished/timeline.h"
 
 #include <math.h>
@@ -11,9 +12,9 @@
 enum {
     PERIOD_S = SNAPSHOT_PERIOD_S,
     FAR_AHEAD_S = 86400,
-    LEAST_PENDING = 1 << 16, /* so many pending events are always affordable in later runs */
+    LEAST_PENDING = 1 << 16, /* so many individually stored events hardly slow a later run down */
     REPEATED_ONE_IN = 8,
-    FEW_ONE_IN = 100 /* a share of events that is negligible; if more lie far ahead, the log has resumed */
+    FEW_ONE_IN = 100 /* up to 1 in so many events count as outliers in time; more are a real part of the log */
 };
 
 /* The numbers of events in one period of ten minutes: those read now, and those that earlier runs have stored. The
@@ -82,10 +83,10 @@ static uint64_t events_in(const struct timeline_period *p)
     return p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
 }
 
-/* Returns the time from which on events stay pending, that is, are stored one by one so that the next run can
- * recognise repeats. That run probably reads about as far back as this one, so little more than this run's events is
- * kept. Each pending event slows it down, so they must not pile up from run to run. This sorts t->periods, which
- * then no longer match t->keys. */
+/* Returns the time after which events are stored individually, so that the next run can recognise rows that it reads
+ * again. Each such event slows the next run down. That run probably reads about as far back as this one, so besides
+ * the limit `most`, little more than this run's own events is kept. This sorts t->periods, which then no longer
+ * match t->keys. */
 static double find_horizon(struct counter_timeline *t, uint64_t most)
 {
     uint64_t n = 0, n_read = 0;
@@ -108,9 +109,9 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     const struct timeline_period *p = t->periods;
     uint64_t total = 0, n_earlier = 0;
     for (size_t i = 0; i < t->keys.n; i++) total += events_in(&p[i]);
-    /* `far` is the pause beyond which the last few events are taken to have wrong times. It grows to twice the
-     * longest pause within the bulk of the log, since some logs usually pause, as at weekends. Pauses among the
-     * first few events are ignored, because those times may be wrong too. */
+    /* A few last events are taken to have wrong clocks if they follow a gap of more than `far` seconds. Some logs
+     * have regular gaps, as at weekends, so `far` grows to twice the longest gap within the bulk of the log. Gaps
+     * among the first few events are ignored, because their times may be wrong too. */
     double far = FAR_AHEAD_S;
     for (size_t i = t->keys.n - 1; i > 0; i--) {
         double pause = p[i - 1].begin - p[i].begin;
@@ -165,10 +166,10 @@ enum status counter_timeline_horizon(const struct counter_timeline *t, const str
     return st;
 }
 
-/* Returns the time from which on the rows deliver again, in full, what earlier runs have counted. That is the start
- * of the first series of ten-minute periods in which the events read now exceed a third of the stored ones, by
- * `least` events in total. Earlier rows are only late additions, such as conversions for a day that is no longer
- * exported. This sorts the periods. */
+/* Returns the time from which this run's rows fully repeat what earlier runs have counted. It is the start of the
+ * first series of ten-minute periods in which the events read now exceed a third of the stored ones, by `least`
+ * events in total. Rows before that time are not repeats but late additions, such as conversions for an older day.
+ * This sorts t->periods. */
 static double first_full_stretch(struct counter_timeline *t, double least)
 {
     double begin = -(double)INFINITY, gain = 0;
@@ -183,10 +184,10 @@ static double first_full_stretch(struct counter_timeline *t, double least)
     return -(double)INFINITY;
 }
 
-/* Finds out whether the rows deliver again, in bulk, a time that an earlier run has counted. That takes periods of
- * ten minutes in which most stored events come again, and those must be a fair share of all rows. Late conversions
- * fail the first test, since they are a small part of their periods. Two days that overlap by some hours fail the
- * second. Rows from before the first stored pending event are ignored, since there is nothing to compare them with. */
+/* Detects whether this run's rows largely repeat a period that an earlier run has counted. There are two conditions.
+ * Some ten-minute periods must get most of their stored events again, which late conversions do not. And those
+ * events must be a fair share of all that are read now, which an overlap of a few hours between two days is not.
+ * Rows older than the first individually stored event are ignored, since nothing is stored to compare them with. */
 static struct redelivery find_redelivery(struct counter_timeline *t)
 {
     double first = INFINITY;

@@ -21,8 +21,8 @@ struct counter_timeline {
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
-/* Counts a row that gives no event to n counters because it lacks their outcomes, such as labels. An earlier run may
- * have read the same row with its outcomes, so it can still be a repeat. */
+/* Notes a row that lacks the values, such as labels, that n counters would count. An earlier run may have counted
+ * the same row with those values, so the row still matters for detecting data that is delivered twice. */
 void counter_timeline_add_unknown(struct counter_timeline *t, double time, uint64_t n);
 void counter_timeline_merge(struct counter_timeline *to, const struct counter_timeline *from);
 /* Gives every process the event counts of all. Collective. */
@@ -30,15 +30,15 @@ enum status counter_timeline_unite(struct counter_timeline *t, const struct team
 /* Adds to the timeline the events that earlier runs have stored one by one (as pending) for the plan's counters. */
 void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan);
 
-/* Gives the time from which on events are stored one by one, so that the next run can recognise repeats. It is the
- * earliest time with at most `most` events after it, counting those of all processes and those still stored one by
- * one from earlier runs. Events before this run's own may add only a quarter to their number. It is -INFINITY if all
- * events fit. Collective. */
+/* Chooses the time after which events are stored individually, so that the next run can recognise rows that it reads
+ * again. It is the earliest time with at most `most` events after it, over all processes and including those stored
+ * by earlier runs. Events from before this run's period may add at most a quarter to this run's. It is -INFINITY if
+ * all events fit. Collective. */
 enum status counter_timeline_horizon(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, uint64_t most, double *out, struct error *err) MUST_USE;
 
-/* Finds out whether the rows deliver again, in bulk, a period that an earlier run has counted, as when a day's file
- * is exported anew. A few late rows for that period do not count as that. Collective. */
+/* Detects whether this run's rows largely repeat a period that an earlier run has already counted, as when a day's
+ * file is exported again. A few late rows for such a period are no repeat. Collective. */
 enum status counter_timeline_repeats(const struct counter_timeline *t, const struct counter_plan *plan,
                                      const struct team *team, struct redelivery *out, struct error *err) MUST_USE;
 

@@ -44,7 +44,8 @@ void group_log_clear(struct group_log *l)
 
 uint64_t group_log_memory(const struct group_log *l)
 {
-    /* live_bytes includes each record's whole header, but only the key in it counts against the memory limit. */
+    /* Only the groups' keys and states count against the memory limit. live_bytes includes each record's whole
+     * header, so the headers are subtracted, and the keys in them are added back. */
     uint64_t headers = l->n_groups * sizeof(struct group_record);
     uint64_t keys = l->n_groups * sizeof(uint64_t);
     return l->live_bytes - headers + keys;
@@ -162,8 +163,9 @@ enum status group_log_compact(struct group_log *l, struct error *err)
 enum status group_log_tidy(struct group_log *l, struct error *err)
 {
     size_t waste = l->size - l->live_bytes;
-    /* The log must also have grown since its last compaction. Records of removals may have to be kept, so they still
-     * count as waste afterwards, and would trigger one compaction after another. */
+    /* Compacts only if the log has grown by a quarter since the last compaction. Records that mark removed groups
+     * may survive a compaction and still count as waste, so otherwise they could trigger one compaction after
+     * another. */
     bool has_grown = l->size - l->compacted > l->compacted / 4;
     bool is_due = waste > LEAST_TIDIED && waste > l->size / 3 && has_grown;
     return is_due ? group_log_compact(l, err) : ST_OK;

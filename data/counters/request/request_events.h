@@ -33,13 +33,14 @@ void request_events_close(struct request_events *e);
 void request_events_see_time(struct request_events *e, double time);
 enum status request_events_add(struct request_events *e, size_t counter, uint64_t key,
                                const struct counter_event *event, struct error *err) MUST_USE;
-/* Fills e->groups. The caller may then remove events from a group. */
+/* Sorts the added events by counter and group key, and lists the groups in e->groups. The caller may then remove
+ * events from a group. */
 enum status request_events_group(struct request_events *e, struct error *err) MUST_USE;
 
 /* The *n events of a group. */
 const struct counter_event *request_events_of(const struct request_events *e, size_t counter, uint64_t key, size_t *n);
-/* Visits the ids of a group's events that become known at this time or later, also those that the
- * caller has removed from the group. */
+/* request_events_visit_from() calls an event_id_visitor with the id of each event of one counter group that became
+ * known at `time` or later. That includes events that the caller has removed from the group. */
 typedef void event_id_visitor(void *arg, struct text id);
 void request_events_visit_from(const struct request_events *e, size_t counter, uint64_t key, double time,
                                event_id_visitor *visit, void *arg);

@@ -1,5 +1,5 @@
-/* Follows the code of an expression with ranges in place of numbers. Every range is finite, because a
- * result that is not would be missing. */
+/* Bounds an expression's result by interval arithmetic: it runs the expression's code on ranges instead of numbers.
+ * Every range is finite, because expressions turn an infinite result into a missing value. */
 #include <assert.h>
 #include <float.h>
 

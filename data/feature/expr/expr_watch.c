@@ -119,9 +119,10 @@ static bool are_equal_times(const struct values_cfg *values, struct text a, stru
            !order;
 }
 
-/* Notes, for a warning, whether `a` spells the same number or time as one of others[n], although the strings are
- * unequal. After the first few thousand calls only every 31st is checked, which is enough because such values come
- * in numbers. The interval is a prime, so that it does not always hit the same position of a list. */
+/* Called when an expression has found the string `a` unequal to others[n]. It notes, for a warning, whether `a`
+ * nevertheless spells the same number or time as one of them. After the first few thousand calls it checks only
+ * every 31st, since such a mistake affects many rows. 31 is a prime, so that the checks do not always hit the same
+ * position of a list. */
 void expr_watch_unequal(struct expr_scratch *s, const struct expr *e, size_t site, struct text a,
                         const struct expr_cell *others, size_t n)
 {

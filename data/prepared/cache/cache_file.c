@@ -1,4 +1,5 @@
-/* A small file is its contents, followed by their hash. */
+/* Names the files in data.cache, and reads and writes small cached results. Such a file holds its contents, followed
+ * by their hash as a checksum. */
 #include "data/prepared/cache/cache_file.h"
 
 #include <inttypes.h>

@@ -47,7 +47,8 @@ static enum status add_samples(const struct inputs *in, const struct former_path
         const struct input_file *f = &in->files[files.end - 1];
         const struct raw_range whole = {.file = files.end - 1, .end = UINT64_MAX};
         struct source_hash contents = {0};
-        /* Text that was converted from another format has been hashed during the conversion. */
+        /* A file that was converted from another format uses the full hash, which the conversion has already
+         * computed. For other files that are not empty, only samples of the bytes are hashed. */
         if (!f->guard.bytes || raw_range_is_converted(source))
             TRY(raw_range_hash(source, f->path, &whole, &contents, err));
         else if (!source_sample(f->path, &contents.a))

@@ -11,9 +11,9 @@
  * data.one_pass. */
 enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
 
-/* Leader. Gives the digest that the data set would have if it were opened again, after some of its files or of its
- * side tables' files have been left out (data/raw/listing/left_out.h). No row is parsed. Files that have moved count
- * under their paths in `former`, which may be NULL here and below. */
+/* Recomputes the data set's digest (the hash of its schema and files) after some data files or side table files have
+ * been excluded (data/raw/listing/left_out.h). It parses no row. Files that have moved count under their old paths
+ * in `former`, which may be NULL here and below. Only the leader calls it. */
 enum status digest_of_listed(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                              struct error *err) MUST_USE;
 

@@ -55,7 +55,8 @@ static void pack_file(struct buffer *to, const struct state_file *f)
     pack_string(to, f->path);
 }
 
-/* Opens the files of counter states that the rest of the message lists. They lie in `folder` unless that is NULL. */
+/* Reads a list of files of counter states from the rest of the message `u`, and adds them to `files`. If `folder` is
+ * not NULL, they are taken from that folder instead of from the listed paths. */
 static enum status unpack_files(struct unpacker *u, const char *folder, struct state_files *files, struct error *err)
 {
     while (u->left && !u->bad) {
@@ -69,8 +70,9 @@ static enum status unpack_files(struct unpacker *u, const char *folder, struct s
     return ST_OK;
 }
 
-/* Copies a file of counter states that has no name into `folder`, so that the other workers can open it. The leader
- * keeps the copy open. Otherwise NFS would remove it when it is unlinked, although the other workers still use it. */
+/* Copies an unnamed temporary file of counter states to a named file in `folder`, so that the other workers can open
+ * it. The leader keeps the copy open, because NFS would otherwise delete it as soon as it is unlinked, while other
+ * hosts still read it. */
 static enum status give_name(struct state_file *f, const char *folder, struct error *err)
 {
     struct atomic_file copy;
@@ -179,7 +181,8 @@ static void drop_written(struct carried *c)
     c->written = NULL;
 }
 
-/* Hashes the bytes of a file of counter states as they are written. After a failure, the file is read for its hash. */
+/* A callback that computes the SHA-256 of a file of counter states while it is written. If that fails, the partial
+ * hash is dropped, and the file is later read back to hash it. */
 static void hash_written(void *carried, uint64_t offset, struct text bytes)
 {
     struct carried *c = carried;
@@ -198,8 +201,8 @@ static enum status find_hash(struct carried *c, const struct state_file *f, char
     return st;
 }
 
-/* Hashes a file of counter states, and appends its id and hash to `out`. If the file is damaged, the path of an
- * intact copy follows, and otherwise an empty text. */
+/* Hashes a file of counter states, and packs three fields into `out`: its id, its hash and a path. The path is empty
+ * if the file is intact. If the file is damaged, it is the path of an intact copy to use instead. */
 static enum status hash_file(struct carried *c, const struct state_file *f, struct buffer *out, struct error *err)
 {
     char hash[SHA256_HEX], copy[PATH_MAX] = "";
@@ -353,8 +356,8 @@ static void name_in_cache(const struct carried *c, const char *digest, char out[
     cache_path(c->data->cache, (struct source_hash){hash_bytes(digest, strlen(digest), 0), h}, STATE_FILE_SUFFIX, out);
 }
 
-/* Packs only the warnings that name no file. The others are stored with the cached rows, where their paths are
- * updated if the file moves. */
+/* Packs the warnings from reading the data that are not about one file. Warnings about a file are stored with that
+ * file's cached rows instead, where the path is updated if the file moves. */
 static void pack_warnings(const struct read_warnings *all, struct buffer *out)
 {
     struct read_warnings kept = {0};

@@ -11,18 +11,19 @@
 enum status carried_share(struct carried *c, const struct settings *s, const struct team *team,
                           struct error *err) MUST_USE;
 
-/* Of `spec`, the functions below read only `data`, `which`, `n`, `team`, `threads`, `progress` and `arg`. The
- * settings' features and tasks decide which columns a row's fingerprint covers. */
+/* The functions below read only these members of `spec`: `data`, `which`, `n`, `team`, `threads`, `progress` and
+ * `arg`. They need the settings' features and tasks to choose the columns of a row's fingerprint, the hash by which
+ * a repeated row is recognised. */
 
-/* Arranges that computing the counters of data.train also saves their final states for checkpoints, so that the
- * files need not be read twice. It does so by pointing c->past.keeper to c->keeper, and does nothing if c->after has
- * those states already. spec->which is borrowed. */
+/* Call before the counters of data.train are computed. It makes that computation also save the counters' final
+ * states, which checkpoints store, so that the files need not be read twice. For that it points c->past.keeper to
+ * c->keeper. It does nothing if c->after already has those states. spec->which is borrowed. */
 enum status carried_expect(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            struct error *err) MUST_USE;
-/* Sets c->after, the counters' states after the training files. They are taken from the computation of those files'
- * counters, if that has happened since carried_expect(). Otherwise they come from data.cache, or from reading the
- * files once more. `digest` names the training data in the cache. From then on, counters continue from these states
- * instead of reading the training files. */
+/* Sets c->after to the counters' states at the end of the training files. If the counters have been computed since
+ * carried_expect(), it uses that result. Otherwise it loads the states from data.cache, under the training data's
+ * `digest`, or reads the files once more. Later rows, such as test rows, then continue from these states without
+ * reading the training files. */
 enum status carried_finish(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            const char *digest, struct error *err) MUST_USE;
 
@@ -31,9 +32,9 @@ enum status carried_finish(struct carried *c, const struct settings *s, const st
 enum status carried_count(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                           struct error *err) MUST_USE;
 
-/* Returns the worker that hashes and copies a file of counter states. Each worker counts one range of group hashes,
- * and this is the one whose range has the middle of the file. It has usually written or read the file itself, so its
- * host still has it in the page cache. */
+/* Returns the worker that should hash and copy a file of counter states. The counters' groups are divided among the
+ * workers by hash range, and this is the worker responsible for the groups in the middle of the file. It has usually
+ * just written or read the file, so its host has it in the page cache. */
 size_t carried_owner(const struct carried *c, uint64_t file, const struct team *team);
 
 #endif

@@ -12,8 +12,10 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 11,  /* raise this when the same rows give another summary */
-    LEAST_LEVELS = 1 << 17 /* one-hot keys that one round over the rows counts, whatever data.dictionary_limit is */
+    SUMMARY_VERSION = 11, /* raise this when the same rows give another summary */
+    LEAST_LEVELS =
+        1
+        << 17 /* one reading of the rows counts at least so many one-hot values, even with a lower data.dictionary_limit */
 };
 
 static const struct schema *schema_of(const struct summary *s)
@@ -80,8 +82,8 @@ void summary_close(struct summary *s)
 
 /* ---- counting ---- */
 
-/* Adds n values in [low, high] to the count and the range. Adding 0 turns -0 into 0, whose order would otherwise
- * depend on that of the rows. */
+/* Adds n values in [low, high] to a numeric input's count and range. `+ 0.0` turns -0 into 0. The two compare equal,
+ * so the stored bound would otherwise depend on which row came first. */
 static void extend(struct number_summary *t, uint64_t n, double low, double high)
 {
     if (n && (!t->n || low < t->low)) t->low = low + 0.0;
@@ -367,8 +369,8 @@ enum status summary_of_dataset(const struct dataset *d, const struct summary_req
 {
     const struct team *team = d->spec.team;
     const struct source_hash key = first_round_key(request);
-    /* Only the first round over the rows is cached. Later ones depend on all rows, so a new file would make their
-     * results useless. */
+    /* The statistics may need several readings of the rows. Only the first one's results are cached, for each
+     * segment of the data. Later readings use statistics of all rows, so any new file would invalidate them. */
     const struct survey survey = {request->is_first ? &key : NULL, summarise_segment, merge_segment, out};
     struct buffer message = {0};
     TRY(team_agree(team, summary_open(request, out, err), err));

@@ -21,8 +21,8 @@ struct summary_request {
     const struct fit *fit; /* the statistics so far, which give the transforms before the one being fitted */
     bool is_first;         /* this is the first reading of the rows; later ones only add what is requested below */
     bool labels;           /* whether to sum the labels, except the outliers by the limits in `fit` */
-    float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
-    size_t *stage;         /* [n_dense] which of each column's transforms is being fitted, or NO_STAGE */
+    float *clip;           /* [n_tasks] labels are clipped to this magnitude before they are summed as targets */
+    size_t *stage;         /* [n_dense] for each dense column, the index of the transform to fit, or NO_STAGE */
     struct level_request {
         struct hash_range range;
         bool done;
@@ -33,12 +33,12 @@ struct summary_request {
 struct number_summary {
     uint64_t n;
     double low, high;
-    struct exact_sum raw;          /* the sum before any transform, for `default: mean` */
+    struct exact_sum raw;          /* the sum of the untransformed values, from which `default: mean` is computed */
     struct exact_sum sum, squares; /* sums of the values as they enter the transform that is being fitted */
 };
 
-/* Sums of a task's labels that ignore its row_weight, over the rows where that is above 0. A row is weighted only to
- * undo the sampling of negatives. `weighted` is the exception: it includes the row_weight too. */
+/* Sums of a task's labels without its row_weight, over the rows whose row_weight is above 0. Rows are still weighted
+ * to undo the sampling of negatives. Only the member `weighted` also applies the row_weight. */
 struct plain_labels {
     struct exact_sum rows, sum, squares, weighted;
 };
@@ -51,7 +51,8 @@ struct label_summary {
     struct plain_labels plain;       /* the same sums without row_weight; only for a task that has one */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
-    struct magnitudes labels, weights; /* how large both are, to find outliers; empty if there can be none */
+    struct magnitudes labels,
+        weights; /* magnitudes of the labels and row weights, to find outliers; empty if none are possible */
 };
 
 struct summary {
@@ -61,7 +62,7 @@ struct summary {
     struct histogram *histograms;   /* [n_numbers - n_dense] of the bucketized features */
     struct level_count *levels;     /* [n_one_hot] */
     struct label_summary *labels;   /* [n_tasks] */
-    uint64_t *items;                /* [M] the number of items in all rows' lists */
+    uint64_t *items;                /* for each list feature, its total number of items over all rows */
     float *row_labels;              /* [2 * n_tasks] scratch for the labels and the weights of a row */
     struct overview *overview;      /* owned; filled only in the first reading of the rows */
     struct row_expr time;           /* reads the rows' times; open only in the first round over the rows */

@@ -13,7 +13,7 @@
 
 enum {
     PAUSE_S = 300,   /* a pause this long separates two bursts of files from Spark or Flink */
-    MOST_MERGED = 64 /* the most files in deliveries that are merged into one */
+    MOST_MERGED = 64 /* deliveries that cover the same period are merged, up to so many files in all */
 };
 
 /* The position in the queue after the last file of the delivery that has the file at position i. */

@@ -20,7 +20,7 @@ struct matching {
      * that file equals `e`, has grown from it, or only resembles it. */
     void (*compare)(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation);
     struct buffer *spans;
-    uint64_t best_rank; /* find_number()'s priority of the best learnt file so far for the current file */
+    uint64_t best_rank; /* in find_number(): the priority of the best recorded match so far for the current file */
     bool is_uncertain, is_strict;
     bool *is_whole; /* for each file: an earlier training has read the whole of this very file */
 };
@@ -41,8 +41,8 @@ static bool validates_by_number(const struct learnt_split *s)
     return s->valid_fraction > 0 && !*s->valid_by;
 }
 
-/* Whether the data set takes only validation rows from this file, and the earlier training `e` has held out the same
- * ones. The model has then learnt none of them. */
+/* Whether the model has learnt none of the rows that the data set takes from this file. That holds if the data set
+ * takes only the file's validation rows, and the training recorded in `e` held out the very same rows. */
 static bool was_held_out(const struct matching *m, const struct learnt_file *e, struct file_place place)
 {
     const struct learnt_split *then = &m->record->splits[e->split];
@@ -70,9 +70,9 @@ static void add_guess(struct matching *m, const struct learnt_file *e, struct fi
 static void add_span(struct matching *m, const struct learnt_file *e, struct file_place place, bool is_same_size)
 {
     bool is_all = e->is_whole && is_same_size;
-    /* A random validation split is drawn from the rows' numbers. If the earlier training counted another number of
-     * rows in this file, because it found other rows bad or used data.one_pass, it is unknown which rows it held
-     * out. */
+    /* A random validation split picks rows by their numbers. The earlier training may have counted another number of
+     * rows in this file, if it skipped other rows as bad or used data.one_pass. Its numbering, and so its validation
+     * rows, are then unknown. */
     bool lacks_numbers = is_all && e->end_row != place.n_rows && validates_by_number(&m->record->splits[e->split]);
     bool lacks_end = !is_all && e->end_row == LEARNT_UNCOUNTED;
     bool lacks_split = m->data->spec.one_pass || m->has_other_sides[e->split];
@@ -162,9 +162,9 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
 
 /* ---- the validation split ---- */
 
-/* Numbers a file's rows as an earlier training did, so that data.valid.fraction holds out the same rows. If several
- * recorded files `e` match the file, the newest decides. But on a resume, the run's own entry for this very file
- * wins, even over its entries for identical copies. */
+/* Gives a file's first row the number that it had in an earlier training, so that data.valid.fraction holds out the
+ * same rows. It is called for each recorded file `e` that matches, and the newest record wins. But on a resume, the
+ * run's own record of this very file wins, even over its records of identical copies. */
 static void find_number(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation)
 {
     struct file_place *place = &m->places[file];

@@ -11,35 +11,38 @@ enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
  * of such a file (a *slot* of slots.h). */
 struct group {
     size_t place;
-    double first, last; /* the rows' first and last time; a chunk of a file has its starting hash here */
-    /* The checksums (enum slot_list) and the number of rows for each subset in enum row_set: the rows that pass
-     * `where`, the training rows, the rows in learnt files, and the union of the last two. */
+    double first,
+        last; /* the rows' first and last time; for a chunk of a file without times, the hash that marks its start */
+    /* Checksums (enum slot_list) and row counts for four subsets of these rows (enum row_set): those that pass
+     * `where`; those that are training rows; those in files that an earlier run has learnt; and those in either of
+     * the last two subsets. */
     uint64_t *sums[N_SETS], n_rows[N_SETS];
     uint64_t n_offered;             /* the rows that pass `where`, including the negative ones that training drops */
     const struct learnt_slot *slot; /* what earlier runs have learnt of this time span, file or chunk; or NULL */
     double period;                  /* identifies the day or file that is learnt again as a whole; or NaN */
     struct group *file;             /* only for a chunk of a file: the entry of that whole file */
-    bool is_fresh;                  /* the rows are new, and not late additions to a day or file that was learnt */
-    bool is_spared;                 /* too few rows have changed since they were learnt to learn them again */
-    bool is_remnant;          /* most negative rows are gone since learning, so the rest would be a biased sample */
-    uint64_t corrected_tasks; /* a bit for each task with so few changed labels here that they are ignored */
-    uint64_t n_corrected;     /* about how many changed labels are ignored */
-    uint8_t skipped;          /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
+    bool is_fresh;   /* the rows are from a new period, and are not late additions to a learnt day or file */
+    bool is_spared;  /* only a few of these learnt rows have changed, so all are still skipped */
+    bool is_remnant; /* the files have since lost mainly negative rows here, so training on the rest would be biased */
+    uint64_t
+        corrected_tasks; /* a bit for each task in which so few of these rows' labels have changed that this is ignored */
+    uint64_t n_corrected; /* about how many changed labels are ignored */
+    uint8_t skipped;      /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
 };
 
 struct row_selection {
     const struct tally *tally;
     const struct learnt_slots *record;
-    size_t width, n_slots; /* 1 + the number of tasks, and the number of recorded time spans */
-    uint8_t training;      /* the flag of the training rows: TALLY_SELECTED, or TALLY_OFFERED if unsplit */
-    double fraction;       /* held out by data.valid.fraction */
+    size_t width, n_slots; /* checksums in a list (one for the rows, one for each task); time spans in `record` */
+    uint8_t training;      /* the TALLY_ flag of training rows: SELECTED, or OFFERED without a validation split */
+    double fraction;       /* the share of rows held out for validation (data.valid.fraction) */
     uint64_t tasks, frozen_tasks;
     size_t seam; /* the learnt time span or gap (tally.h) at which the new period begins */
     struct group *groups;
     size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;
     size_t n_chunks;
-    bool *is_replaced; /* for each learnt file: one of today's files has its rows, and replaces its entry */
+    bool *is_replaced; /* for each recorded file: a present file has its rows, so its record is dropped */
     struct learnt_verdict *out;
     struct arena arena;
 };
@@ -49,8 +52,8 @@ static inline bool selection_is_of_tasks(size_t k, uint64_t tasks)
     return k && tasks & learnt_task_bit(k - 1);
 }
 
-/* Whether index k of the checksums is compared. Index 0 is for the rows, and always is; 1 + t is for the labels of
- * task t. */
+/* Whether checksum k takes part in comparing today's rows with the learnt ones. Checksum 0 covers the rows
+ * themselves, and always does. Checksum 1 + t covers the labels of task t, and does if t is in j->tasks. */
 static inline bool selection_counts(const struct row_selection *j, size_t k)
 {
     return !k || selection_is_of_tasks(k, j->tasks);
@@ -76,11 +79,11 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
 
 /* ---- late_rows.c ---- */
 
-/* Decides which rows to skip as learnt, and sets `skipped`, for n time spans or chunks of files. Those with the same
- * `period` must be neighbours in `groups`. */
+/* Decides which rows a hot start skips as already learnt, and stores that in the member `skipped` of groups[n]. Each
+ * group is a time span or a chunk of a file. Groups with the same `period` (day or file) must be adjacent. */
 void selection_decide_periods(const struct row_selection *j, struct group *groups, size_t n);
-/* Decides which rows to skip of a file without times that was learnt before, and sets g->skipped. `has_new_rows`
- * tells whether the run has new rows in any file; only then are a few corrected labels ignored. */
+/* For a file without times that an earlier run has learnt, decides which of its rows the hot start skips, and sets
+ * g->skipped. A few corrected labels are ignored only if `has_new_rows` says that the run has new rows in some file. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows);
 
 /* ---- chunks.c ---- */

@@ -11,8 +11,9 @@ struct search {
     const struct learnt_slots *record;
     size_t width;
     bool replaces;
-    /* The checksums and counts (enum slot_list) of today's rows in the time span or file that is being examined.
-     * `offered` is for all rows that pass `where`, and `listed` for those in files that an earlier run has learnt. */
+    /* Checksums and counts (enum slot_list) of the present data, for the one time span or file being examined.
+     * `offered` covers all its rows that pass `where`. `listed` covers only those from files that an earlier run has
+     * learnt. */
     uint64_t *offered, *listed;
     uint64_t n_listed_rows;
     /* The checksums of the files without times: those that were learnt, and today's. */
@@ -49,8 +50,9 @@ static bool has_same_counts(const struct search *s, const struct learnt_slot *sl
     return now[labelled] && now[labelled] == then[labelled] && now[positive] == then[positive];
 }
 
-/* Finds today's rows that correspond to the learnt time span or file `slot`, by their number alone. It tries all
- * rows that pass `where`, and then only those in learnt files. Returns their checksums and counts, or NULL. */
+/* Finds the present rows that correspond to `slot`, a learnt time span or file, by comparing only their counts with
+ * the recorded ones. It tries all rows that pass `where`, and then only those in learnt files. Returns the checksums
+ * and counts of the set that matches, or NULL. */
 static const uint64_t *find_old_rows(const struct search *s, const struct learnt_slot *slot)
 {
     if (has_same_counts(s, slot, s->offered, 0)) return s->offered;
@@ -65,14 +67,15 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     if (s->listed[0] && (s->listed[0] == recorded[0] || s->listed[0] == slot->sums[0])) return;
     if (old) s->n_stale_rows += s->n_listed_rows;
     for (size_t k = 0; s->replaces && k < s->width; k++) {
-        /* Replaces the recorded sketch, which estimates how many rows have changed, by today's. It was made from the
-         * old features, and would show all rows as changed. In this run, only the counts can show changes. */
+        /* The sketch is a summary of the rows from which the number of changed rows is estimated. The recorded one
+         * was made from the old features, and would show every row as changed, so it is replaced by the present one.
+         * In this run, only the counts can reveal changes. */
         const size_t sketch = SLOT_SKETCH * s->width + k;
         recorded[sketch] = (old ? old : s->offered)[sketch];
         if (!old || !has_same_counts(s, slot, old, k)) continue;
         if (slot->sums[k] == recorded[k])
             slot->sums[k] = old[k];
-        else if (slot->sums[k] && s->listed[k]) /* the earlier run held some of these rows out for validation */
+        else if (slot->sums[k] && s->listed[k]) /* the earlier run trained on only a part, and validated on the rest */
             slot->sums[k] = s->listed[k];
         recorded[k] = old[k];
     }

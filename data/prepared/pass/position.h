@@ -11,8 +11,9 @@ enum { PASS_MOST_OPEN = 64 };
  * named here by its *turn*: its index in the order in which they are read. */
 struct pass_position {
     uint64_t rows; /* the rows trained on so far */
-    /* The numbers of bytes, rows and selected rows in the sample of the data, from which the size of each pass is
-     * estimated. They are stored so that a later release, whose sample may differ, resumes with the same passes. */
+    /* The bytes, rows and selected rows of the data sample that data.one_pass reads at its start, from which it
+     * estimates how much to read for each pass. They are stored so that a later release, which may sample
+     * differently, cuts the same passes on a resume. */
     uint64_t sample_bytes, sample_rows, sample_selected;
     /* The members from here on describe the start of the pass that is being trained on. */
     uint64_t pass, first_step, rows_before;

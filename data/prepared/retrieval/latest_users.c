@@ -69,7 +69,8 @@ enum status latest_users_add(struct latest_users *l, struct user_entry entry, st
     bool is_full = l->n_sorted >= LATEST_USER_ENTRIES;
     if (is_full && compare_visits(&l->v[l->n_sorted - 1], &entry) < 0) return ST_OK;
     TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, WHAT, err));
-    /* Entries that are added in order, as from a checkpoint, need no sorting later. */
+    /* Extends the sorted prefix while entries arrive newest first, as they do from a checkpoint. Those then need no
+     * sorting. */
     bool is_in_order = !l->n || newest_first(&l->v[l->n - 1], &entry) < 0;
     if (l->n_sorted == l->n && is_in_order) l->n_sorted++;
     l->v[l->n++] = entry;

@@ -75,8 +75,8 @@ static void ask_of_feature(struct asking *a, size_t feature, const char *column)
     ask(a, column, column_id_hash(l->schema, feature, column_key(keys, a->row)));
 }
 
-/* Checks whether the row's data.user is an erased id. The features alone may not show that, since a retrieval model
- * may have no user id feature, and only histories. */
+/* Checks whether the row's value of data.user is an erased id. Checking the features is not enough, since a
+ * retrieval model may represent users only by their histories, without a user id feature. */
 static void ask_of_user(struct asking *a)
 {
     const struct layout *l = a->page->layout;

@@ -13,18 +13,20 @@
 enum erased_row {
     ERASED_NOT,
     ERASED_NEW,
-    ERASED_UNSETTLED, /* it is not yet known which of the id's rows predate its erasure, so this one counts as old */
+    ERASED_UNSETTLED, /* the id's rows from before its erasure are not listed yet, so this row is skipped as one */
     ERASED_OLD
 };
 /* Tells whether a row has an erased id, and whether it came before or after the erasure. `time` is the row's, or
  * NaN. */
 enum erased_row erased_row_find(const struct erased_ids *e, const struct page *p, size_t row, double time);
 
-/* Returns a number that identifies the columns by which the old rows of erased ids are recognised in a log without
- * times. A list of such rows is valid only for the number with which it was made. */
+/* In a log without times, the rows that an id had before its erasure are recognised by the values of some columns.
+ * This returns a number that identifies that choice of columns. A stored list of such rows is valid only while the
+ * number stays the same. */
 uint64_t erased_rows_kind(const struct schema *s);
-/* Records a row without a time as one from before the erasure of its ids. For each erased id in the row whose old
- * rows have not been listed yet, it appends an entry for erased_ids.rows. */
+/* In a log without times, records that this row dates from before the erasure of its ids, so that later runs skip it
+ * too. It appends an entry for erased_ids.rows to `entries` for each erased id in the row, except ids whose earlier
+ * rows are already on record. */
 void erased_row_list(const struct erased_ids *e, const struct page *p, size_t row, struct buffer *entries);
 
 #endif

@@ -57,9 +57,9 @@ bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *
     return true;
 }
 
-/* Keeps the columns that the filter data.holdout reads, so that the training without the test rows and the one with
- * them share their cached rows. It keeps none if one of them is checked strictly as a number, since that could turn
- * a good row into a bad one. */
+/* Stores the columns that the filter data.holdout reads in the prepared rows, so that the training without the test
+ * rows and the one with them can share the cache. It stores none if the filter reads one strictly as a number, since
+ * any other text in that column would then make a row bad. */
 static enum status add_holdout(struct choice *c, const struct data_cfg *d, struct error *err)
 {
     const size_t before = c->n;
@@ -76,8 +76,8 @@ static enum status add_filters(struct choice *c, const struct data_cfg *d, const
     TRY(add_filter(c, &source->where, err));
     if (source == &d->train && !c->is_followed && !d->one_pass) TRY(add_holdout(c, d, err));
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        /* The training rows also keep the columns of any other source's `where` that calls newest(), because its
-         * time limit is found among the training rows. */
+        /* If another source's `where` calls newest(), the training rows store that filter's columns too, because
+         * newest() is computed from the training rows. */
         const char *where = all[i]->where.text;
         const bool gives_limit = source == &d->train && where && strstr(where, "newest");
         if (all[i] == source || !(gives_limit || layout_shares_filters(source, all[i]))) continue;
@@ -118,8 +118,9 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
     return ST_OK;
 }
 
-/* Keeps a raw column's text, also when rows are copied to a smaller page (`stays`). A source that lacks the column
- * is no error here, since its rows can still be scored. The error comes only when something reads the column. */
+/* Stores a raw column's text in the prepared rows, marked `stays` so that page_write_slice() copies it too. A source
+ * that lacks the column is no error here, since its rows can still be scored. The error comes only when something
+ * reads the column. */
 static enum status add_staying(struct choice *c, const char *name, struct error *err)
 {
     for (size_t i = 0; name && i < c->columns.n; i++)
@@ -141,9 +142,9 @@ static enum status add_history(struct choice *c, const struct data_cfg *data, si
     return st;
 }
 
-/* Keeps the raw columns that the catalogue needs: the item's columns and data.user. Columns from side tables are
- * normally not kept, because the catalogue reads those tables itself. A followed job does keep them, since its
- * catalogue rereads a table only when that changes. */
+/* Stores the raw columns from which the catalogue is built in the prepared rows: the item's columns and data.user.
+ * Columns from side tables are normally left out, because the catalogue reads those tables itself. A followed job
+ * stores them too, since its catalogue reads a side table again only when the table changes. */
 static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
 {
     struct item_columns item;
@@ -155,9 +156,9 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
     return add_staying(c, s->settings->data.user.text, err);
 }
 
-/* Keeps the raw columns that worker/checks/column_roles.h examines to tell whether they belong to the user or to the
- * item. A column that some feature stores unchanged is left out, since the check can read that feature. So is the
- * time, which is known not to belong to the item. */
+/* Stores the raw columns that worker/checks/column_roles.h needs in order to tell which columns describe the user
+ * and which the item. It leaves out a column that some feature holds unchanged, since the check can read that
+ * feature, and the time column, which is known not to describe the item. */
 static enum status add_checked(struct choice *c, const struct schema *s, struct error *err)
 {
     const char *time = s->settings->data.time.text;
@@ -200,8 +201,8 @@ static enum status add_retrieval(struct choice *c, const struct schema *s, struc
     return add_items(c, s, err);
 }
 
-/* Keeps the column only if the log's own files have it. Keeping a joined or counted column could make a side table
- * or a counter needed. */
+/* Stores a column's text in the prepared rows only if it comes from the log's own files. Storing a column of a side
+ * table or a counter could force that join or counter to be computed needlessly. */
 static enum status add_of_main_rows(struct choice *c, const char *name, struct error *err)
 {
     for (size_t i = 0; i < c->columns.n; i++)
@@ -218,9 +219,9 @@ static enum status add_staying_of_main_rows(struct choice *c, const char *name, 
     return ST_OK;
 }
 
-/* Keeps two kinds of raw columns: those of the rows' times, which the record of learnt rows needs, and those that
- * may name the shown item. The latter let evaluation compare the model with a baseline, each item's recent rate of
- * positives. */
+/* Stores two kinds of raw columns in the prepared rows. The time columns are needed to record which rows the model
+ * has learnt. Columns that may identify the shown item let evaluation compare the model with a baseline that
+ * predicts each item's recent rate of positives. */
 static enum status add_shown(struct choice *c, const struct schema *s, const struct source_cfg *source,
                              struct error *err)
 {

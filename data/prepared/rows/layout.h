@@ -24,8 +24,8 @@ struct kept_column {
     bool as_written;
     const char *name;
     bool as_number; /* a filter reads the column as a number, so other texts make a row bad */
-    bool strict;    /* with as_number: even yes, no and times, which usually pass, make a row bad */
-    bool stays;     /* the catalogue or a history needs the column, so copies by page_write_slice() keep it */
+    bool strict;    /* with as_number: even yes, no or a timestamp, otherwise accepted as numbers, makes the row bad */
+    bool stays;     /* the text is kept even in copies by page_write_slice(), as the catalogue or a history needs it */
 };
 
 struct layout {
@@ -48,10 +48,10 @@ struct keep_request {
     size_t n_shown;     /* the first n_shown columns also keep the file's own spelling of numbers and dates */
 };
 
-/* Chooses the raw columns whose texts a source's prepared rows keep, and packs their list. It reads the source's
- * header. The list has the columns of the filters of all sources with the same files, so that those sources can
- * share their cached rows. It also has what a retrieval task and histories read, and with data.group the inputs of
- * the named scores. ST_USAGE when a requested column is not in the data. */
+/* Chooses the raw columns whose texts are stored in a source's prepared rows, and packs their list into `out`. It
+ * reads the source's header. The list has the columns that the filters of any source with the same files read, so
+ * that those sources can share cached rows. It also has the columns that retrieval and histories read, and with
+ * data.group those that named scores read. ST_USAGE if the data lack a column in `keep`. */
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source, const struct keep_request *keep,
                                struct buffer *out, struct error *err) MUST_USE;
 /* Whether two sources name the same files, as the training and test rows of one log do. Their cached rows then keep
@@ -72,9 +72,9 @@ size_t layout_kept(const struct layout *l, const char *name);
 /* The first column of a feature in a page of prepared rows; for a list, the column of its items. */
 size_t layout_column(const struct layout *l, size_t feature);
 
-/* Whether the ranking tasks get metrics under each named score, for which every row must keep the scores' input
- * columns. That needs data.group. A retrieval model with retrieve.candidates is spared that cost, since it is judged
- * by the lists that it recommends. */
+/* Whether evaluation also measures each ranking task when rows are ranked by each named score. That needs
+ * data.group, and every prepared row must then store the columns that the scores read. It is off for a retrieval
+ * model with retrieve.candidates, which is judged by its recommended lists instead. */
 bool layout_measures_named_scores(const struct settings *s);
 
 /* The ST_USAGE for a column that the data lacks. `reader` is the key or the option that names it. */

@@ -14,7 +14,8 @@
 #include "data/feature/fit_impl.h"
 #include "data/raw/raw.h"
 
-/* Whether the task reads an event log that does not cover the row. */
+/* Whether the task's label is unknown for this row, because it comes from an event log that does not cover the row's
+ * time. */
 static inline bool row_labels_are_unknown(const struct schema_plan *plan, size_t task, const struct raw_row *row)
 {
     const struct task_plan *t = &plan->tasks[task];
@@ -40,10 +41,10 @@ static inline enum status row_labels_read(const struct schema *s, size_t task, c
     return ST_OK;
 }
 
-/* Applies the funnel and the sampling of negatives to the floats labels[n_tasks] and weights[n_tasks], which may lie
- * in memory of any type. `weights` may be NULL. Returns the factor of the row's weights: a row without a positive
- * label in any task that decides the sampling stands for the negatives that were dropped. The label of a funnel's
- * step becomes the product of the labels up to it. */
+/* Adjusts one row's labels[n_tasks] and weights[n_tasks] for the funnel and for sampled negatives. In a funnel, each
+ * task's label becomes the product of the labels up to it. A row without a positive label in any task that decides
+ * the sampling also stands for the dropped negatives, so it is weighted up. Returns that factor of the weights. Both
+ * arrays hold floats, in memory of any type, and `weights` may be NULL. */
 static inline float row_labels_finish(const struct settings *s, const struct fit *fit, void *labels, void *weights,
                                       float negative_weight)
 {

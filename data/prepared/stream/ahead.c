@@ -84,7 +84,8 @@ enum status ahead_create(const struct record *record, const struct stream_spec *
     a->n_parts = builder_n_parts(record);
     a->most_steps = ahead_steps(a->n_lanes, a->n_threads);
     if (a->most_steps > most_steps) a->most_steps = most_steps;
-    /* The ring of buffers holds the steps that are built next beside the earlier ones that are still in use. */
+    /* The ring needs room for the batches of most_steps new steps, and for those of the n_slots - 1 earlier steps
+     * that are still in use. */
     a->n_ring = spec->n_slots + a->most_steps - 1;
     enum status st = fill(a, record, spec->batch_size / spec->n_lanes, err);
     if (st == ST_OK)
@@ -108,8 +109,8 @@ static struct batch_buffer *buffer_of(const struct ahead *a, uint64_t step, size
     return a->buffers[step % a->n_ring * a->n_lanes + lane];
 }
 
-/* Builds one thread's equal share of the batches. The batches are laid end to end, each n_threads units long, so the
- * share is n_batches units, and may begin or end inside a batch. */
+/* Builds one thread's share of the batches. Each batch is divided into n_threads units of equal cost, and each
+ * thread takes n_batches consecutive units. So a share may begin or end inside a batch. */
 static void build_stretch(void *arg, size_t thread)
 {
     struct ahead *a = arg;

@@ -23,8 +23,8 @@ void source_gzip_close(struct source_gzip *g);
 size_t source_gzip_read(struct source_gzip *g, const void **block);
 /* Describes the damage that ended the reading, or returns NULL. */
 const char *source_gzip_damage(const struct source_gzip *g);
-/* Returns the number of compressed bytes used. After a sound end, this is the offset at which
- * the last member ends. */
+/* Returns how many compressed bytes have been consumed. After an undamaged file has been read to its end, this is
+ * the offset at which its gzip data end. */
 uint64_t source_gzip_bytes_in(const struct source_gzip *g);
 
 /* Compresses n bytes, and appends them to `out` as one gzip member, which holds no name or time. When memory is

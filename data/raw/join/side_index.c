@@ -75,9 +75,9 @@ static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
     }
 }
 
-/* The state of a counting sort of the keys by their slot in the hash directory. A slot first holds the position at
- * which its keys end. Placing a key decrements it, so it ends up at their beginning. Threads place the keys of a
- * slot in any order, so a last step sorts them. */
+/* The state of a parallel counting sort of a side table's keys, by their slot in the hash directory. Each entry of
+ * `directory` starts as the end position of its slot's keys, and is decremented for each key placed, so it finishes
+ * as their start position. Threads place a slot's keys in any order, so a last step sorts them. */
 struct indexing {
     const struct side_table *table;
     const struct side_rows *read;

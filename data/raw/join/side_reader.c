@@ -58,20 +58,23 @@ struct side_reader {
     struct expr *where; /* selects the table's rows; NULL: all rows */
     struct expr *as_of; /* gives a row's time; NULL: the table is not dated */
 
-    struct side_thread alone; /* the calling thread; it has no reader for stored list statistics */
-    enum status failure;      /* to be returned after the last batch */
+    struct side_thread
+        alone;           /* the state for reading on the calling thread; opens no file if the rows come from `kept` */
+    enum status failure; /* to be returned after the last batch */
     struct error why;
 
     /* For a table of list statistics: the counts, in which rows with the same key are added up. */
     struct list_stats *tally;
     struct stored_stats kept;
-    struct raw_field *kept_fields; /* [n_columns] the current row of the stored statistics in `kept` */
+    struct raw_field
+        *kept_fields; /* [n_columns] the current row, if rows come from the stored list statistics `kept` */
     size_t n_given;
 
     struct side_thread *threads; /* the reading threads; NULL: the caller reads alone */
     size_t n_threads, n_in_wave, n_taken;
-    struct raw_ranges ranges;    /* in the order of reading */
-    struct source_guard *guards; /* [ranges.n_files] each file's size and times, to detect a change */
+    struct raw_ranges ranges; /* in the order of reading */
+    struct source_guard
+        *guards; /* [ranges.n_files] each file's size and timestamps, to detect a change during the reading */
     size_t next_range;
     uint64_t line; /* the line at which the next batch begins */
     bool gave_up;
@@ -296,8 +299,9 @@ bool side_reader_gave_up(const struct side_reader *r)
 
 /* ---- the ranges ---- */
 
-/* Whether the source is local text with a file that is large enough for threads. An object is fetched ahead in
- * larger parts, and each reader of Parquet has a decoding process. */
+/* Whether the source is local text files, of which one is large enough to parse on several threads. Threads are not
+ * used for an object store, whose files are prefetched in large pieces, or for Parquet, where each reader needs a
+ * decoding process of its own. */
 static bool has_large_text_file(const struct source_cfg *source)
 {
     const char **files;

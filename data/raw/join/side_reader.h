@@ -1,8 +1,9 @@
-/* Gives the rows of a side table in batches, in the order of its files, or with `replace` from the last file to
- * the first. It applies `where` and `as_of`, and normalises and hashes the keys. Rows without a key are left out.
+/* Reads the rows of a side table in batches, in the order of its files. If the join has `replace`, the last file is
+ * read first. It applies the join's `where` and `as_of`, and normalises and hashes the keys. Rows without a key are
+ * left out.
  *
- * Threads share the parsing of large text files, by ranges. The rows, their lines and the ledger of bad rows
- * are the same as those of one reader. */
+ * Large text files are parsed by several threads, in byte ranges. The rows, their line numbers and the reported bad
+ * rows are the same as with one thread. */
 #ifndef MTPS_DATA_RAW_JOIN_SIDE_READER_H
 #define MTPS_DATA_RAW_JOIN_SIDE_READER_H
 

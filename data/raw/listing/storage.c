@@ -51,8 +51,8 @@ bool storage_has(const char *folder, const char *name)
     char path[2 * PATH_MAX];
     if (address_is(folder)) return objects_has(folder, name);
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    /* A plain access() is enough even on a network file system, since listing the folder has refreshed its cached
-     * names. */
+    /* A network file system may cache that a name is absent. But the folder has just been listed, which refreshes
+     * that cache, so a plain access() is reliable. */
     if (access(path, F_OK) == 0) return true;
     return !presence_is_absent(errno) &&
            presence_is_found(path, "if it is the log of a table, deleted rows may be read");
@@ -160,8 +160,9 @@ bool storage_has_entries(const char *path)
     return found;
 }
 
-/* Whether a process of this host has the file open for writing, in which case a read lease is refused. Only the
- * file's owner may ask. A writer that comes meanwhile raises a signal that is ignored. */
+/* Whether a process of this host has the file open for writing. It tests that by requesting a read lease, which
+ * Linux then refuses. Only the file's owner can get a lease. If a writer opens the file during the test, the kernel
+ * sends SIGURG, which is ignored by default. */
 static bool has_writer(int fd)
 {
     if (fcntl(fd, F_SETSIG, SIGURG)) return false;

@@ -15,9 +15,9 @@ enum storage_kind { STORAGE_UNKNOWN, STORAGE_FILE, STORAGE_FOLDER, STORAGE_OTHER
  * thread's next call. */
 enum status storage_error(const char *path, int code, struct error *err);
 
-/* Makes sure that this process has asked the object store about an object, or listed a folder, since that time of
- * clock_seconds(). For an address, the other storage functions answer from those results. `deep` says that the
- * subfolders will be wanted too. It does nothing for a local path. */
+/* Refreshes this process's cached state of an object, or cached listing of a folder, in an object store, unless it
+ * was fetched after `since`, a time of clock_seconds(). The other storage functions answer from that cache. With
+ * `deep`, subfolders will be needed too. It does nothing for a local path. */
 int storage_survey(const char *path, bool deep, double since);
 /* Lists the folder that has this object of an object store, unless the object's state is cached already. Later
  * questions about the folder's other objects then need no request. */
@@ -56,7 +56,7 @@ void storage_folder_close(struct storage_folder *f);
 /* Whether a folder has an entry; false also if it is missing or unreadable. It does not list the whole folder. */
 bool storage_has_entries(const char *path);
 
-/* Signs that a file is unfinished. One that cannot be opened has none. */
+/* Signs that a file is still being written. All are false for a file that cannot be opened. */
 struct file_progress {
     bool has_writer; /* a process of this host has the file open for writing */
     bool ends_within_line;

@@ -319,7 +319,7 @@ void parquet_decoder_release(struct parquet_connection *c)
     pthread_mutex_lock(&decoder.lock);
     bool keep = usable && !decoder.idle && decoder.control >= 0;
     if (keep) decoder.idle = c;
-    if (!keep) measure_locked(); /* before the connection's process ends */
+    if (!keep) measure_locked(); /* records the peak memory before the connection's process ends */
     decoder.busy--;
     pthread_mutex_unlock(&decoder.lock);
     if (!keep) disconnect(c);

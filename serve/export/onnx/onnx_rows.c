@@ -25,7 +25,7 @@ static const char *real(struct onnx_graph *g, double v)
 /* ---- uniform numbers: rng_uniform() of common/base/rng.c, with each word in an int64 ---- */
 
 struct words {
-    const char *high, *low; /* graph values with the halves of a number; `high` has the sign */
+    const char *high, *low; /* names of the ONNX values with a product's high and low 32 bits; `high` is signed */
 };
 
 static const char *low_word(struct onnx_graph *g, const char *x)
@@ -142,8 +142,9 @@ static const char *draw(struct onnx_graph *g, const struct drawn *all, const cha
     return ONNX_NODE(g, "Pad", rows, ONNX_INTS(g, 1, 0, 0, 0));
 }
 
-/* Fills rows[all->n] with each input's embedding rows, as the sum of the table's row and the randomly drawn one. The
- * first is zero for an unknown key, and the second for a known one. */
+/* Adds ONNX nodes that give each input's embedding rows, and stores their names in rows[all->n]. A known key gets
+ * its row of the table, and an unknown key a randomly drawn row. The graph computes both and adds them, with zeros
+ * in place of the one that does not apply. */
 static void look_up_or_draw(struct onnx_graph *g, const struct drawn *all, const char *places, const char **rows)
 {
     const char *is_unknown = ONNX_NODE(g, "Less", places, onnx_int(g, 0));
@@ -253,7 +254,8 @@ void onnx_rows(struct onnx_graph *g)
     }
     if (all.n == 0) return;
     put_branches(g, &all, rows);
-    /* Without these shapes, ONNX Runtime does not fuse the first layer's products and sums. */
+    /* Declares the shape [batch, dim] of each single-id feature's embeddings. Without it, ONNX Runtime does not fuse
+     * the first layer's matrix products with their sums. */
     for (size_t i = 0; i < m->schema->n_features; i++) {
         const struct schema_feature *f = &m->schema->features[i];
         const size_t input = m->kinds->deep_input[i];

@@ -1,5 +1,5 @@
-/* Writes values so that a reader of JSON Lines gives training what the model has got. This runs in
- * the thread of a request, so it avoids printf. */
+/* Formats a served list as rows of JSON Lines, so that training later reads the same values as the model got from
+ * the request. This runs in the request's thread, so it avoids printf for speed. */
 #include "serve/http/list_log/list_rows.h"
 
 #include <assert.h>

@@ -62,8 +62,9 @@ static struct fitted without_term(struct fitted f, size_t term)
     return f;
 }
 
-/* Sets to 0 the weight of the least useful of the score's terms about the item, or returns false if each is worth
- * having. */
+/* Among the score's terms that depend only on the item, such as popularity, drops the one whose removal raises the
+ * loss least, by setting its weight to 0. Returns false, and drops none, if the loss would rise by least_gain or
+ * more, or if it is the last such term. */
 static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, double least_gain)
 {
     struct fitted best = {.loss = INFINITY};
@@ -80,9 +81,9 @@ static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, dou
     return true;
 }
 
-/* Ranks by the model's predictions alone and by the terms about the item alone, and halves the weights of the set
- * with the lower recall. The terms about the user-item pair are then fitted again, so that items the user has had
- * keep their share of a list. */
+/* Compares two rankings by their recall: one by the model's predictions alone, and one by item-only terms such as
+ * popularity. The weights of the weaker set of terms are halved. The terms about the user-item pair are then fitted
+ * again, so that items the user already knows keep their share of a list. */
 static void halve_weaker_side(const struct blend_problem *p, struct fitted *f)
 {
     const bool is_model_weaker =

@@ -14,7 +14,7 @@
 enum term_kind {
     TERM_OF_ITEM,  /* any other term, such as the item's popularity */
     TERM_OF_MODEL, /* the term reads a task's prediction */
-    TERM_OF_PAIR   /* the term counts the user-item pair, and is 0 for an item that is new to the user */
+    TERM_OF_PAIR   /* the term counts the user's past events with this item, and is 0 without any */
 };
 
 struct blend_problem {

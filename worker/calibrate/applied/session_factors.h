@@ -15,7 +15,7 @@ struct amount_sums {
 /* The sums whose ratio is the factor that corrects one regression task's predictions. Plain data, which checkpoints
  * store. */
 struct factor_sums {
-    struct amount_sums earlier; /* of the runs or passes before the current one */
+    struct amount_sums earlier; /* the sums of labels and predictions from earlier runs or passes */
     struct amount_sums all;     /* `earlier` plus the current run or pass; labels / predictions is the factor */
 };
 

@@ -88,10 +88,10 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Hides a change of a feature's `default: mean`, by copying the new setting into the checkpoint's entry `old`. Two
- * runs of `mtps init` on a growing log may choose it differently for a number from a side table. It is hidden only
- * if the feature was never missing in the checkpoint's sample of training rows, so that its weights keep their
- * meaning. */
+/* Makes a harmless change of a feature's `default: mean` count as no change, by copying the new setting into `old`,
+ * the checkpoint's entry. Two runs of `mtps init` on a growing log may choose that setting differently for a number
+ * from a side table. The change is harmless only if the feature was never missing in the checkpoint's sample of
+ * training rows, since the default was then never used. */
 static void align_mean(struct feature_cfg *old, const struct schema *now, size_t feature, struct ckpt *ckpt)
 {
     const struct schema_feature *f = &now->features[feature];
@@ -146,8 +146,9 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     const char *source = hot_declared_name(g, "table/", table);
     if (!source) source = table;
     if (!strcmp(source, then->table_names[then->features[p->old_feature].table])) return false;
-    /* Switching to a table of vectors always counts as a change. A new trained table starts near zero, and so hardly
-     * disturbs the loaded layers, but given vectors have their full size from the first step. */
+    /* A feature that switches to a table of pretrained vectors always counts as changed. A switch to a new trained
+     * table does not, since that starts near zero and hardly disturbs the loaded layers. Pretrained vectors have
+     * their full magnitude from the first step. */
     if (now->tables[now->features[p->feature].table]->vectors.text) return true;
     for (size_t t = 0; t < then->n_tables; t++)
         if (!strcmp(source, then->table_names[t])) return true;
@@ -192,9 +193,10 @@ static void say_carried(struct comparing *g, struct hot_note *note, const struct
         hot_say(g, note, "mapped", false, "each known level keeps its weights; new levels: %zu", k->new_levels);
 }
 
-/* Decides from its values whether a feature with an unchanged definition keeps its weights. It restarts in two
- * cases: if the values have another scale and their source has changed, or if the kept statistics no longer fit the
- * values and hot_start.rename does not declare it to be the same feature. Otherwise its weights are carried over. */
+/* For a feature whose definition is unchanged, compares its values with the checkpoint's statistics, to decide
+ * whether it keeps its weights. They are initialised anew in two cases. Either the values have another scale and
+ * come from a changed source. Or the checkpoint's statistics, which would be kept, no longer fit the values, and
+ * hot_start.rename does not declare the feature to be the same. */
 static enum status compare_values(struct comparing *g, const struct fit_pair *p, struct hot_feature *f)
 {
     struct fit_carried carried;
@@ -279,8 +281,8 @@ static enum status compare_feature(struct comparing *g, size_t i)
         hot_say(g, &f->note, "restarted", true, "`%s` changed", key);
     else if (source)
         hot_say_other_source(g, &f->note, source);
-    /* If a dense feature's width has changed, its values are not compared here. The hot start's plan refuses that
-     * change, or resizes the weights. */
+    /* The values of a dense feature whose width has changed are not compared with the checkpoint's. The hot start's
+     * plan later refuses that change, or resizes the weights. */
     bool resized = now->kind == FEATURE_DENSE && now->width != then->width;
     g->c->informative |= resized && !f->other_input;
     if (!f->other_input && !resized) TRY(compare_values(g, &pair, f));
@@ -466,9 +468,10 @@ static struct settings list_features(struct arena *a, const struct schema *s)
     return view;
 }
 
-/* Refines *change by comparing the two models feature by feature, with patterns such as "user_*" and `except`
- * expanded. A changed pattern may merely remove features, which shows only then. If the checkpoint's schema cannot
- * be built, *change stays, and hot_changes_make() reports the error. */
+/* Refines *change, the kind of difference from the checkpoint's model, by comparing the two models feature by
+ * feature. Patterns such as "user_*" and `except` are expanded first, since only that shows whether a changed
+ * pattern merely removes features. If the checkpoint's schema cannot be built, *change stays, and hot_changes_make()
+ * reports the error. */
 static enum status review_patterns(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                                    enum model_change *change, struct error *err)
 {

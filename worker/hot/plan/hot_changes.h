@@ -3,9 +3,11 @@
  * still apply.
  *
  * The comparison runs before the model is built, because it decides which statistics are kept, and these fix the
- * number of one-hot inputs. The hot start's plan then applies the result to tables and tensors. With an entry in
- * hot_start.rename, even of a name to itself, the user declares that a feature's source or a task's label still
- * means the same. An entry that the checkpoint's run has already applied does not count (same_meaning.h). */
+ * number of one-hot inputs. The hot start's plan then applies the result to tables and tensors.
+ *
+ * By listing a feature or task in hot_start.rename, even under an unchanged name, the user declares that its changed
+ * source or label still means the same. An entry of hot_start.rename is ignored if the checkpoint's own run has
+ * already applied it (same_meaning.h). */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
 #define MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
 
@@ -63,10 +65,10 @@ void hot_changes_destroy(struct hot_changes *c);
 /* Whether the checkpoint, whose state is read, has only imported tables and no model. */
 bool hot_is_imported(struct ckpt *ckpt);
 
-/* Classifies how the model differs from the checkpoint's, as settings_model_change() does, with two refinements. A
- * feature's changed default is no change if no learnt row had that feature missing. An added or removed feature
- * gives CHANGE_OTHER if it makes a block restart or compute something else. The checkpoint's state must have been
- * read. */
+/* Classifies how the model differs from the checkpoint's, as settings_model_change() does, with two refinements.
+ * Changing a feature's default counts as no change if that feature was never missing in the learnt rows. Adding or
+ * removing a feature gives CHANGE_OTHER if some block must then be initialised anew, or computes something else for
+ * the other features. ckpt_read_state() must have been called. */
 enum status hot_model_change(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                              enum model_change *out, struct error *err) MUST_USE;
 
@@ -76,8 +78,8 @@ bool hot_has_feature(const struct settings *s, const char *name);
 /* The feature of the new run with this name, or NULL. */
 const struct hot_feature *hot_changes_feature(const struct hot_changes *c, struct text name);
 
-/* The argument of hot_past_task(), the callback by which fit_compute() looks up a task's label statistics in the
- * checkpoint, also if the task has been renamed since. */
+/* The argument of the callback hot_past_task(). fit_compute() calls that to find a task's label statistics in the
+ * hot start's checkpoint, under the task's old name if it was renamed. */
 struct hot_past {
     const struct settings *settings; /* the new run's */
     struct ckpt *ckpt;               /* the earlier run's checkpoint, with its state read */

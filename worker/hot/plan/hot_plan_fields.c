@@ -21,9 +21,10 @@ static const struct model_axis *field_axis(const struct model_tensor *m)
     return m->of_rows.field ? &m->of_rows : m->of_cols.field ? &m->of_cols : NULL;
 }
 
-/* Finds the checkpoint's tensor that holds a block's weights for one of its inputs (fields). The tensor of a block's
- * first input is named STEM, and those of the others STEM/FIELD. So the name changes when an input becomes the first
- * or ceases to be. A new first input that replaces the old one gets the old STEM. */
+/* Finds the checkpoint's tensor to load into `t`, which holds a block's weights for one of its inputs. The tensor
+ * for a block's first input has a base name such as STEM, and those for the others are named STEM/INPUT. So an
+ * input's tensor changes its name when the input becomes the first, or stops being the first. If a new input
+ * replaces the old first one, it gets the checkpoint's tensor STEM. */
 size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t by_name)
 {
     const struct model_axis *axis = field_axis(t->tensor);
@@ -181,8 +182,9 @@ static void follow_senet(struct planning *pl, struct hot_target *t, const struct
 
 /* ---- columns ---- */
 
-/* Matches the columns of a tensor with the checkpoint's, for a layer that has separate weights for each value of a
- * one-hot feature. The values are matched by that feature, and the columns within one value by the map `layer`. */
+/* Maps a tensor's columns to the checkpoint's, for a layer with a separate set of columns for each value of a
+ * one-hot feature. Each set is matched by its value of that feature. Within a set, the array `layer` gives each
+ * column's old index. */
 static void follow_levels(struct planning *pl, struct hot_target *t, const struct model_tensor *old, const int *layer)
 {
     const struct hot_feature *f = feature_named(pl, t->tensor->of_cols.feature);

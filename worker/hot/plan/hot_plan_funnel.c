@@ -47,7 +47,8 @@ static const char *other_steps(struct planning *pl, size_t task)
                             step, step);
         are_same = are_same && tasks[now.v[i]].old == then.v[i];
     }
-    /* A task whose output layer restarts is skipped here, because it gets a warning of its own. */
+    /* No warning about the funnel is needed if the preceding tasks are unchanged, or if the old model's scores do
+     * not depend on them. A task whose output layer is initialised anew gets a different warning. */
     if (are_same || tasks[task].other_output || !couples_steps(pl->then.graph.graph)) return NULL;
     return "it now follows other steps of model.funnel, which changes its scores even if it is frozen";
 }

@@ -1,7 +1,7 @@
-/* Handles a hot start that changes the tasks, on files whose negatives were sampled beforehand
- * (data.negatives.sampled). Rows are weighted up if they are negative in the labels by which the files were sampled,
- * by default those of all binary tasks. So changing the tasks changes which rows are weighted up. Only the user
- * knows whether the files' sampling has changed likewise. */
+/* Handles a hot start that changes the tasks, on files from which negative rows were dropped beforehand
+ * (data.negatives.sampled). To undo that sampling, training weights up each row that is negative in all the labels
+ * by which the files were sampled. By default those are the labels of all binary tasks, so adding or removing a task
+ * changes which rows are weighted up. Only the user knows whether the files are now sampled by the new tasks too. */
 #include "worker/hot/plan/hot_plan_impl.h"
 
 static bool was_decisive(const struct planning *pl, const struct hot_task *task)

@@ -159,8 +159,8 @@ enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, 
 
 /* ---- columns ---- */
 
-/* Makes a file of event log i the source of `out`, so that its columns can be read. Without a file, the event log
- * gives only its `flag` column. */
+/* Points the join `out` at one existing file of event log i, from which the log's column names can be read. If there
+ * is no such file, `out` stays unchanged, and the join provides only its `flag` column. */
 static enum status name_sample(struct joiner *j, size_t i, struct join_cfg *out, struct arena *arena, struct error *err)
 {
     char pattern[2 * PATH_MAX];

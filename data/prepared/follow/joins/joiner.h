@@ -47,7 +47,8 @@ void joiner_interrupt(struct joiner *j);
 /* Whether the last failure lies in the configuration, and so would recur with any file. */
 bool joiner_is_misconfigured(const struct joiner *j);
 
-/* The columns of a source with its joins, for the first schema. Waits for their files. */
+/* Lists the columns of a source, including those that its joins add, so that a followed job can build its schema at
+ * the start. It waits until the joined files exist. */
 enum status joiner_columns(struct joiner *j, const struct source_cfg *source, struct raw_columns *out,
                            struct error *err) MUST_USE;
 
@@ -61,26 +62,26 @@ bool joiner_has_waited_for(const struct joiner *j, const struct log_file *f);
 /* Whether the first rows of a file are hours older than the time that the followed log has reached. */
 bool joiner_is_old(struct joiner *j, const char *path);
 
-/* Gets side tables, events and counters ready for a file. Call it before rows of the file are added to the pass
- * being made, which has `entries` files so far. The layout must be the same in all calls. */
+/* Gets side tables, events and counters ready for the log file `f`. Call it before any of its rows is added to the
+ * current pass. `entries` is the number of files in that pass so far. `layout` must be the same in all calls. */
 enum status joiner_prepare(struct joiner *j, const struct layout *layout, const struct log_file *f, size_t entries,
                            struct error *err) MUST_USE;
 /* Returns the side tables, events and counters with which the current file's rows are to be parsed. Parsers must be
  * opened again when *version changes. */
 const struct raw_followed *joiner_followed(const struct joiner *j, uint64_t *version);
-/* Says that rows of the file of joiner_prepare() have been added to the pass being made. */
+/* Tells the joiner that the current pass has received rows from the file last given to joiner_prepare(). */
 void joiner_added(struct joiner *j);
 /* Tells the joiner that the current delivery has no more rows. `entries` is the number of files in the pass being
  * made so far. */
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err) MUST_USE;
-/* Ends the pass being made. Writes its time and its changes to the counters into a file (join_state.h), and fills in
- * the joins' members of its journal record, which are valid until the next call. It may be called again after a
- * failure to write. `record` is NULL for a pass begun by joiner_replay(). */
+/* Ends the current pass. It saves the pass's time and its changes to the counters in a file (join_state.h). It also
+ * fills in the members about joins in `record`, the pass's journal record; these are valid until the next call.
+ * After a failure to write, it may be called again. `record` is NULL for a pass begun by joiner_replay(). */
 enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *record, struct error *err) MUST_USE;
 
-/* Begins to replay a pass from its journal record. The caller ends it with joiner_finish() if it parses the rows
- * again, and with joiner_skip() if it reuses the prepared ones. The latter is allowed only if *has_note is set,
- * which means that the file with the pass's changes to the counters is usable. */
+/* Begins to replay a pass from its journal record. *has_note tells whether the pass's changes to the counters were
+ * saved in a usable file. If so, the caller may reuse the pass's prepared rows, and end it with joiner_skip().
+ * Otherwise it must parse the rows again, and call joiner_finish(). */
 enum status joiner_replay(struct joiner *j, const struct pass_record *record, bool *has_note,
                           struct error *err) MUST_USE;
 enum status joiner_skip(struct joiner *j, struct error *err) MUST_USE;

@@ -39,8 +39,8 @@ static bool has_copy(const struct joiner *j, size_t i)
     return version && copies_exist(j->spec.settings->run_dir, COPY_OF(version));
 }
 
-/* Takes a new version of side table i, if there is one. A replayed pass keeps the recorded version. *has_one tells
- * whether the table now has any version. */
+/* Switches to the newest contents of side table i, if its files have changed. A replayed pass instead uses the
+ * contents that the journal records for it. *has_one tells whether any contents of the table are available now. */
 static enum status check_side(struct joiner *j, size_t i, bool *has_one, struct error *err)
 {
     const struct side_version *current = side_of(j, i);
