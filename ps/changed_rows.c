@@ -1,10 +1,11 @@
-/* Lists the embedding rows of a version to publish (worker/publish). The leader sends these
- * requests between steps, and is done with a list before the next step:
+/* Answers the requests by which the leader fetches a server's embedding rows for a version to publish
+ * (worker/publish). The first request makes a list of keys, which the other two then use. The leader sends them
+ * between two steps, and the list is valid only until the next step. Each is shown as {request} -> {reply}:
  *
  *   WIRE_LIST_CHANGES  {all, min_count, max_age, whether each table is exempt from these two limits}
  *                      -> {known, number of keys of each table};
  *                      lists the keys changed since the last such request, or all keys, in
- *                      the order of their mixed hash. `known` is 0 if the changes were not tracked,
+ *                      the order of hash_mix(key). `known` is 0 if the changes were not tracked,
  *                      so that only all keys can be listed. A row that min_count or max_age leaves
  *                      out counts as removed.
  *   WIRE_CHANGED_ROWS  {table, first, n} -> {keys, a byte for each that is 1 if its row

@@ -107,9 +107,8 @@ struct forgetting {
     struct ckpt_erasure done;
     bool is_counted; /* `done` is valid: it counts what this erasure, and no other, has removed */
     size_t n_checkpoints;
-    uint64_t record,
-        version; /* for a followed job: the erasure's journal record, and the version published after it; 0: none */
-    bool has_published; /* the job's journal records at least one attempt to publish a version */
+    uint64_t record, version; /* in a followed job: the erasure's journal record, the version after it; 0: none */
+    bool has_published;       /* the job's journal records at least one attempt to publish a version */
 };
 
 /* Reads one quoted field, in which a quote is doubled. False if the text is anything else. */
@@ -352,8 +351,7 @@ static enum status forget_followed(struct forgetting *f, struct error *err)
     TRY(open_newest(request->run_dir, &c, err));
     enum status st = ckpt_read_state(c, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);
-    f->is_counted =
-        f->done.mark == f->record; /* false if the checkpoint's counts of removed rows are from a later erasure */
+    f->is_counted = f->done.mark == f->record; /* false if `done` describes a later erasure */
     ckpt_close(c);
     return st;
 }

@@ -32,8 +32,7 @@ struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
     size_t params, n_loaded; /* dense parameters; tables and tensors that the hot start loads */
-    double
-        learnt_share; /* share of training rows that the hot start's old model has learnt; set only when `params` is */
+    double learnt_share;     /* share of training rows that the hot start's model has learnt; set only if `params` is */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;

@@ -22,8 +22,7 @@ struct counting {
 
 struct loaded_rows {
     uint64_t all;
-    uint64_t in_data,
-        admitted; /* loaded rows whose id is in the data; those whose id occurs there often enough for admission */
+    uint64_t in_data, admitted; /* loaded rows whose id is in the data; those frequent enough there for admission */
 };
 
 static struct counting count_fresh(const struct session *s, const struct table_ids *ids, size_t table)
@@ -71,8 +70,7 @@ struct stored_table {
     struct ckpt *ckpt;
     size_t place;
     uint64_t min_count, min_step;
-    bool
-        is_earlier_run; /* the checkpoint is a hot start's, so its ids' occurrences add to the new run's for admission */
+    bool is_earlier_run; /* a hot start's checkpoint: its ids' occurrences add to the new ones for admission */
 };
 
 /* Returns the index of the checkpoint's table whose name is `name` followed by `ending`, or SIZE_MAX. */

@@ -10,8 +10,7 @@
 struct row_origins {
     struct ckpt *resumed;
     const struct hot_plan *hot;
-    const struct session
-        *pretraining; /* the session of a pretraining whose rows the run will load, but which has no checkpoint yet */
+    const struct session *pretraining; /* a pretraining whose rows will be loaded, but are not saved yet */
 };
 
 /* The numbers of rows of one table, before any eviction. */

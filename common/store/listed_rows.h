@@ -19,10 +19,9 @@ typedef void listed_rows_copy(const void *server, size_t table, struct listed_ke
 struct listed_rows {
     struct range buckets; /* the hash buckets of the keys that this server owns */
     size_t n_tables, n_threads;
-    const char *const *name; /* [n_tables] */
-    const size_t *dim;       /* [n_tables] */
-    struct listed_keys
-        *tables; /* [n_tables] each table's keys to publish; the user of this struct may replace a list */
+    const char *const *name;    /* [n_tables] */
+    const size_t *dim;          /* [n_tables] */
+    struct listed_keys *tables; /* [n_tables] each table's keys to publish; callers may replace a list */
     listed_rows_copy *copy;
     const void *server;
 };

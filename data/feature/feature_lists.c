@@ -122,8 +122,8 @@ static enum status written_pieces(const struct schema *s, size_t feature, const 
         struct value v;
         TRY(feature_evaluate(s, &p->expr, fields, x, &v, err));
         struct text t = value_id_text(&v, buf);
-        const bool is_list = split && t.n && strchr(split, ',') &&
-                             memchr(t.s, ',', t.n); /* with `split` at commas, 3,7 is a list and not a decimal number */
+        const bool is_list =
+            split && t.n && strchr(split, ',') && memchr(t.s, ',', t.n); /* 3,7 is a list, and not a decimal number */
         if (v.kind == VALUE_STRING && !is_list) t = feature_result_id(values_of(s), t, buf);
         if (t.s && cuts)
             ok = cut_items(x, &t, 1, c, p->skipped, n);

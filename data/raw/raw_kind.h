@@ -22,8 +22,8 @@ struct raw_kind_spec {
     const char *const *files; /* [n_files] the paths of the source's files */
     size_t n_files;
     struct bad_rows *bad;
-    /* Whether the reader is given ranges of files. If not, it takes the whole files in their order, and finish() is
-     * never called. */
+    /* Whether the reader gets byte ranges of files, as when threads share them. If false, it gets whole files, in
+     * their order, and its raw_kind.finish() is never called. */
     bool by_range;
     /* The reader of which the new one is a clone, for another thread. It is set only if the new reader takes file
      * ranges (by_range). */

@@ -113,7 +113,7 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
                     *known->found ? "; " : "", known->found);
         if (owner > (int)j)
             return error_hint(err, ST_USAGE, "move the join that provides this column before this join");
-        size_t before = 0; /* counts the columns of the main rows and earlier joins, which a key may use */
+        size_t before = 0; /* how many columns a join key may use: those of the log and of earlier joins */
         while (before < known->n && known->owner[before] < (int)j) before++;
         const char *near = nearest_word(name, known->names, before);
         if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);

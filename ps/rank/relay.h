@@ -17,9 +17,8 @@ struct relay_spec { /* the relay borrows all of it */
     const struct server_spec *server;
     const struct topology *topology;
     struct range workers;
-    const size_t *dim; /* [n_tables] */
-    const size_t
-        *boundaries; /* [n_servers + 1] the first hash bucket of keys that each server owns; may change between steps */
+    const size_t *dim;        /* [n_tables] */
+    const size_t *boundaries; /* [n_servers + 1] each server's first hash bucket; may change between steps */
     struct transport *net;
     struct threads *threads;
 };

@@ -13,10 +13,9 @@ struct state_lists {
     size_t n;           /* the number of counters; they are in the order of row_shape.counters */
     struct spool spool; /* the states, in 2^bits bins for each counter, in the order of the bundle */
     unsigned bits;
-    struct state_size *sizes; /* [n] */
-    double until;             /* the time of the latest row that the states have taken in */
-    struct packed_source
-        *packed; /* the states that are written in the compact form of packed_states.h, instead of from these lists */
+    struct state_size *sizes;     /* [n] */
+    double until;                 /* the time of the latest row that the states have taken in */
+    struct packed_source *packed; /* states to write in the compact form (packed_states.h), not from the lists */
 };
 
 /* Makes an empty list for each counter. Close the result also after a failure. A zeroed struct is closed already. */

@@ -28,7 +28,7 @@ struct skew_sampler {
     size_t n_rows, n_values;     /* the rows and values that were read of that request */
     struct mtps_value *row;
     float *durations;
-    double weight; /* the weight of the row that is being read */
+    double weight; /* how many of the request's rows the current sampled row stands for */
     bool is_list;  /* the last sampled request was a request to recommend */
     struct arena arena;
 };

@@ -30,8 +30,7 @@ struct compaction {
 
 struct compactor { /* begins zeroed, with the folder set */
     const struct version_folder *folder;
-    struct row_shape
-        shape; /* what the parts contain, such as the tables; may change only while the chain has no parts */
+    struct row_shape shape; /* the parts' tables and the like; may change only while there are no parts */
     struct chain_part chain[PARTS_MAX_OF_ROWS];
     size_t n;
     /* If not 0, the size in bytes from which the whole chain is no longer merged into one part, because the

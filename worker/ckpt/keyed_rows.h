@@ -25,7 +25,7 @@ struct keyed_rows {
     struct keyed_place *places; /* [n_places] each key with its row's index; several keys may have one row */
     size_t n_places;
     bool has_count, has_last_step; /* whether the rows have a count and a last_step; if not, these are 0 */
-    bool lacks_counts;             /* some row has a count of 0 */
+    bool lacks_counts;             /* for some imported row, the number of its id's occurrences is 0 or not given */
     bool has_hashes;               /* the keys were made by hashing ids, and not given as numbers */
 
     /* The members from here on are private. */

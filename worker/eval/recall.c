@@ -69,8 +69,7 @@ struct recall {
     bool *is_known;                /* [n_queries] whether the model knows the query's user */
     uint32_t *orders[N_RANKERS];   /* [n_items] each baseline's order of the catalogue's items; the model has none */
     uint32_t *n_seen_targets;      /* [n_queries] test items that the user has seen already */
-    struct list_hits
-        *hits; /* [n_queries, N_RANKERS, top_k.n] each query's hits, by the model and each baseline, at each K */
+    struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] test items found by the model and baselines */
     struct recall_thread *threads;
     size_t n_threads;
     atomic_size_t next; /* the next query to rank */
@@ -404,9 +403,8 @@ static enum status make_lists(struct recall *r, struct error *err)
 
 /* Sums over the queries of one user. */
 struct user_sums {
-    struct list_hits *hits; /* [N_RANKERS, top_k.n] the user's hits, by the model and each baseline, at each K */
-    struct list_hits
-        when_known; /* the model's hits at the first K of metrics.top_k, only over queries whose user it knows */
+    struct list_hits *hits;      /* [N_RANKERS, top_k.n] the user's hits, by the model and each baseline, at each K */
+    struct list_hits when_known; /* the model's hits at the first K of top_k, only where it knows the user */
     double targets[N_TARGET_KINDS];
 };
 

@@ -219,9 +219,8 @@ static struct task_evidence losses_of(const struct session *s, size_t task, cons
 
 struct round {
     struct contest contest;
-    const struct contest_record
-        *earlier;                 /* the last comparison with this served version if the model lost it; else NULL */
-    bool is_held;                 /* a pass has harmed the model */
+    const struct contest_record *earlier; /* the previous comparison, if the model lost it; else NULL */
+    bool is_held;                         /* a pass has harmed the model */
     bool is_other_model;          /* the model itself may differ from the served version's, not only its side tables */
     bool is_fresh;                /* the served version has not learnt the rows of this comparison */
     struct paired_scores *scores; /* [n_tasks] */

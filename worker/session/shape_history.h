@@ -16,7 +16,8 @@ bool shape_history_is_stored(const struct session *s);
 /* Returns the offset that converts the run's step number into the number it would have if the run had always used
  * the present batch size (step_shapes_shift()). */
 int64_t shape_history_shift(const struct session *s);
-/* Returns the first step under the present batch settings that begins an epoch. */
+/* Returns the step at which the first whole epoch with the present batch settings begins. It is 0 if the run has
+ * never changed them. */
 uint64_t shape_history_first_epoch(const struct session *s);
 /* The first step after this epoch, which counts from 0; or UINT64_MAX if the rows never repeat. */
 uint64_t shape_history_epoch_end(const struct session *s, size_t epoch);

@@ -24,9 +24,8 @@ struct filling {
     size_t table, dim; /* the table's index in the model, and its width */
     bool puts, removes_unlisted;
     struct vector_counts counts;
-    struct wire_keys
-        *pulls;     /* [tables->n] a pull request for the servers; only the table being filled has keys in it */
-    float **pulled; /* [tables->n] where the pulled rows go */
+    struct wire_keys *pulls; /* [tables->n] keys to pull from the servers; empty except at index `table` */
+    float **pulled;          /* [tables->n] where the pulled rows go */
     float *stored, *mean;
     uint64_t *listed; /* the keys of all ids that the side table's files have had so far */
     size_t n_listed, max_listed;

@@ -179,8 +179,7 @@ static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
     if (!name->was_locked) return age_of(fd, dir) > UNLOCKED_ABANDONED_S;
     enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
-    if (!name->holder && lock == FILE_LOCK_TAKEN)
-        return true; /* no process is named or holds the lock, so it is abandoned */
+    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* no writer is named or holds the lock */
     enum holder_state state = holder_state(name->holder ? name->holder : "", lock);
     if (state == HOLDER_OUT_OF_SIGHT) return age_of(fd, dir) > ABANDONED_S;
     return state == HOLDER_GONE;

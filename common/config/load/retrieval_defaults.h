@@ -30,7 +30,7 @@ enum status settings_inherit(struct settings *s, const char *config, enum inheri
 /* The stored configurations from which a run takes the keys that its file leaves out, one for each kind of key. Each
  * may be NULL. */
 struct inherited {
-    const char *open_keys; /* gives the keys of open_keys.h; if former_defaults is set, retrieval's too */
+    const char *open_keys; /* source of keys inferred from data; with former_defaults, also of retrieval's keys */
     const char *former_defaults;
 };
 enum status settings_inherit_apart(struct settings *s, struct inherited from, enum inheritance how,

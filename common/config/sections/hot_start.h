@@ -25,9 +25,8 @@ struct freeze_cfg {
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp,
-        open;         /* numbers of steps: to freeze loaded weights, to ramp up new losses, to phase in new experts */
-    const char *gate; /* a new task's gate starts "uniform", or like that of the task with this name */
+    uint64_t only_new, ramp, open; /* steps to: freeze loaded weights; ramp up new losses; phase in new experts */
+    const char *gate;              /* a new task's gate starts "uniform", or like that of the task with this name */
 };
 
 struct hot_start_cfg {

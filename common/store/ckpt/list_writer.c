@@ -33,8 +33,7 @@ struct open_list {
     uint64_t widths[CKPT_COLUMNS];
     size_t rows, chunk_rows; /* the rows written so far; the rows in each HDF5 chunk, or 0 until that is chosen */
     struct h5_data *data[CKPT_COLUMNS]; /* each column's HDF5 dataset, if the list has chunks */
-    struct words offsets,
-        pieces; /* for the file's index: the HDF5 chunks' offsets; a key and checksums for each PIECE_ROWS rows */
+    struct words offsets, pieces;       /* to index: HDF5 chunk offsets; a key and checksums per PIECE_ROWS rows */
     char *buffers[CKPT_COLUMNS];
     size_t n_buffered, capacity; /* the rows in the buffers, and the room for them */
 };

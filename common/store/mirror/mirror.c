@@ -36,8 +36,7 @@ struct mirror {
     pthread_cond_t changed;
     uint64_t drawn;  /* update requests are numbered; this is the newest number, or 0 before the first */
     uint64_t urgent; /* the number of the newest request by mirror_secure_all() */
-    uint64_t tried, has_journal,
-        has_all; /* newest request number that was: attempted; met for the journal; met for all files */
+    uint64_t tried, has_journal, has_all; /* last update request: tried; done for the journal; done for all files */
     bool haul_is_over;
     struct outcome journal, all; /* whether the last update has mirrored the journal, and all files */
     struct mirror_pins pins;

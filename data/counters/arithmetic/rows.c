@@ -26,7 +26,7 @@ enum {
 };
 
 struct stored_event {
-    double known; /* when the event became known; NaN if there is none, and the union holds the flag lacks_outcome */
+    double known; /* when the row's event became known; NaN: no event, and the union holds lacks_outcome */
     union {
         double number;
         struct {

@@ -30,9 +30,9 @@ static inline struct text group_record_bytes(const struct group_record *r)
 /* Bookmarks in the log. Each is the offset of a record. The caller advances them, and compaction adjusts them when
  * it moves records. */
 enum group_place {
-    PLACE_OLDEST, /* no live record lies before this offset */
-    PLACE_SWEEP,  /* where the incremental search for expired groups continues */
-    PLACE_CHANGES, /* changes since the last published version begin here; with `keeps_removals`, compaction keeps removals among them */
+    PLACE_OLDEST,  /* no live record lies before this offset */
+    PLACE_SWEEP,   /* where the incremental search for expired groups continues */
+    PLACE_CHANGES, /* start of unpublished changes; with `keeps_removals`, compaction keeps their removals */
     GROUP_PLACES
 };
 

@@ -12,10 +12,8 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 11, /* raise this when the same rows give another summary */
-    LEAST_LEVELS =
-        1
-        << 17 /* one reading of the rows counts at least so many one-hot values, even with a lower data.dictionary_limit */
+    SUMMARY_VERSION = 11,  /* raise this when the same rows give another summary */
+    LEAST_LEVELS = 1 << 17 /* distinct one-hot values that one reading can count, at the least */
 };
 
 static const struct schema *schema_of(const struct summary *s)

@@ -51,13 +51,12 @@ struct label_summary {
     struct plain_labels plain;       /* the same sums without row_weight; only for a task that has one */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
-    struct magnitudes labels,
-        weights; /* magnitudes of the labels and row weights, to find outliers; empty if none are possible */
+    struct magnitudes labels, weights; /* their sizes, to detect outliers; empty if none are possible */
 };
 
 struct summary {
     const struct summary_request *request;
-    size_t n_numbers;               /* numeric inputs; if any list has numbers, each list counts as one too */
+    size_t n_numbers; /* the numeric inputs, plus one for every list feature if any of those is a list of numbers */
     struct number_summary *numbers; /* [n_numbers] */
     struct histogram *histograms;   /* [n_numbers - n_dense] of the bucketized features */
     struct level_count *levels;     /* [n_one_hot] */

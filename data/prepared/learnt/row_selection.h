@@ -11,8 +11,7 @@ enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
  * of such a file (a *slot* of slots.h). */
 struct group {
     size_t place;
-    double first,
-        last; /* the rows' first and last time; for a chunk of a file without times, the hash that marks its start */
+    double first, last; /* the rows' first and last time; for a chunk of a file, the hash marking its start */
     /* Checksums (enum slot_list) and row counts for four subsets of these rows (enum row_set): those that pass
      * `where`; those that are training rows; those in files that an earlier run has learnt; and those in either of
      * the last two subsets. */
@@ -24,10 +23,9 @@ struct group {
     bool is_fresh;   /* the rows are from a new period, and are not late additions to a learnt day or file */
     bool is_spared;  /* only a few of these learnt rows have changed, so all are still skipped */
     bool is_remnant; /* the files have since lost mainly negative rows here, so training on the rest would be biased */
-    uint64_t
-        corrected_tasks; /* a bit for each task in which so few of these rows' labels have changed that this is ignored */
-    uint64_t n_corrected; /* about how many changed labels are ignored */
-    uint8_t skipped;      /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
+    uint64_t corrected_tasks; /* a bit for each task whose few changed labels in these rows are ignored */
+    uint64_t n_corrected;     /* about how many changed labels are ignored */
+    uint8_t skipped;          /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
 };
 
 struct row_selection {
@@ -37,7 +35,7 @@ struct row_selection {
     uint8_t training;      /* the TALLY_ flag of training rows: SELECTED, or OFFERED without a validation split */
     double fraction;       /* the share of rows held out for validation (data.valid.fraction) */
     uint64_t tasks, frozen_tasks;
-    size_t seam; /* the learnt time span or gap (tally.h) at which the new period begins */
+    size_t seam; /* the time span (numbered as in tally.h) in which this run's new rows begin */
     struct group *groups;
     size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;

@@ -8,7 +8,8 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 
-/* So few blocks are read sooner than a thread is started. */
+/* A load of at most so many blocks of rows runs on the calling thread, since starting threads would take longer than
+ * reading them. */
 enum { FEW_BLOCKS = 2 };
 
 /* The rows that one load takes from one block, or from one part of a block (block_order.h). */

@@ -32,8 +32,8 @@ struct latest_users {
     size_t n_sorted; /* the first so many entries are sorted, newest first, and distinct */
 };
 
-/* Add an entry, sort the entries, merge two lists, and cap their times. They work as the functions of latest_rows.h
- * do, but also keep rows that have no time. */
+/* These functions add an entry, sort the entries newest first, merge another list into `l`, and move times later
+ * than `time` back to it. They work like their namesakes in latest_rows.h, but also keep rows that have no time. */
 enum status latest_users_add(struct latest_users *l, struct user_entry entry, struct error *err) MUST_USE;
 void latest_users_sort(struct latest_users *l);
 enum status latest_users_unite(struct latest_users *l, const struct latest_users *other, struct error *err) MUST_USE;

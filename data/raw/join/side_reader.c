@@ -58,23 +58,20 @@ struct side_reader {
     struct expr *where; /* selects the table's rows; NULL: all rows */
     struct expr *as_of; /* gives a row's time; NULL: the table is not dated */
 
-    struct side_thread
-        alone;           /* the state for reading on the calling thread; opens no file if the rows come from `kept` */
-    enum status failure; /* to be returned after the last batch */
+    struct side_thread alone; /* reads on the calling thread; opens no file if rows come from `kept` */
+    enum status failure;      /* to be returned after the last batch */
     struct error why;
 
     /* For a table of list statistics: the counts, in which rows with the same key are added up. */
     struct list_stats *tally;
     struct stored_stats kept;
-    struct raw_field
-        *kept_fields; /* [n_columns] the current row, if rows come from the stored list statistics `kept` */
+    struct raw_field *kept_fields; /* [n_columns] the current row, when reading the statistics in `kept` */
     size_t n_given;
 
     struct side_thread *threads; /* the reading threads; NULL: the caller reads alone */
     size_t n_threads, n_in_wave, n_taken;
-    struct raw_ranges ranges; /* in the order of reading */
-    struct source_guard
-        *guards; /* [ranges.n_files] each file's size and timestamps, to detect a change during the reading */
+    struct raw_ranges ranges;    /* in the order of reading */
+    struct source_guard *guards; /* [ranges.n_files] each file's size and timestamps, to detect rewriting */
     size_t next_range;
     uint64_t line; /* the line at which the next batch begins */
     bool gave_up;

@@ -8,9 +8,8 @@
 struct arrow_reading {
     const struct values_cfg *values;
     struct arena *arena; /* holds the results, and remembers a failed allocation */
-    bool
-        from_frame; /* converts values as the Python package mtps_infer does: true to 1, 5.0 to 5, midnight to a date */
-    bool has_weights; /* the value holds ids with weights, so a struct's null members are skipped */
+    bool from_frame;     /* converts like the Python client: true to 1, 5.0 to 5, midnight to a date */
+    bool has_weights;    /* the value holds ids with weights, so a struct's null members are skipped */
     /* `bytes` and `why` are outputs of arrow_datum(). The caller resets them. */
     size_t bytes;    /* the least size that the lists would have as texts */
     const char *why; /* why the row is a bad one, or NULL */

@@ -25,7 +25,7 @@ static const char *real(struct onnx_graph *g, double v)
 /* ---- uniform numbers: rng_uniform() of common/base/rng.c, with each word in an int64 ---- */
 
 struct words {
-    const char *high, *low; /* names of the ONNX values with a product's high and low 32 bits; `high` is signed */
+    const char *high, *low; /* names of the ONNX values with a number's high and low 32 bits; `high` is signed */
 };
 
 static const char *low_word(struct onnx_graph *g, const char *x)

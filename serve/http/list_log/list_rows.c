@@ -89,7 +89,7 @@ static void put_user(const struct answered_list *l, struct buffer *out)
     const struct ask *a = l->ask;
     const struct mtps_request *rank = a->rank ? &a->rank->request : NULL;
     const struct mtps_value *user = rank ? rank->user : a->recommend->query.user;
-    size_t n_passed = 0; /* counts the candidates' own columns (rank->inputs) skipped so far */
+    size_t n_passed = 0; /* per-candidate columns (rank->inputs) skipped so far, as they are not the user's */
     for (size_t i = 0; i < l->columns->names.n; i++) {
         if (rank && n_passed < rank->n_inputs && rank->inputs[n_passed] == i)
             n_passed++;

@@ -24,7 +24,7 @@ struct hot_feature {
     size_t old;        /* index in the checkpoint's schema; SIZE_MAX: the feature is new */
     bool other_ids;    /* its ids mean something else now, so the old embedding rows do not apply */
     bool other_input;  /* its input means something else now, so the old weights do not apply */
-    const int *inputs; /* each one-hot input's index in the checkpoint, or NULL (fit_carried.inputs) */
+    const int *inputs; /* for a dense or one-hot feature: each input's index in the checkpoint; NULL: unchanged */
 };
 
 struct hot_task {
