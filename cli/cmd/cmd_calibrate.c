@@ -98,9 +98,11 @@ static enum status load_settings(const struct scoring_args *a, char **path, stru
     return st;
 }
 
-/* Chooses the data sets to open for calibrating: the files on the command line, or else data.valid. The column names
- * come from data.eval if there is one. For the model of a first training (data.holdout), files on the command line
- * suffice without the training files, since it reads no other columns than the final model. */
+/* Chooses the rows to calibrate on: the files on the command line, or else data.valid. data.eval is opened too for
+ * its column names, or data.train if there is no data.eval.
+ *
+ * A run with data.holdout also has the model of its first training. That model reads the same columns as the final
+ * one, so files on the command line are all that it needs. */
 static enum status choose_data(struct args *a, struct model_copy *m, struct error *err)
 {
     struct settings *s = m->settings;
@@ -305,7 +307,7 @@ static enum status add_first_training(struct args *a, struct job *j, struct mode
     TRY(job_reset(j, ST_OK, err));
     char *checkpoint = j->leader ? holdout_counterpart(own->from) : NULL;
     enum status st = job_tell(j, &checkpoint, err);
-    job_log_level(j, LOG_ERROR); /* a second calibration would repeat the first one's warnings */
+    job_log_level(j, LOG_ERROR); /* hides warnings, which calibrating the final model has already given */
     if (st == ST_OK && checkpoint) st = calibrate_counterpart(a, j, checkpoint, m, err);
     job_log_level(j, LOG_WARN);
     mem_free(checkpoint);

@@ -46,9 +46,8 @@ enum status planner_decide_start(struct planner *p, const struct compare_cell *c
     return decide(p, cell, true, true, out);
 }
 
-/* Rewrites the cell's interval setting `key` in steps of its actual batch size. With an automatic batch, the
- * interval counts steps of the base batch, but that conversion no longer happens once the cell sets its batch size
- * explicitly. */
+/* Converts one of a cell's interval settings (`key`) from steps of the base batch to steps of the actual batch.
+ * Training does that itself only with an automatic batch size, but a comparison gives each cell an explicit one. */
 static enum status settle_period(struct planner *p, struct compare_cell *cell, const char *key, struct every_cfg every,
                                  struct run_shape shape)
 {

@@ -4,7 +4,8 @@
 
 #include "common/config/settings.h"
 
-/* If at least this share of rows repeats a user's item, feeds keep the seen items. Drafts use the same limit. */
+/* If at least this share of the positive rows has an item that the same user has had at another time, a feed goes on
+ * recommending items that the user has seen. `mtps init` uses the same limit. */
 #define REPEATED_ITEMS_OFTEN 0.1
 
 /* Gives the share of the first positive training rows whose user has had the item at another time. It is 0 if the

@@ -16,7 +16,8 @@ static const char WRITTEN[] = "the configuration sets it";
 
 /* ---- the shape ---- */
 
-/* Records a decision whose value is that of the key with its name. */
+/* Records a decision that is named after the configuration key that it sets. If the user has written that key, the
+ * record says so in place of `reason`. */
 static void put_key(const struct settings *s, struct decision d, const char *reason)
 {
     d.key = d.name;
@@ -195,8 +196,8 @@ void decide_record(const struct session *session, const struct hot_plan *plan, c
 {
     const struct settings *s = session->spec.settings;
     if (!s->follow.enabled) record_length(session, resumed);
-    /* Records the hot start's plan, unless it starts from a pretraining: that is part of the run, and has no
-     * checkpoint yet in a dry run. */
+    /* Records what the hot start loads, unless its source is the run's own pretraining. A pretraining is no older
+     * model, and in a dry run it has no checkpoint to describe. */
     if (plan && plan->ckpt && !s->pretrain.settings) record_plan(plan);
     record_early_stop(session);
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {

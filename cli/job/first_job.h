@@ -1,13 +1,16 @@
-/* The file RUN/.job names the Slurm job that began the run, or says "none". A requeued job learns from it whether it
- * has already carried out its --fresh. A run may lack this file, as one from a mirror does. All functions are for
- * the leader, which has locked the run directory. */
+/* Keeps the file RUN/.job, which has the id of the Slurm job that began the run, or "none". When Slurm requeues a
+ * job with --fresh, the job finds its own id there, and so knows that it must not start the run afresh a second
+ * time. A run may lack the file, for example after it was restored from a mirror. All functions are for the leader,
+ * which has locked the run directory. */
 #ifndef MTPS_CLI_JOB_FIRST_JOB_H
 #define MTPS_CLI_JOB_FIRST_JOB_H
 
 #include <stdbool.h>
 
-/* Returns the id of this Slurm job. Each task of an array has its own, whereas the variables of the array are inherited by
- * the jobs that a task submits. Outside Slurm, it writes "none" and returns NULL. */
+/* Writes this job's SLURM_JOB_ID into `out`, and returns it. Outside Slurm, it writes "none" and returns NULL.
+ *
+ * That id also tells the tasks of a job array apart. The SLURM_ARRAY_ variables are not used, because any job that
+ * such a task submits inherits them. */
 enum { FIRST_JOB_ID_SIZE = 79 };
 const char *first_job_own_id(char out[FIRST_JOB_ID_SIZE]);
 /* Whether Slurm has requeued this job. */

@@ -48,8 +48,9 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
     TRY(settings_parse(config, "the journal's configuration", NULL, 0, &then, err));
     enum status st = continue_from(s, shape_of(then), err);
     if (st == ST_OK) st = settings_diff_resume(then, s, &differences, &n, err);
-    /* A new batch size alone keeps the journal's base batch, for which the learning rates are meant. If other keys
-     * change too, or in a replay, the user has presumably tuned for the new size, so the old base batch is dropped. */
+    /* If the user has changed only the batch size, the base batch in the journal stays, since the learning rates are
+     * meant for it. If other keys have changed too, or the journal is another job's, the user has presumably tuned
+     * the rates for the new batch size. The journal's base batch is then dropped. */
     if (st == ST_OK && s->train.batch_size != then->train.batch_size && (n || !is_own))
         st = shape_set_base(s, own_base, err);
     mem_free(differences);
@@ -100,7 +101,7 @@ static enum status set_lowered(struct job *j, struct run_shape shape, const char
 static void warn_of_missed_batch(const struct job *j)
 {
     const struct settings *s = j->settings;
-    if (s->made_of) return; /* the advice below does not apply to a pretraining, whose batch is set separately */
+    if (s->made_of) return; /* a pretraining's batch size is set separately, so it gets no such warning */
     struct large_batch b = large_batch_missed(s, session_shape_facts(j->session, s));
     if (b.batch) {
         log_line(LOG_WARN, "train",
@@ -136,8 +137,9 @@ enum status job_shape_choose_again(struct job *j, struct error *err)
     struct run_shape shape;
     TRY(shape_reopen(s, err));
     TRY(session_shape(j->session, s, kept.lanes, &shape, err));
-    /* On a resume, `batch_size: auto` never lowers a batch size that it has raised itself. It may lower one that the
-     * user has raised, but not below the base batch. */
+    /* Finds the smallest batch size that a resume with `batch_size: auto` may change to. If the run's present size
+     * may have been raised automatically, the batch must not shrink. If the user has raised it, it may shrink down
+     * to the base batch. */
     const size_t least = shape_may_be_automatic(kept) && kept.batch > kept.base ? kept.batch : kept.base;
     const bool changes = shape.batch != kept.batch && shape.batch >= least && shape.batch % shape.lanes == 0;
     if (!changes) log_line(LOG_INFO, "train", "train.batch_size: auto keeps the run's %zu rows", kept.batch);

@@ -16,9 +16,10 @@ enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *a
 enum status job_shape_follow(struct settings *s, const char *config, bool is_own, struct error *err) MUST_USE;
 /* Gives all ranks the leader's batch settings. Collective. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
-/* Choose the batch settings of a new run, and of a resumed one that asks for auto. The leader calls them between
- * job_data() and building the model. *obstacle gets the setting that prevents a smaller batch, if any. A benchmark
- * passes NULL, and its batch is never lowered. */
+/* job_shape_choose() chooses the batch settings of a new run, and job_shape_choose_again() those of a resumed run
+ * with `batch_size: auto`. The leader calls them after job_data() and before building the model. If a setting
+ * prevents the smaller batch that small data would get, *obstacle names it. A benchmark passes NULL for `obstacle`,
+ * and its batch is never lowered. */
 enum status job_shape_choose(struct job *j, const char **obstacle, struct error *err) MUST_USE;
 enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
 /* Settles the batch settings of a followed job that has no journal yet. */

@@ -148,8 +148,9 @@ static void write_page(const struct training_options *a, const char *run_dir)
         log_line(LOG_INFO, "report", "the report is %s", page);
 }
 
-/* Writes the status of a run that has failed or stopped. A rank that ends the whole job writes it too, since the
- * leader may not have noticed anything yet. Ranks that fail because of it write its reason, and not their own. */
+/* Writes the status of a run that has failed or stopped. Usually the leader does. But any rank that aborts the whole
+ * job writes it too, since the leader may not have noticed the failure yet. A rank that fails only because another
+ * rank has aborted writes the error of that other rank. */
 static void record_end(const struct job *j, struct place *p, enum status st, struct error why)
 {
     const bool aborts = job_aborts(j, st);

@@ -15,7 +15,8 @@ struct place {
     /* Whether the training is skipped: training_options.review has called it off, or it is a first training for
      * which data.holdout leaves too few rows. */
     bool is_skipped;
-    /* The status of loading the hot start on the servers. If it is a failure, all workers know of it. */
+    /* Whether loading the hot start's weights onto the servers has succeeded. If not, every worker has this status,
+     * and the message in loading_error. */
     enum status loading;
     struct error loading_error;
     /* At the leader: ST_OK, or the error with which publishing has refused the model as worse than the served one. */

@@ -69,9 +69,9 @@ static bool is_guard(pid_t pid)
     return n >= program + sizeof arguments && memcmp(words + program, arguments, sizeof arguments) == 0;
 }
 
-/* Whether the process is the supervisor of an mpirun daemon (daemon_guard.h) whose job would die with this process,
- * and so should be stopped first. If we are a container's main process, that holds for every job in it. Otherwise it
- * holds only for our descendants. */
+/* Whether process `pid` supervises an mpirun daemon (daemon_guard.h) that would be killed when our own process,
+ * `self`, ends. Its job should then be stopped first. If `self` is a container's main process, that holds for all
+ * such supervisors in the container, and otherwise only for descendants of `self`. */
 static bool is_our_guard(pid_t pid, pid_t self)
 {
     if (!is_guard(pid)) return false;

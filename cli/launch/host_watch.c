@@ -18,8 +18,8 @@
 enum { NAP_MS = 100 };
 static const double LOOK_S = 1, LOGIN_S = 15;
 static const double REFUSED_PAUSE_S = 900; /* the pause after a host refuses our key, lest the site ban us */
-/* The most that the job's first start counts as the cost of a restart. It also prepares the data, which a restart
- * finds in the cache. */
+/* Until a job has restarted, the time of its first start serves as the estimate of a restart's time, capped at so
+ * many seconds. A first start may take far longer, because it parses the data that a restart finds in the cache. */
 static const double LONGEST_FIRST_START_S = 60;
 
 struct known_host {
@@ -227,8 +227,8 @@ static enum status probe_absent(struct host_watch *w, bool *has_news, struct err
     return st;
 }
 
-/* Estimates the job's speed and remaining time. A job that names no end is expected to train for as long again as it
- * has. */
+/* Estimates the job's speed and remaining time. For a job without a known end, the remaining time is assumed to
+ * equal the time that it has trained so far. */
 static bool read_pace(const struct host_watch *w, struct job_pace *pace)
 {
     double start_s = w->trains_since - w->started_at;
@@ -266,7 +266,7 @@ static void invite(struct host_watch *w, struct known_host *k)
 static void decide(struct host_watch *w, const struct job_pace *pace)
 {
     struct known_host *end = w->known + w->spec.hosts->n;
-    size_t next = 0; /* the hosts of the next attempt, which lacks the unlisted ones */
+    size_t next = 0; /* counts the hosts that a restart would use; only those still in the host file qualify */
     for (const struct known_host *k = w->known; k < end && next < w->spec.most; k++)
         next += k->record.is_used || join_is_steady(&k->record, pace->restart_s);
     if (next <= w->n_used) return;

@@ -10,10 +10,10 @@
 struct host_record {
     bool is_used;     /* the job uses the host, or has chosen it for its next attempt */
     bool answers;     /* the host is not used, and its last probe has succeeded */
-    double since;     /* when the host was taken in, or began to answer */
+    double since;     /* when the job began to use the host, or else when it began to answer probes */
     double probed_at; /* when the host was last probed */
     size_t silences;  /* probes that have failed in a row */
-    size_t losses;    /* times that the host has left the job; an hour of work clears them */
+    size_t losses;    /* how often the host has dropped out of the job; counted anew after an hour without that */
 };
 
 void join_note_used(struct host_record *h, double now);
@@ -41,8 +41,8 @@ struct job_pace {
 
 /* Returns the share of a step's time that so many further hosts would save. */
 double join_gain(const struct job_pace *p, size_t added);
-/* Whether a restart for so many further hosts pays. The estimates are rough, so the rest of the run must repay it
- * twice. */
+/* Whether restarting the job with `added` more hosts is worth it. The time saved in the rest of the run must be over
+ * twice the time of the restart, a margin for the rough estimates. */
 bool join_pays(const struct job_pace *p, size_t added);
 
 #endif

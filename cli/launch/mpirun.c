@@ -57,7 +57,7 @@ bool mpirun_can_start(const char *program)
 /* What a launcher says of itself. */
 struct mpirun_answer {
     enum launcher_kind kind; /* LAUNCHER_NONE if the answer is unknown */
-    bool is_loadable;        /* its library is one that common/net/open_mpi.h can load */
+    bool is_loadable; /* the launcher's MPI library is one that mtps can load at run time (common/net/open_mpi.h) */
 };
 
 static struct mpirun_answer ask_version(const char *path)
@@ -262,8 +262,9 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
  * some hosts would start others. */
 static void match_probed_logins(const char *n_ranks)
 {
-    /* Raises Open MPI's fan-out (radix), since hosts beyond it are started by other hosts. With no_tree_spawn alone,
-     * they hang in MPI_Init. All logins stay open during the job. */
+    /* routed_radix is how many hosts mpirun starts itself. Further ones would be started by other hosts, or would
+     * hang in MPI_Init if no_tree_spawn forbade that. The limit on concurrent logins is raised too, because every
+     * login stays open during the job. */
     setenv("OMPI_MCA_routed_radix", n_ranks, 0);
     setenv("OMPI_MCA_plm_rsh_num_concurrent", n_ranks, 0);
 }

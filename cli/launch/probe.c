@@ -25,7 +25,8 @@ enum { CONNECTION_TRIES = 3 };
 enum { UNFIT = 126, NOT_FOUND = 127 }; /* exit codes, as those of a shell */
 static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5;
 static const double MARKER_WAIT_S = 5; /* a host's wait for launch's test file, which may appear late */
-/* Hosts are used in the order given, so a spare host replaces only one that is slower to answer by so many seconds. */
+/* Hosts earlier in the list are preferred. So even when enough hosts have answered, a slower one that comes earlier
+ * is awaited for twice the time of the last answer, plus so many seconds. */
 static const double SPARE_DELAY_S = 2;
 
 static const char GREETING[] = "mtps has started";
@@ -62,7 +63,7 @@ static int check_writable(const char *marker)
 {
     char folder[MARKER_SIZE];
     const char *slash = strrchr(marker, '/');
-    if (!slash || slash == marker) return 0; /* launch could not create its test file either */
+    if (!slash || slash == marker) return 0; /* the marker is just "/" if launch could not write to the folder either */
     snprintf(folder, sizeof folder, "%.*s", (int)(slash - marker), marker);
     if (access(folder, W_OK) == 0) return 0;
     fprintf(stderr, "it cannot write to %.200s: %s\n", folder, strerror(errno));
@@ -90,7 +91,8 @@ int probe_answer(const char *marker, const char *daemon)
 
 /* ---- one host ---- */
 
-/* Whether ssh or srun has added this line after the one that gives the reason. */
+/* Whether this output line is a closing remark of ssh or srun, such as "Exited with exit code 1". Such a line
+ * follows the one with the real reason of a failure, and must not be reported in its place. */
 static bool is_afterword(const char *line)
 {
     return strstr(line, "Exited with exit code") || strstr(line, "Terminating StepId") ||
@@ -241,8 +243,9 @@ static void give_up(const struct round *r, struct host *host, struct probe *p)
 
 struct tally {
     size_t ready, awaited;
-    double limit_s;                   /* the longest time limit among the awaited hosts */
-    const struct host *first_awaited; /* the first host waited for; NULL if only spares are awaited */
+    double limit_s; /* the longest retry_s of the hosts whose probes are unfinished */
+    /* The first host with an unfinished probe; NULL if enough hosts before it are reachable. */
+    const struct host *first_awaited;
 };
 
 static struct tally advance_all(struct round *r)
@@ -296,8 +299,8 @@ static bool make_marker(const char *run_dir, char marker[MARKER_SIZE])
     return fd >= 0;
 }
 
-/* If no host is reachable, accepts those whose only fault is that they do not see our run directory. They may share
- * one among themselves under that path, which the job checks when it starts. */
+/* If no host has passed its probe, accepts those that failed only because they do not see this host's run directory.
+ * They may still share a folder of that path with each other, which the job checks when it starts. */
 static void admit_hosts_with_own_folder(struct round *r)
 {
     for (size_t i = 0; i < r->hosts->n; i++)

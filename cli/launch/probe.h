@@ -15,9 +15,10 @@
 struct probe_spec {
     const struct mpirun *mpirun;
     const char *run_dir;
-    struct long_wait *storage; /* detects a hung run directory; renewed while that answers */
-    size_t wanted;             /* so many hosts are enough; the others are spares */
-    double limit_s;            /* how long a host may take to answer */
+    /* The watchdog for a hung file system of the run directory; probing keeps resetting it. */
+    struct long_wait *storage;
+    size_t wanted;  /* so many hosts are enough; the others are spares */
+    double limit_s; /* how long a host may take to answer */
     /* The seconds for which the hosts that were reachable before are awaited, and tried again if they fail. */
     double retry_s;
     /* A flag that ends the probes once it is true. Only probes that run in the background of a job have one, and

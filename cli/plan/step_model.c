@@ -12,7 +12,8 @@
  * tests/bench/scaling/large_hosts.sh and tests/bench/hosts.sh. */
 static const double PACK_FLOAT = 4; /* cost of packing or unpacking a float, in byte copies */
 static const double JOIN_FLOAT = 4; /* cost of adding a float of one gradient, in byte copies */
-static const double JOIN_KEY = 50;  /* cost of a key on one level of the merge, in byte copies */
+/* Cost of one key in each round of merging the workers' sorted keys pairwise, in byte copies. */
+static const double JOIN_KEY = 50;
 static const double FIND_KEY = 500; /* cost of a look-up in a server's table, in byte copies */
 /* The cost, in byte copies, of the metrics of one score of one row: on any thread, and on a worker's main thread. */
 static const double MEASURE_SCORE = 1000, MEASURE_SERIAL = 100;
@@ -25,7 +26,8 @@ static const double CHANGE_BYTES = 1.05; /* bytes of a parameter that is sent as
 
 static const double PAYLOAD = 1448.0 / 1514; /* the fraction of an Ethernet frame that is payload */
 
-/* The seconds of all pushes, or of all answers, at the busiest worker and at a server. */
+/* The seconds that one direction of a step's messages takes: the workers' gradients to the servers, or the servers'
+ * replies. They are given for the busiest worker and for one server. */
 struct transfer {
     double worker, server;           /* seconds of one thread, in MPI and the kernel */
     double worker_link, server_link; /* seconds on the links of the worker's and the server's hosts */
@@ -37,8 +39,8 @@ static double serving(const struct step_setup *s)
     return fmin((double)s->servers, (double)s->hosts);
 }
 
-/* Returns the times of a transfer in which the busiest worker has `own` bytes of `all`. A message within a host
- * takes no link. */
+/* Returns the times for sending `all` bytes from the workers to the servers (is_push) or back. `own` of these bytes
+ * are the busiest worker's. Messages between a worker and a server on the same host are not counted. */
 static struct transfer transfer_of(const struct step_cost *c, const struct step_setup *s, double own, double all,
                                    bool is_push)
 {
@@ -80,7 +82,8 @@ static double transfer_s(struct transfer t, const struct step_setup *s)
     return fmax(ends + s->latency_s, wire_s(t, s));
 }
 
-/* The processor time of all servers, beside MPI and the kernel. */
+/* Returns the processor seconds that all servers together spend in a step on summing gradients, running the
+ * optimisers and packing rows. Time in MPI and the kernel is not included. */
 static double servers_s(const struct step_cost *c)
 {
     const double keys = c->shares * c->keys, floats = c->shares * c->row_floats;
@@ -98,7 +101,7 @@ static double largest_of(double n)
 /* The times of one round trip, in which each worker sends a message to each server, and gets the replies. */
 struct round {
     struct transfer there, back;
-    double packing, serve; /* seconds on the threads of a worker, and of a server */
+    double packing, serve; /* seconds for a worker to pack its messages, and for a server to process them */
     double copy;           /* processor time in MPI and the kernel */
     double beside;         /* seconds that each of a host's cores spends on serving and on MPI, not on training */
     double trip;           /* seconds from the first byte sent to the last one received */
@@ -124,11 +127,11 @@ static struct step_time overlap_all(struct step_time t, const struct round *r, s
     const double overlap = (double)(staleness + 1);
     t.slowest /= sqrt(overlap);
     const double limits[] = {t.compute + r->beside + t.slowest,          /* busy time of the host's cores */
-                             r->there.worker + r->back.worker,           /* busy time of the worker's network thread */
+                             r->there.worker + r->back.worker,           /* a worker's thread that sends and receives */
                              r->there.server + t.serve + r->back.server, /* busy time of the server */
                              r->there.server_link + r->back.worker_link, /* busy time of the link into a host */
-                             r->there.worker_link + r->back.server_link, /* the link out of a host */
-                             (t.step + r->beside) / overlap}; /* a step's latency, divided by the steps in flight */
+                             r->there.worker_link + r->back.server_link, /* busy time of the link out of a host */
+                             (t.step + r->beside) / overlap}; /* one step's duration / the steps that overlap */
     t.step = 0;
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) t.step = fmax(t.step, limits[i]);
     return t;
@@ -198,7 +201,8 @@ static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
            transfer_s(transfer_of(&copying, s, answered, hosts * answered, false), s);
 }
 
-/* Returns the network's seconds for sorting one row's scores, most of which go to another host. */
+/* Returns the network time, in seconds, that one evaluated row adds to the metrics. These sort the scores of all
+ * rows across the hosts, so most scores travel to another host. */
 static double sorting_wire_s(const struct scoring_cost *c, const struct step_setup *s)
 {
     return c->scores * sizeof(struct metric_row) * (1 - 1 / (double)s->hosts) / (PAYLOAD * s->bytes_per_s);

@@ -10,9 +10,9 @@
 /* The cost of the busiest worker's share of a batch. Times are in seconds. */
 struct step_cost {
     double compute_s; /* on a host's cores: batch building, model and gradient sums */
-    /* The seconds of compute_s that need no dense parameters, so that a worker can spend them while it waits for
-     * those. keys_s is for embedding keys and their gradients, and build_s for building batches. Both are means over
-     * all steps, although only the fraction `building` of the steps builds batches. */
+    /* The parts of compute_s, in seconds, that a worker can do while it waits for the dense parameters. keys_s is
+     * the handling of embedding keys and their gradients, and build_s the building of batches. Both are means over
+     * all steps. `building` is the fraction of the steps in which batches are built. */
     double keys_s, build_s, building;
     double apply_s;          /* one core's seconds to update all dense parameters and this worker's embedding rows */
     double apply_path_s;     /* the time of the optimizers' work on all cores of a host */
@@ -20,7 +20,7 @@ struct step_cost {
     double byte_s;           /* seconds for copying a byte that is in no cache */
     double params;           /* the number of dense parameters */
     double keys, row_floats; /* distinct keys, and the floats of their rows */
-    double shares;           /* the job's lanes divided by this worker's; scales its counts to the whole job */
+    double shares; /* all lanes / this worker's lanes; times `keys` or `row_floats`, it gives the whole job's number */
     double parts, all_parts; /* partial sums of the dense gradient sent in a step: by this worker, and by all */
 };
 
@@ -28,7 +28,7 @@ struct step_setup {
     size_t hosts, cores;
     size_t servers, server_threads;
     double bytes_per_s, latency_s; /* the bandwidth and latency of a host's link, each way */
-    size_t staleness;              /* of both the embedding rows and the dense part */
+    size_t staleness;              /* updates by which both the embedding rows and the dense parameters lag */
     double synchronous;            /* fraction of steps that run synchronously */
     bool stale_rows;               /* the embedding rows lag behind, and with staleness 0 the dense part does not */
     bool bf16;
@@ -36,7 +36,7 @@ struct step_setup {
 
 /* The parts of a step's time, in seconds. With staleness they overlap. */
 struct step_time {
-    double compute, serve; /* seconds on the threads of a worker, and of a server */
+    double compute, serve; /* a worker's time to compute its gradients, and a server's time to apply them */
     double copy;           /* processor time of worker and server in MPI and the kernel */
     double slowest;        /* wait for the slowest host, beyond the mean */
     double wire;           /* round trip on the busiest link */
@@ -49,7 +49,7 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
  * once, and then scores them on all its threads. */
 struct scoring_cost {
     double threads, round_rows;
-    double server_threads; /* all threads that a server starts, not only those of a step */
+    double server_threads; /* the threads that a server has for look-ups; training may use fewer */
     double byte_s;         /* seconds for copying a byte that is in no cache */
     /* The remaining members are costs and counts per scored row. */
     double compute_s;        /* seconds on one core for reading, look-ups and the forward pass */

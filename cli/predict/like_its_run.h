@@ -12,8 +12,8 @@
  * already cover. */
 static const double MOST_COVERED = 0.1;
 
-/* Makes the paths of the bundle's settings start in its run's folder, if that is found. Otherwise they start in the
- * current folder. */
+/* Resolves the relative paths in a bundle's settings, such as those of side tables, against the folder in which its
+ * training run began. If that folder is not found, they stay relative to the current one. */
 enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, struct error *err) MUST_USE;
 
 /* Sets *joins_files if side tables should be read from their files where those exist, instead of from the bundle's

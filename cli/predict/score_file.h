@@ -46,7 +46,7 @@ enum status score_file_make(const struct score_file_spec *spec, const struct sco
 
 /* The number of floats that a row has. */
 size_t score_file_width(const struct score_file *f);
-/* The lines that one thread has given since the last write. */
+/* One thread's buffer of output rows, which the next score_file_write() writes to the file. */
 struct score_lines;
 struct score_lines *score_file_lines(struct score_file *f, size_t thread);
 /* To append a row, call score_lines_put_kept() with the text of each column of --keep, and then
@@ -56,9 +56,9 @@ void score_lines_put_values(struct score_lines *l, const float *values);
 /* Ends a block of rows, which is compressed by itself. A source ends its blocks at rows that do not depend on the
  * number of processes or threads, so that the file's bytes do not either. */
 void score_lines_end_block(struct score_lines *l);
-/* Writes the blocks of rows that have ended, in the order of the processes and of their threads. Collective. `mine`
- * is this process's status. If any has failed, all do, and nothing is written. A failed write is returned by the
- * next call, or by score_file_make(). */
+/* Writes to the file all blocks of rows that score_lines_end_block() has completed, ordered by process and then by
+ * thread. Collective. `mine` is this process's status so far: if any process passes a failure, all return it, and
+ * nothing is written. An error in writing is returned only by the next call, or by score_file_make(). */
 enum status score_file_write(struct score_file *f, enum status mine, struct error *err) MUST_USE;
 
 #endif

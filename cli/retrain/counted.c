@@ -76,7 +76,7 @@ static enum status descend(char path[PATH_MAX], struct error *err)
     return n ? ST_OK : error_set(err, ST_NOINPUT, "%.500s: its file is gone", folder);
 }
 
-/* Lists the one file below each of the folders 0, 1, 2, ... */
+/* Lists the copied test files in order. Each is the only file somewhere below one of the folders dir/0, dir/1, ... */
 static enum status list_numbered(const char *dir, struct arena *arena, struct list_cfg *out, struct error *err)
 {
     char path[PATH_MAX], pattern[2 * PATH_MAX];

@@ -12,7 +12,8 @@
 enum status counted_keep(const struct settings *s, const struct source_cfg *test, struct error *err) MUST_USE;
 /* Lists the run's copies of the files of --count-test, in their order, in the arena. There may be none. */
 enum status counted_list(const char *run, struct arena *arena, struct list_cfg *out, struct error *err) MUST_USE;
-/* Lets the joins read the run's copies of their side tables, where it has any. */
+/* Points each join in the settings at the copy of its side table that counted_keep() has stored in the run
+ * directory. A join without such a copy keeps its files. */
 enum status counted_attach_tables(const char *run, struct settings *s, struct error *err) MUST_USE;
 
 #endif

@@ -28,8 +28,9 @@ const char *runs_path_of(char out[PATH_MAX], const struct run_series *r, uint64_
     return out;
 }
 
-/* Whether `mtps retrain` has made this run directory, as its small files (runs.h) show. A run counts if those cannot
- * be seen. Older runs have only `settings`, which begins with a checksum. */
+/* Whether `mtps retrain` has created this run directory. It has if the directory has the file `train_bytes`
+ * (runs.h), or if a failed lookup leaves that open. Runs of older releases lack that file, and are recognised by a
+ * file `settings` that begins with a checksum. */
 static bool is_own_run(const char *run)
 {
     char path[PATH_MAX];

@@ -23,7 +23,7 @@ struct groups {
     size_t n_rows, n_groups, largest;
     struct group *groups;
     struct group_value *baseline; /* [n_groups, n_measures] each group's metrics under the baseline ranking */
-    float *scores;                /* [n_rows, n_scores] */
+    float *scores;                /* [n_rows, n_scores] each example's stored scores */
     double *terms;                /* [n_rows, n_terms] values of the named scores' parts that read only columns */
     float *labels, *weights;      /* [n_rows, n_measures]; a weight of 0 where there is no label */
     struct arena arena;
@@ -33,7 +33,7 @@ struct groups_work {
     const struct groups *groups;
     struct ranking_work *ranking;
     double *order;                   /* [n_rows] the score to rank by */
-    struct metric_row *rows, *spare; /* [largest] */
+    struct metric_row *rows, *spare; /* [groups->largest] one group's examples for a metric, and scratch to sort them */
     struct arena arena;
 };
 

@@ -19,11 +19,11 @@ static inline struct event_window late_event_window(const struct events_cfg *cfg
     return (struct event_window){row_time - cfg->early - tolerance, row_time + cfg->wait + tolerance};
 }
 
-/* Returns the time after which rows may count a late event, such as a purchase, in their counters. It is cfg->early
- * after the event, because the event can be the label of rows up to then, and a row must not count its own label.
+/* Returns the time after which a row's counters may include a late event, such as a purchase. That is cfg->early
+ * seconds after the event. An earlier row may have this very event as its label, which its counters would leak.
  *
- * A margin of about two microseconds is added, to cover the tolerance and rounding of late_event_window(). It is a
- * power of two, so it is added exactly and keeps the distances between events. */
+ * A margin of about two microseconds covers the tolerance and rounding of late_event_window(). The margin is a power
+ * of two, so adding it causes no rounding, and the intervals between events stay the same. */
 static inline double late_event_known(const struct events_cfg *cfg, double happened)
 {
     const double margin = 0x1p-19;

@@ -47,9 +47,9 @@ const char *rename_new_task_name(const struct settings *now, const struct settin
  * was not renamed. */
 const char *rename_old_biases(const struct settings *now, const struct settings *then, const char *name);
 
-/* Returns the end of a hint, "set hot_start.rename={...}", with which the user can declare that the changed `name`
- * means the same as before. It spells the entry in a way that the checkpoint's settings `then` do not have, since an
- * entry that they have is ignored. A failed allocation shows in the arena. */
+/* Returns the text "set hot_start.rename={...}" for the end of a hint. That entry declares that the changed `name`
+ * means the same as in the checkpoint. An entry that the checkpoint's settings `then` already contain would be
+ * ignored, so the suggested one is spelt differently from those. A failed allocation shows in the arena. */
 const char *same_meaning_hint(struct arena *arena, const struct hot_start_cfg *then, const char *kind,
                               const char *name);
 

@@ -1,4 +1,5 @@
-/* Leads from any source, even a side table or a followed file, to the configuration that names it. */
+/* Finds the whole configuration that a data source belongs to, for code that is given only the source. That also
+ * works for a side table, or for one file of a followed log. */
 #ifndef MTPS_COMMON_CONFIG_SOURCE_SETTINGS_H
 #define MTPS_COMMON_CONFIG_SOURCE_SETTINGS_H
 
@@ -17,8 +18,8 @@ const struct settings *source_draft(const struct source_cfg *source);
  * that is the default, which every stored configuration spells out. */
 bool source_delimiter_is_open(const struct source_cfg *source);
 
-/* Whether rows of JSON Lines, Parquet and data frames with only nulls are skipped. A model with data.match_spelling
- * has learnt them, whatever `skip_empty_rows` says. */
+/* Whether to skip rows that hold only nulls in JSON Lines, Parquet and data frames. With data.match_spelling they
+ * are kept despite `skip_empty_rows`, because models with that setting were trained on such rows. */
 static inline bool source_skips_null_rows(const struct source_cfg *source)
 {
     return source->skip_empty_rows && !(source->values && source->values->matches_spelling);

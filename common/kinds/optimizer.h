@@ -18,7 +18,7 @@ struct optim {
     enum optimizer_kind kind;
     float lr; /* the step's learning rate; for adam, divided by 1 - beta1^t */
     float eps;
-    float batches; /* k, the base batches in the step */
+    float batches; /* k = batch size / base batch size */
     float rise;    /* adam: the factor by which a larger batch has raised lr */
     float beta1, beta2, one_minus_beta1, one_minus_beta2;
     float root_scale;   /* adam: 1 / sqrt(1 - beta2^t) */
@@ -41,17 +41,20 @@ struct optimizer_slot {
 
 struct optimizer_entry {
     struct optimizer_use tables, network;
-    struct optimizer_slot slots[OPTIM_MAX_SLOTS]; /* the state: a float for each weight */
+    /* The optimiser's state arrays, such as Adam's two moments; each has a float per weight. */
+    struct optimizer_slot slots[OPTIM_MAX_SLOTS];
     /* The two update functions, which OPTIMIZER_KERNELS makes from one loop. `update` takes n weights with their two
      * arrays of state, and `update_rows` takes embedding rows, as optim_rows() does. */
     void (*update)(const struct optim *o, size_t n, const float *g, float *w, float *first, float *second);
     void (*update_rows)(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
 
     /* The members from here on are optional, and may be zero. */
-    /* Completes the coefficients of update t, from 1, whose scheduled rate is lr. */
+    /* Sets this optimiser's own coefficients in *o for update number t, counted from 1. `lr` is the learning rate
+     * that the schedule gives for that update. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
-    /* Adapts the step's coefficients, such as the learning rate, to the embedding of a rare id. A raised batch
-     * consists of several base batches, and `share` is the fraction of them in which the id occurs. */
+    /* Adapts the coefficients in *o, such as the learning rate, for updating the embedding of a rare id. It applies
+     * if the batch is k times the base batch size. `share` is the fraction of those k base batches in which the id
+     * occurs. */
     void (*for_id)(struct optim *o, float share);
     /* Set for a row-wise optimiser, whose state is one float for a whole embedding row. Dense weights have no rows,
      * so they use the elementwise optimiser that this points to. */
@@ -59,15 +62,18 @@ struct optimizer_entry {
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
     bool counts_updates;  /* the state needs the number of updates, as Adam's bias correction does */
-    bool raises_rate;     /* the rate rises with a raised batch (optim.rise); train.rescale_beta2 applies */
-    bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
+    /* The learning rate is raised for a batch above the base batch (optim.rise), and train.rescale_beta2 applies. */
+    bool raises_rate;
+    bool is_sgd; /* a form of SGD: no state bounds the step, so a large batch may diverge */
 
-    /* The remaining functions convert the optimiser's state in a hot start (common/math/optim_convert.h). */
+    /* The functions from here on serve a hot start with changed optimiser settings, which converts the checkpoint's
+     * optimiser state to the new settings (common/math/optim_convert.h). */
     /* Returns a setting whose change from `then` to `now` gives the optimiser's stored state another meaning, or
      * NULL. */
     const char *(*other_meaning)(const struct optimizer_cfg *now, const struct optimizer_cfg *then);
-    /* Helps to convert a stored state when a setting has changed its meaning (see other_meaning). State array s will
-     * be scaled by factor[s], and this multiplies factor[s] by the correction for that change. */
+    /* Corrects the factors that convert a stored optimiser state from the settings `then` to `now`. The caller
+     * scales state array s by factor[s]. This function multiplies factor[s] by whatever the change that
+     * other_meaning() reports requires. */
     void (*convert)(const struct optim *now, const struct optim *then, double *factor);
     /* For an optimiser such as FTRL, which computes each weight from its state instead of updating it: returns the
      * value that the first state array needs so that the computed weight is w. */

@@ -9,8 +9,9 @@
  * them, because it sees only the ranks' stderr. */
 #define END_CAUSE_UNKNOWN "its process has ended while"
 
-/* Sets the error that this rank's last heartbeats tell the other ranks. Call it before transport_take_word(), which
- * decides which rank prints the error. */
+/* Sets the error with which this rank is ending the job. The rank's remaining heartbeat messages carry it to the
+ * other ranks. Call it before transport_take_word(), which blocks all failing ranks but the one that prints its
+ * error. */
 void transport_set_cause(struct transport *t, enum status st, const struct error *err);
 
 /* Returns the error of the first rank that has told this one that it ends the job, or ST_OK if none has. It does not

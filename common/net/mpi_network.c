@@ -56,8 +56,8 @@ bool mpi_network_needs_thread_multiple(void)
     bool is_chosen = pml && *pml != '^', is_named = pml && strstr(pml, "ucx");
     bool may_use_ucx = is_chosen ? is_named : !is_named && !access("/dev/infiniband", F_OK);
     if (!may_use_ucx || ucx_lacks_threads(RTLD_DEFAULT)) return false;
-    /* The UCX plug-in is never unloaded, since Open MPI will use it. Debian keeps it in the second folder below,
-     * which is tried only if the user has chosen UCX, because Debian disables it otherwise. */
+    /* Loads Open MPI's UCX plug-in and leaves it loaded, since Open MPI will use it. Debian installs the plug-in in
+     * openmpi/lib/openmpi3, but disables it by default. So that folder is tried only if the user has chosen UCX. */
     void *plugin = open_ucx_plugin("openmpi");
     if (!plugin && is_chosen) plugin = open_ucx_plugin("openmpi/lib/openmpi3");
     return !plugin || !ucx_lacks_threads(plugin);

@@ -97,7 +97,8 @@ struct grouping {
     size_t *order, n_lists;
     /* For each feature, the list feature that names its group of aligned lists, or SIZE_MAX if it is not in `order`. */
     size_t *group;
-    /* For each block, its first list, or SIZE_MAX if it gives no sequence. */
+    /* For each block of the model, the first list feature that it reads; SIZE_MAX unless the block reads lists as a
+     * sequence. */
     size_t *first;
 };
 
@@ -278,8 +279,8 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
     return cell.n && gaps->leader == leader && raw_text_equal(cell, (struct text){gaps->cell.text, gaps->cell.n});
 }
 
-/* An empty leading list counts as one skipped position. A cell with just one missing item, such as 0, is read as an
- * empty list, while the lists aligned with it still have one item, which they must skip. */
+/* Treats an empty list as one missing item. A cell that holds only a missing item, such as 0, is parsed as an empty
+ * list. The lists aligned with it still have one item in that row, which they must skip. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out, struct error *err)
 {
@@ -287,8 +288,8 @@ enum status missing_items_find_gaps(const struct schema *s, size_t leader, const
     const struct text cell = cell_of(s, leader, fields);
     buffer_clear(&out->cell);
     TRY(ARRAY_NEED(out->is_skipped, out->capacity, n + 1, WHAT, err));
-    /* The cell's text is kept, so that the aligned lists can tell that these positions belong to their row. If the
-     * copy fails for lack of memory, they find the positions again. */
+    /* Copies the list's raw text, by which the aligned lists can tell that `out` describes the current row. If the
+     * copy fails for lack of memory, they just compute the skipped positions again. */
     if (cell.n) buffer_add(&out->cell, cell.s, cell.n);
     out->leader = leader;
     out->is_skipped[0] = true;

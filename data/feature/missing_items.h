@@ -1,9 +1,10 @@
-/* Skips the items of a list that the feature's own `missing` names, such as padding. This happens before `max_len` cuts
- * the list. `keep_missing_items` turns this off.
+/* Removes from a list feature the items that its setting `missing` names, such as padding. This happens before
+ * `max_len` cuts the list. `keep_missing_items` turns this off.
  *
- * The lists of a `sequence` block must stay aligned. So the first list of ids is their *leader*, and the others *follow*
- * it: they lose the positions that the leader skips. At any other position, an item that a follower's `missing` names
- * becomes a filler. In a row in which a follower has another length than its leader, it skips its own missing items. */
+ * The lists of a `sequence` block must stay aligned, position by position. So the first list of ids is their
+ * *leader*, and the others *follow* it: they lose the positions at which the leader has a missing item. A follower's
+ * missing item at any other position stays, as a filler. If a follower's length differs from its leader's in some
+ * row, it removes its own missing items there. */
 #ifndef MTPS_DATA_FEATURE_MISSING_ITEMS_H
 #define MTPS_DATA_FEATURE_MISSING_ITEMS_H
 
@@ -21,8 +22,9 @@ struct list_item {
 struct list_gaps {
     bool *is_skipped; /* [n] for each position of the list */
     size_t n, n_kept, capacity;
-    /* The raw text of the leading list in which these positions were found. An aligned list that finds the same text
-     * in its row reuses the positions, and need not split it again. It is empty if that list was not a single text. */
+    /* The raw text of the list `leader` in the row for which is_skipped was computed. An aligned list compares it
+     * with the current row's text, and if they are equal, uses is_skipped without splitting the leader again. It is
+     * empty if the leader's items did not come from a single text. */
     struct buffer cell;
     size_t leader;
 };
@@ -46,9 +48,10 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out,
                                     struct error *err) MUST_USE;
-/* Removes a list feature's skipped items in place, and returns the number of those that stay. It may also remove
- * items that `max_len` would cut. `items` has room for at least one. `gaps` is read only if the list stays aligned
- * with another, and has the positions which that one skips. */
+/* Removes the missing items, such as padding, from a list feature's items[n] in place, and returns how many remain.
+ * It may also remove items that `max_len` would cut anyway. `items` must have room for one item even if n is 0. If
+ * the list must stay aligned with another list, it loses the positions in `gaps`, at which that other list has
+ * missing items. Otherwise `gaps` is not read. */
 size_t missing_items_skip(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct list_item *items,
                           size_t n);
 

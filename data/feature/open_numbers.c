@@ -77,8 +77,9 @@ void open_numbers_settle(struct fit *f)
 
 /* ---- a hot start ---- */
 
-/* Whether a number without a configured `transform` was always missing or constant in the old model, and varies now.
- * The old model has learnt nothing from it, so its scaling may be chosen anew. */
+/* Whether a numeric feature without a configured `transform` was always missing or constant in the old model's data,
+ * and varies in the new data. No old weight depends on its scale, so a hot start may choose anew whether to
+ * standardize it. */
 static bool has_gone_live(const struct fit_pair *p)
 {
     const struct fit_observed *old = values_of(p->old, p->old_feature), *now = values_of(p->now, p->feature);

@@ -20,16 +20,16 @@ void open_numbers_unscale(struct fit *f, size_t feature);
 
 /* Standardizes all numbers whose feature leaves out `transform`, so that fitting measures them. */
 enum status open_numbers_begin(struct fit *f, struct error *err) MUST_USE;
-/* Gives a number the mean of its values as its default, if its feature leaves out `default` and all rows have a
- * value. */
+/* Makes `mean` the default that replaces a missing value of a numeric feature. It does so only if the feature has no
+ * configured `default`, and no training row lacks a value. */
 void open_numbers_offer_mean(struct fit *f, size_t feature, double mean, uint64_t rows);
 /* Turns off the standardization that open_numbers_begin() has turned on, for the numbers whose values are of about
  * the size of 1 anyway. Call it after fitting. */
 void open_numbers_settle(struct fit *f);
 
-/* For a hot start: if a dense number's configuration leaves out `transform` or `default`, the number gets what was
- * chosen for the old model, because the loaded weights depend on that. `keeps_default` says whether the old and the
- * new feature count as having the same `default`. */
+/* For a hot start: copies to a numeric feature the `transform` and `default` that training chose for the old model,
+ * since the loaded weights were trained with them. A setting that the configuration gives is left alone.
+ * `keeps_default` says whether the old and the new feature count as having the same `default`. */
 enum status open_numbers_inherit(const struct fit_pair *p, bool keeps_default, struct error *err) MUST_USE;
 /* Whether a dense feature has the same transforms in the old and the new model, be they configured or chosen
  * automatically. It is also true if the number was constant and unscaled in the old model, and is now standardized.

@@ -30,10 +30,10 @@ struct piece {
     struct raw_range range;
     double share;   /* the fraction of the sample's limits on rows and bytes that this piece may use */
     uint64_t rows;  /* the piece's rows that were counted and pass data.train.where */
-    uint64_t first; /* the number of the piece's first row that passes the filter, among those of all pieces */
+    uint64_t first; /* the sum of `rows` over all earlier pieces of the files */
     /* The next two members are used after a part of a file could not be read. The file is then read again as one
      * piece from its start, and its later pieces are dropped (read_rest_at_once()). */
-    uint64_t known_rows; /* the file's first rows, which were visited already and are skipped */
+    uint64_t known_rows; /* how many rows at the file's start were already read before the failure, and are skipped */
     bool is_dropped;
 };
 
@@ -69,7 +69,7 @@ struct sampler {
     struct arena arena;
     const void *patterns; /* the source's list of file patterns, whose address identifies it */
     const char **files;
-    uint64_t *sizes; /* [n_files] */
+    uint64_t *sizes; /* [n_files] each file's size in bytes */
     size_t n_files;
     double all_bytes;
     struct raw_form form;
@@ -203,7 +203,7 @@ static bool is_large(const struct sampler *x)
 static enum status choose_pieces(struct sampler *x, struct error *err)
 {
     const bool takes_all = x->s->most_rows == ROW_SAMPLE_ALL;
-    /* Converting a file reads all of it, so only a few such files are sampled. */
+    /* Only a few files are sampled if they must first be converted to text, because that reads the whole of each. */
     const bool takes_few = x->s->takes_first_rows || raw_range_is_converted(x->form.rows);
     size_t n = (size_t)(takes_few ? FEW_FILES : MOST_PIECES) * x->effort;
     if (takes_all || n > x->n_files) n = x->n_files;
@@ -341,9 +341,9 @@ static bool count_block(void *sampler, struct row_block *b)
     return r->status != ST_OK || !row_block_is_full(b);
 }
 
-/* Widens a file range whose reading has failed to its whole file, and drops the file's later ranges. After a range
- * that ends inside a quoted cell or at a fault, only a reading from the start of the file gives the right rows and
- * messages. */
+/* Recovers from a failure to read the byte range of piece p: makes p cover its whole file, and drops the file's
+ * later pieces. The range may have ended inside a quoted cell or at damaged data. Only reading from the start of the
+ * file then gives the right rows and error messages. */
 static void read_rest_at_once(struct sampler *x, struct piece *p)
 {
     for (struct piece *other = x->pieces; other < x->pieces + x->n_pieces; other++) {
@@ -432,7 +432,8 @@ static uint64_t sample_size(const struct sampler *x)
     return x->s->takes_first_rows || x->seen.rows < x->s->most_rows ? x->seen.rows : x->s->most_rows;
 }
 
-/* Returns the number, among all counted rows, of the row that the sample takes after `taken` others. */
+/* Returns which row the sample takes next, when it has `taken` rows so far, or UINT64_MAX if it is complete. The
+ * result is an index among all rows that the first reading of the files has counted. */
 static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 {
     const uint64_t n = sample_size(x);
@@ -444,8 +445,8 @@ static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 static uint64_t taken_before(const struct sampler *x, const struct piece *p)
 {
     uint64_t low = 0, high = sample_size(x);
-    /* With a single reader, the true number of rows sampled so far is known. Using it lets this piece of a file make
-     * up for an earlier one that failed and gave too few. */
+    /* A single reader reads the pieces in order, so the true number of rows sampled before this piece is known. With
+     * that number, this piece can supply the rows that an earlier, unreadable piece has failed to give. */
     if (x->n_readers == 1) return x->s->n_rows;
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;

@@ -1,10 +1,10 @@
-/* A sample of the rows of data.train, at a cost that does not grow with the data.
+/* Samples the rows of data.train, at a cost that does not grow with the data.
  *
- * The sampler reads *pieces*: whole files if the data is small, and otherwise the beginnings of
- * ranges (raw_range.h) that are spread over the files and through each file. A compressed text
- * file is one range. A first pass counts the rows of the pieces, and a second one visits evenly
- * spaced runs of them, from the first row to the last. Runs keep what neighbouring rows show,
- * such as the repeated id of a request.
+ * The sampler reads *pieces* of the files. For small data, these are the whole files. Otherwise they are the
+ * beginnings of byte ranges (raw_range.h) from many files and from all over each file; a compressed text file is a
+ * single range. The pieces are read twice: first to count their rows, and then to visit evenly spaced blocks of
+ * consecutive rows. Consecutive rows keep patterns that single rows would lose, such as the repeated id of a
+ * request.
  *
  * The sample depends only on the files, so every process gets the same one. */
 #ifndef MTPS_DATA_RAW_ROW_SAMPLE_H

@@ -289,9 +289,9 @@ ALWAYS_INLINE void gate_columns_backward(const bool add, const bool derives, flo
     }
 }
 
-/* The backward pass of a gate, with prefetching. Only dy is still in the cache. The other arrays have left it since
- * the forward pass, and often lie between the columns of other tasks, where the processor does not prefetch by
- * itself. */
+/* The backward pass of the gate y = x * 2 sigmoid(z), which prefetches the coming rows of x, z and their gradients.
+ * Unlike the gradient of y, these arrays have left the processor's cache since the forward pass. Their rows are
+ * often interleaved with other tasks' columns, so the hardware does not prefetch them. */
 ALWAYS_INLINE void gate_rows_backward_as(const bool add, const bool derives, float relu_scale, size_t n,
                                          const struct op_rows rows[3])
 {

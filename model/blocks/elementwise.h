@@ -1,4 +1,4 @@
-/* Operations column by column, from which several kinds build their values. */
+/* Elementwise operations, such as functions, products and gates, from which several kinds of blocks are built. */
 #ifndef MTPS_MODEL_BLOCKS_ELEMENTWISE_H
 #define MTPS_MODEL_BLOCKS_ELEMENTWISE_H
 

@@ -7,7 +7,8 @@
 
 struct label_reader {
     const struct guess *g;
-    /* The expressions for the labels, then for whether each is present, then for whether the row is a training row. */
+    /* The expressions to evaluate on each row, in this order: each task's label, each task's condition for having a
+     * label, and the condition for being a training row. */
     struct row_expressions y;
     row_take_fn *take;
     void *arg;

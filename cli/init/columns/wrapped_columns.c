@@ -99,9 +99,9 @@ static bool has_role(const struct unwrapping *u, const char *name)
 
 /* ---- the trial ---- */
 
-/* Makes the file readers unwrap the chosen columns' lists of one value. Readers do that for the columns of dense
- * features, so it adds such a feature to the source. A source without features reads no typed columns, and is left
- * alone. */
+/* Makes the file readers turn a list of one value, such as [12.7], into that value in the columns u->names. Readers
+ * do so for columns that a dense feature reads, so this adds such a feature to the source. A source that has no
+ * features reads no typed columns, and is left alone. */
 static enum status add_feature(struct unwrapping *u, struct source_cfg *source, struct error *err)
 {
     const size_t n = source->n_features;

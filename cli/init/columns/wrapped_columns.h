@@ -12,7 +12,8 @@ enum status wrapped_columns_find(struct guess *g, const struct guess_request *q,
 /* Whether the draft must ask for values to be unwrapped from lists of one. */
 bool wrapped_columns_exist(const struct guess *g);
 
-/* Whether most lists of a column that stays a list hold one number with a fraction. */
+/* Whether most cells of a list column hold a single number with a fraction, such as [12.7]. It is asked of columns
+ * that are not unwrapped into plain values. */
 bool wrapped_columns_has_numbers(const struct guess_column *c);
 
 #endif

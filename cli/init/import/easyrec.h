@@ -81,8 +81,8 @@ const char *easyrec_filled_label(struct easyrec *e, const char *column);
 /* Adds "key: value" to the entry of task k. */
 void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const char *value);
 
-/* The first tells whether the draft's model can take its input from custom blocks, which fm, two_tower and DCN
- * cannot. The second tells whether the model has a factorization machine. */
+/* easyrec_takes_blocks() tells whether the draft's model can take its input from custom blocks, which fm, two_tower
+ * and DCN cannot. easyrec_has_fm() tells whether the model has a factorization machine. */
 bool easyrec_takes_blocks(const struct easyrec *e);
 bool easyrec_has_fm(const struct easyrec *e);
 

@@ -81,7 +81,8 @@ static struct proto *optimizer_of(struct proto *m)
 static const char *rate_of(struct proto *m)
 {
     static const char *const rates[] = {"lr", "learning_rate", "initial_learning_rate", "learning_rate_base", NULL};
-    /* Other optimizers inside m, and the later steps of a schedule, have rates too. */
+    /* Looks only at m's own optimizer, and at the initial rate of its schedule. A search through all of m could find
+     * the learning rate of another optimizer, or of a later stage of the schedule. */
     struct proto *own = optimizer_of(m);
     const char *lr = proto_text(proto_find_message(own, "manual_step_learning_rate"), "initial_learning_rate");
     if (!lr) lr = proto_find(own, rates);
@@ -180,8 +181,8 @@ static void import_cosine(struct easyrec *e, struct proto *train, struct proto *
     e->g->plan.schedule = "cosine: {}";
 }
 
-/* Imports the learning rate schedule. mtps has only one, and takes that of the last optimizer with a schedule,
- * because the dense parameters come last in EasyRec. */
+/* Imports the learning rate schedule. EasyRec has a schedule for each optimizer, but mtps has one for all. The last
+ * schedule in the file is taken, since EasyRec lists the optimizer of the dense parameters last. */
 static void import_schedule(struct easyrec *e, struct proto *train)
 {
     static const char *const units[] = {"by_epoch", NULL};
@@ -236,7 +237,8 @@ void easyrec_train(struct easyrec *e)
     if (!epochs && !steps && !e->torch)
         import_lose(e->g, "num_epochs: 0 (the default)", NULL,
                     "EasyRec then trains until it is stopped, and the draft for one epoch; set train.epochs");
-    p->epochs = epochs ? epochs : steps ? "1000000" : "1"; /* max_steps ends the training first */
+    /* If only steps are given, so many epochs let max_steps end the training. */
+    p->epochs = epochs ? epochs : steps ? "1000000" : "1";
     p->max_steps = steps;
     p->batch_size = batch ? (size_t)strtoul(batch, NULL, 10) : e->torch ? 1024 : 32;
     p->keeps_batch = true;

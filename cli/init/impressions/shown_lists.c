@@ -20,8 +20,9 @@ struct list_column {
     const char *name;
     size_t separators[LIST_SEPARATORS]; /* the cells that contain each separator */
     size_t bracketed;                   /* the number of cells in brackets */
-    /* Counts of the list elements in this column: all of them, those that also occur in the column last tried as the
-     * shown items, those that are 0 or 1, and those that end in a label, as N1-0 does. */
+    /* Counts of the elements in this column's lists. `items` counts all, and `shown` those that also occur in the
+     * column that was last tested for holding the shown items. `flags` counts the elements 0 and 1, and `marked`
+     * those that end in a label, such as N1-0 (item N1, label 0). */
     size_t items, shown, flags, marked; /* list elements: all; also shown; 0 or 1; ending in a label */
 };
 

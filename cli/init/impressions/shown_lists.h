@@ -9,7 +9,8 @@
  * becomes a column of 0 and 1 under its own name. ST_USAGE if `items` cannot read the labels. */
 enum status shown_lists_find(struct guess *g, struct guess_request *q, struct error *err) MUST_USE;
 
-/* Drops the lists of chosen items that are no labels. It runs after guess_tasks(). */
+/* Leaves out of the draft each column of chosen items, such as the clicked ones, that has not become a task's label.
+ * It runs after guess_tasks(). */
 void shown_lists_drop_unused(struct guess *g);
 
 /* Appends the key `items` to the YAML mapping of a data source, if the source has that setting. */

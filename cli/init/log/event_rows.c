@@ -22,8 +22,8 @@ enum { BATCH = 256, FIRST_TEXTS = 16 * EVENT_TEXTS };
  * item keys, the users outside the sample, and from FIRST_COLUMN on the cells of each column. Each stream has its
  * own consumer. */
 enum { CHOICES, ITEMS, UNSAMPLED, FIRST_COLUMN };
-/* Whether a row is in the sample. One without a user is sampled by its row number, which is not yet known on the
- * parsing threads. */
+/* Whether a row is in the sample of the log. Rows are usually sampled by their user. BY_NUMBER is for a row without
+ * a user: its row number decides later, since the parsing threads do not know that number. */
 enum choice { LEFT_OUT, SAMPLED, BY_NUMBER };
 
 struct reading {
@@ -32,7 +32,8 @@ struct reading {
     double share;                           /* the fraction of the users that are kept */
     struct values_screen screen;            /* words such as NULL are no values, as in training */
     size_t n_codes[EVENT_COLUMNS];
-    bool is_idle[EVENT_COLUMNS]; /* a copy of the columns' flags, away from the cache lines that consumers write */
+    /* Which columns are not loaded; copied from the table of events, whose cache lines other threads write. */
+    bool is_idle[EVENT_COLUMNS];
 };
 
 /* ---- cells ---- */
@@ -311,9 +312,9 @@ static void mark_rows(struct event_table *t, const struct event_column *c, const
         if (c->codes[row] != NO_VALUE) t->marks[row] |= is_among[c->codes[row]];
 }
 
-/* Whether the rows in t->marks can be removed from the column without reading the files again. A column must have
- * the texts of its first EVENT_TEXTS distinct values. After the removal, other values may be the first, so their
- * texts must already be in c->first_texts. */
+/* Whether the rows marked in t->marks can be removed from column c without reading the files again. A column stores
+ * its values as codes, but must also know the texts of the first EVENT_TEXTS distinct values. Removing rows may make
+ * other values the first ones, and this checks that c->first_texts has their texts too. */
 static bool knows_texts(const struct event_table *t, const struct event_column *c)
 {
     bool is_met[FIRST_TEXTS] = {false};

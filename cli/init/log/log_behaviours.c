@@ -32,7 +32,7 @@ struct sequels {
 
 /* What the current user has done with an item. Events with the same time do not count as following each other. */
 struct item_past {
-    size_t user;              /* the user's code plus 1 */
+    size_t user;              /* 1 + the index of the user whom this entry describes; 0: unused */
     double time;              /* the time of the item's latest event */
     unsigned earlier, latest; /* bit sets of the kinds of events that came before `time`, and at it */
     uint32_t last_kind;
@@ -54,8 +54,9 @@ static void add_event(struct sequels *s, struct item_past *past, uint32_t kind, 
     past->time = time;
 }
 
-/* Prefetches the codes of a row far ahead in the loop, and the values of a nearer one, since a user's rows lie far
- * apart. */
+/* Prefetches for a loop over the rows grouped by user, which jumps about in memory. For the row FAR places after i,
+ * it fetches the codes of the item and the time. For the row NEAR places after i, whose codes have arrived by now,
+ * it fetches the entries that these codes point to. */
 ALWAYS_INLINE void prefetch_rows(const struct log_reading *l, const struct event_groups *users, size_t i,
                                  const struct item_past *pasts)
 {
@@ -146,7 +147,8 @@ static enum status has_steps(struct log_reading *l, const struct event_column *c
 
 enum { GOAL_MERIT = 5 };
 
-/* Sets how surely the column holds the kind of event; 0 if it does not. */
+/* Rates how likely it is that column c holds each row's kind of event, such as view or purchase. A higher *merit is
+ * more likely, and 0 rules the column out. */
 static enum status merit_of_event(struct log_reading *l, const struct event_column *c, int *merit, struct error *err)
 {
     *merit = 0;
@@ -285,9 +287,9 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     return false;
 }
 
-/* Whether an event of the behaviour with index `place` makes its item a seen item, which feeds leave out. It does
- * not if users often return to the item afterwards. If they return after every positive behaviour, a neutral event
- * such as an impression or a failed payment does not hide the item either, but a dislike still does. */
+/* Whether a feed should stop recommending an item to a user after an event of the behaviour with index `place`. It
+ * should not if users often return to the item after such an event. If users return after every positive behaviour,
+ * the item also stays after a neutral event, such as an impression, but not after a dislike. */
 static bool makes_seen(const struct ranked_kinds *kinds, size_t place)
 {
     if (is_come_back_to(kinds, place)) return false;

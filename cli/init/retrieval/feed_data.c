@@ -14,8 +14,8 @@ static bool has_long_history(const struct guess *g)
 
 /* ---- context ---- */
 
-/* Returns how many context columns are features: all for short-lived items, which have enough rows to learn from
- * them, and else none. */
+/* Returns how many columns that describe the user or the event become features of the feed. All do if the items are
+ * short-lived, since such a log has enough rows to learn from these columns. Otherwise none does. */
 static size_t n_context_columns(const struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -44,7 +44,8 @@ struct list_cfg feed_context(struct guess *g)
 
 /* ---- data ---- */
 
-/* Begins a counter of the user, which the caller ends. A column that stands alone needs no backquotes. */
+/* Appends the start of the YAML entry of a counter that is grouped by user. The caller adds further keys and the
+ * closing brace. The user's column needs no backquotes, because its name is the whole expression. */
 static void begin_counter(struct guess *g, const char *name, struct buffer *b)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -53,7 +54,8 @@ static void begin_counter(struct guess *g, const char *name, struct buffer *b)
     if (r->file_order) text_entry(b, ", time: ", r->order, "");
 }
 
-/* Returns the counter's key `gap`, with its comma, which lets a user who has left be forgotten. */
+/* Returns ", gap: DURATION" for a counter's YAML entry, or "" if the log has no real times. With `gap`, the counter
+ * forgets a user who has been inactive for that long. */
 static const char *idle_gap(struct guess *g)
 {
     return g->retrieval->is_real_time ? guess_print(g, ", gap: %s", feed_memory(g)) : "";

@@ -142,8 +142,8 @@ static enum status find_recbole_tables(struct guess *g, const char *path, struct
     return ST_OK;
 }
 
-/* Finds Ali-CCP's common_features_train.csv for sample_skeleton_train.csv. The evaluation
- * files have their own, which join the same table. */
+/* If `path` is a file of the Ali-CCP data set, such as sample_skeleton_train.csv, adds the matching
+ * common_features_train.csv to the side table. Those of the training and the evaluation files become one table. */
 static enum status find_aliccp_table(struct guess *g, const char *path, struct side_table *side, struct error *err)
 {
     static const char rows[] = "sample_skeleton";

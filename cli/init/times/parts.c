@@ -34,7 +34,7 @@ enum { CLOCK = N_UNITS, N_KINDS }; /* the kinds of parts: year to second, then C
 struct time_parts {
     struct guess *g;
     const struct guess_request *q;
-    const struct candidates *candidates; /* [N_KINDS] */
+    const struct candidates *candidates; /* [N_KINDS] the columns that could be the year, the month and so on */
     struct guess_column *v[N_UNITS];
     size_t n;
     const char *stem;      /* what the names share: "order" for order_date and order_time */
@@ -43,8 +43,8 @@ struct time_parts {
 
 /* ---- single columns ---- */
 
-/* Whether most of the column's first values complete the text `before`, such as a date, to a valid time that is a
- * multiple of `step` seconds. */
+/* Whether appending the column's values to the text `before`, such as a date, gives valid times that are multiples
+ * of `step` seconds. The column's first few values are tried, and over three quarters must pass. */
 static bool reads_after(const struct guess_column *c, const struct values_cfg *cfg, const char *before, double step)
 {
     size_t n = 0, n_read = 0;
@@ -97,7 +97,8 @@ static const char *stem_of(struct guess *g, const char *name, const char *const 
     return NULL;
 }
 
-/* Whether the stem of a name speaks of the row's event, unlike those of a birth, a release or a delivery. */
+/* Whether a column with this name stem, such as "order" in order_date, tells when the row's own event happened.
+ * Stems such as "birth", "release" and "delivery" name other times. */
 static bool is_stem_of_event(const char *stem)
 {
     WORD_LIST(stems, "", "event", "log", "order", "invoice", "transaction", "purchase", "sale", "visit", "view",

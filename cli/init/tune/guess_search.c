@@ -21,18 +21,19 @@ enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Below ROWS_FOR_VALID rows, trials are cross-validated, because one small validation set is too noisy. From
  * ROWS_FOR_STAGES rows on, a trial is also scored midway, so that a bad one can end early. */
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
-/* The compute budget of all trials, in multiply-adds of forward passes. The trials run on a sample that is small
- * enough for the budget to cover LEAST_TRIALS of them, plus those that try counters.
+/* The compute budget of all trials together, in multiply-adds of forward passes. The trials run on a sample of the
+ * rows, which is made small enough that the budget pays for LEAST_TRIALS trials plus those of counters.
  *
- * A large log gets budget_of_log, or more if its sample would have under ENOUGH_ROWS rows, since a small sample
- * misleads. Other data get largest_budget, because they gain from the last trials, such as those of regularisation. */
+ * A large log of impressions gets budget_of_log. It gets more if its sample would otherwise have under ENOUGH_ROWS
+ * rows, since a small sample misleads. Other data get largest_budget, because they also gain from the trials that
+ * run last, such as those of regularisation. */
 static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 /* No change is worth a smaller gain, however exactly a trial measures it. */
 static const double smallest_gain = 0.0005;
 
-/* The most epochs. Counters get few: rates are learnt quickly, and later epochs would use the counts to recognise
- * single rows. */
+/* The most epochs that a draft gets. A draft with counters gets fewer: the network quickly learns to use their
+ * rates, and in later epochs it would memorise single rows by their counts. */
 enum { MOST_EPOCHS = 25, MOST_EPOCHS_WITH_COUNTERS = 5 };
 
 static bool is_large_log(const struct guess *g)
@@ -122,9 +123,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     }
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows) p->batch_size *= 2;
-    /* r->length scales the usual number of epochs, and r->most_epochs caps the result. A length above 1 raises the
-     * cap too, but one below 1 does not lower it. Trials with counters have a low cap already, and would otherwise
-     * get fewer epochs than the trials that they are compared with. */
+    /* Computes the number of epochs: the usual number times r->length, but at most r->most_epochs. A length above 1
+     * multiplies that cap too. A length below 1 leaves the cap alone, because the cap with counters is already low,
+     * and lowering it would give those trials fewer epochs than the trials without counters. */
     double epochs = r->length * usual_epochs(rows);
     epochs = fmax(1, floor(fmin(epochs, fmax(r->length, 1) * r->most_epochs)));
     if (r->is_steady) epochs = ceil(r->length);
@@ -134,9 +135,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->optimizer = guess_print(g, "adam: {lr: %g, weight_decay: %.2g}", rate, decay);
     plan_tables(g, r);
     p->schedule = r->is_steady && epochs == 1 ? NULL : "cosine: {}";
-    /* Resets the embedding tables of rare ids at each epoch. That setting also keeps their learning rate from
-     * decaying, so that ids in the last rows are still learnt. It is therefore also used for a log so large that it
-     * gets one epoch. */
+    /* With several epochs, the embedding tables of rare ids are reset before each. The same setting exempts these
+     * tables from the decay of the learning rate, so that ids in the last rows are still learnt. For that second
+     * effect, it is also set for a log so large that it gets only one epoch. */
     p->reset = (epochs > 1 || usual_epochs(g->rows) < 2) && !r->is_steady;
 }
 
@@ -165,7 +166,8 @@ static double work_of(struct guess *g, double rows)
     return strtod(p->epochs, NULL) * rows * example * fmax((double)p->members, 1);
 }
 
-/* The work of parsing so many rows for g->plan, and of computing their counters. */
+/* Estimates the compute for parsing so many rows and computing the counters of g->plan. The unit is that of the
+ * trials' budget, multiply-adds. */
 static double work_of_preparing(struct guess *g, double rows)
 {
     return rows * (600 * (double)g->n_columns + 4000 * (double)drafted_counters_count(g));
@@ -209,9 +211,9 @@ static const char *auc_name(const struct guess *g)
     return has_lists(g) ? "list AUC" : "AUC";
 }
 
-/* Sets g->plan for a trial of the settings `r`. Sizes, epochs and rates depend on the number of rows. If the sample
- * has all rows of its users, they are chosen for the whole log, as the final draft's will be, and otherwise for the
- * sample. */
+/* Sets g->plan for a trial of the settings `r`. The network's size, the epochs and the learning rates depend on a
+ * number of rows. That is the whole log's number if the sample was drawn by user, with all rows of each sampled
+ * user, so that the trial trains as the final draft will. Otherwise it is the sample's number. */
 static void plan_trial(struct search *t, const struct recipe *r)
 {
     apply(t->g, r, t->is_by_user ? t->rows * t->g->rows / t->sampled : t->rows);
@@ -229,15 +231,15 @@ static double error_of(struct trial_result r)
     return fmax(smallest_gain, sqrt(r.variance) / 2);
 }
 
-/* Returns the gain in score that the settings `r` must show to be kept. It is one standard error, and more on a
- * sample if `r` adds counters, epochs or width. A sample has too few steps, and too few rows for each item's
- * embedding, and those changes make up for that: they gain up to 0.01 with 200 steps, even where they gain nothing
- * on all rows. */
+/* Returns by how much a trial of `r` must beat the best score for its settings to be kept. That is usually one
+ * standard error. If the trials use only a sample of the rows, `r` must gain more if it adds counters, epochs or
+ * width. Such changes make up for a sample's few steps and few rows per item: they gain up to 0.01 in a trial of 200
+ * steps, even where they gain nothing on all rows. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    /* On a large log, a small gain is enough to keep an ensemble. An ensemble is never worse on average, and the
-     * draft's four members gain 1.5 times as much as the trial's two. On small data, noise would often pass so low a
-     * threshold, and the draft would train extra members for nothing. */
+    /* On a large log, a small gain is enough to keep an ensemble, since an ensemble is never worse on average. The
+     * threshold is divided by 1.5 because the trial has two members, and the draft's four gain 1.5 times as much.
+     * Small data need the usual threshold, or noise would often give the draft useless members. */
     if (r->members && is_large_log(t->g)) return smallest_gain / 1.5;
     if (t->sampled == t->g->rows) return error_of(t->result);
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
@@ -362,8 +364,8 @@ static enum status try_schedule(struct search *t, struct error *err)
     struct recipe r = t->best;
     r.is_steady = !r.is_steady;
     if (!t->g->plan.interactions.n || t->sampled < ROWS_FOR_VALID) return ST_OK;
-    /* The schedule with cosine decay also resets embeddings at each epoch, which pays off only with a second epoch.
-     * So its trial is lengthened until it has one, if possible. */
+    /* Training with cosine decay (not is_steady) also resets embeddings before each epoch, which helps only if there
+     * is a second epoch. So a shortened trial of it is lengthened until it has two epochs, if possible. */
     while (!r.is_steady && r.length < 1 && epochs_of(t, &r) == 1) r.length *= 2;
     if (epochs_of(t, &r) == 1) r.length = t->best.length;
     return attempt(t, &r, r.is_steady ? "no decay or restarts" : "cosine decay", err);
@@ -383,8 +385,8 @@ static enum status try_counters(struct search *t, struct error *err)
         struct recipe r = t->best;
         r.counters |= 1U << i;
         r.most_epochs = fmin(r.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
-        /* Counters by pair of user and item help where items are often shown again, but too little for a trial of
-         * their own to detect. So they are tried together with the item's counters. */
+        /* The trial of the item's counters also gets the counters of each user-item pair. These help where a user is
+         * often shown an item again, but their gain alone is too small for a trial to measure. */
         if (1U << i == DRAFTED_ITEM) r.counters |= drafted_counters_by_rule(t->g) & DRAFTED_PAIR;
         if (untried & ~t->best.counters & 1U << i) TRY(attempt(t, &r, sets[i], err));
     }
@@ -414,8 +416,9 @@ static enum status try_features(struct search *t, struct error *err)
     if (t->best.screened) TRY(attempt(t, &r, "with all numeric columns", err));
     r = t->best;
     r.trend = true;
-    /* Tries the row's time as a feature, to learn a trend. That is pointless with shown lists, whose rows all have
-     * the same time, and with counters, which follow a trend by themselves. */
+    /* Tries the row's time as a feature, to learn a trend. That is skipped if the task is to order lists of shown
+     * items, since all rows of one list have the same time. It is also skipped with counters, which already reflect
+     * a trend. */
     if (t->g->when && !r.counters && !has_lists(t->g)) TRY(attempt(t, &r, "with the period of the row", err));
     r = t->best;
     r.amounts = AMOUNTS_AS_BOTH;
@@ -469,9 +472,9 @@ static enum status try_regularisation(struct search *t, struct error *err)
     return t->improved ? ST_OK : attempt(t, &r, "less weight decay and less dropout", err);
 }
 
-/* Tries an ensemble of two members, and if that gains, chooses up to four. It is tried only if the trials use all
- * rows, since its gain on a sample overstates that on the whole data. It may exceed the budget, which the earlier
- * trials may have used up. */
+/* Tries an ensemble of two models. If that improves the score, the draft gets an ensemble of up to four. The trial
+ * runs only if trials use all rows, since an ensemble gains more on a sample than on the whole data. It runs even if
+ * the earlier trials have used up the compute budget. */
 static enum status try_ensemble(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
@@ -504,8 +507,8 @@ static const char *both(struct guess *g, const char *a, const char *b)
     return a ? guess_print(g, "(%s) and (%s)", a, b) : b;
 }
 
-/* Returns the compute that the budget must at least cover: LEAST_TRIALS trials, and one more trial and data
- * preparation for each set of counters. */
+/* Returns the smallest useful compute budget for the search, in multiply-adds. It pays for preparing the sample and
+ * for LEAST_TRIALS trials, plus another preparation and another trial for each set of counters to try. */
 static double least_work(struct search *t)
 {
     struct recipe counting = t->best;
@@ -528,7 +531,8 @@ static enum status take_sample(struct search *t, struct error *err)
     for (t->sampled = g->rows;; t->sampled *= 0.75) {
         t->rows = 0.8 * t->sampled;
         t->is_by_user = m && m->user_rows > 0 && t->sampled >= FEWEST_USERS * m->user_rows;
-        /* The sample can tell the right network size only if it has whole users, or at least a quarter of the rows. */
+        /* Trials can find the right network size only if the sample resembles the whole data. It must have all rows
+         * of each sampled user, or at least a quarter of all rows. Otherwise a rule chooses the size. */
         const bool shows_size = t->is_by_user || 4 * t->sampled >= g->rows;
         t->best.size = m && shows_size ? SIZE_SMALL : by_rule;
         const double usual = is_large_log(g) ? budget_of_log : largest_budget;
@@ -536,7 +540,8 @@ static enum status take_sample(struct search *t, struct error *err)
         if (t->budget <= (t->sampled < ENOUGH_ROWS ? largest_budget : usual) || t->sampled < LEAST_ROWS) break;
     }
     const char *hash = has_lists(g) ? guess_row_hash(g) : NULL;
-    /* Users are sampled whole. Rows without a user are sampled as if the log had no user column. */
+    /* Sampling by the hash of the user keeps all rows of a user, or none. A row without a user falls back on the
+     * hash that a log without users is sampled by. */
     if (m && t->is_by_user)
         hash = guess_print(g, "coalesce(hash(%s), %s)", guess_quoted(g, m->user->name), hash ? hash : "missing");
     return trial_runner_sample(t->runner, hash, t->sampled / g->rows, err);
@@ -718,9 +723,10 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     if (search && g->rows >= LEAST_ROWS) TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
-    /* Uses early stopping only if there are several epochs and no trial has checked their number. It is not used
-     * with a listwise loss, which the monitored log loss does not reflect, nor with counters, which must train on
-     * the newest rows. Without early stopping, no validation rows are split off if there are test files. */
+    /* Turns on early stopping only if there are several epochs, and no trials have confirmed that number. It stays
+     * off with a listwise loss, whose progress the monitored log loss does not show. It also stays off with
+     * counters, because the model must then train on the newest rows, which validation would take. Without early
+     * stopping, a draft that has test files needs no validation rows. */
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0)) g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {

@@ -213,9 +213,9 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
     for (size_t i = 0; i < optional->n; i++) TRY(push(x->arena, &columns, optional->v[i], err));
     qsort((void *)columns.v, columns.n, sizeof *columns.v, by_text);
     key_changes_put_texts(&x->keys, "data.optional_columns", columns.v, columns.n);
-    /* Freezes the old weights if tasks are added, since training the shared layers would spoil an old task that has
-     * no labels any more. The model lr is exempt: its tasks share no weights, and those of a new task lie in the old
-     * tables, which must so stay trainable. */
+    /* The new rows lack the labels of some old task. If tasks are added, the loaded weights are therefore frozen,
+     * since training the shared layers would spoil that old task. Logistic regression (lr) is not frozen: its tasks
+     * share no weights, and a new task's weights are stored in the old tables, which must stay trainable. */
     x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && !preset_lacks_embeddings(&s->model);
     if (x->found.is_frozen) key_changes_put(&x->keys, ONLY_NEW, arena_printf(x->arena, "%llu", TASK_COLUMNS_WHOLE_RUN));
     const char *typed = key_changes_typed_scalar(x->arena, x->spec->typed, ONLY_NEW);
@@ -229,7 +229,7 @@ static enum status settle_absent(struct settling *x, struct error *err)
     struct settings *s;
     for (size_t i = 0; i < x->n_tasks; i++) put_member(x, &x->tasks[i], "label", x->tasks[i].label, &more);
     key_changes_put(&more, "data.optional_columns",
-                    "null"); /* read_absent() lists all optional ones, even if present */
+                    "null"); /* or read_absent() would also list those that are present */
     TRY(probe(x, &more, &s, err));
     const enum status st = allow_absent(x, s, err);
     settings_destroy(s);
@@ -307,11 +307,12 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     for (size_t i = 0; i < typed->n_sets; i++)
         if (strstr(typed->sets[i], "each_epoch")) return false;
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
-    const struct settings *begun = x->spec->begun; /* a resume keeps what the run decided at its start */
+    /* Set for a resume, which keeps the choice made when the run began. */
+    const struct settings *begun = x->spec->begun;
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
-    /* The embeddings are reset before each epoch only if the last epoch is whole, since they would otherwise end up
-     * trained on a part of the rows. Nor are they in a linear model, which has no other weights to keep what earlier
-     * epochs have taught. */
+    /* Resetting the embeddings before each epoch needs a whole last epoch, or the final embeddings would have learnt
+     * only some of the rows. It also needs a model that is not linear, since only the dense layers keep what the
+     * earlier epochs have taught. */
     const bool ends_with_epoch = s->train.epochs == floor(s->train.epochs) && !s->train.has_max_steps;
     return ends_with_epoch && !preset_lacks_embeddings(&s->model) && shape_counted_epochs(s, false) > 1;
 }

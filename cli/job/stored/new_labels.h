@@ -34,8 +34,8 @@ enum status new_labels_settle(const struct new_labels_spec *spec, struct key_cha
                               struct error *err) MUST_USE;
 /* Logs what becomes of the old tasks without labels, and whether the embeddings restart in each epoch. */
 void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels *found);
-/* Makes an error in an added task's label name --add-task, although such tasks reach the configuration as keys of
- * --set. */
+/* If `err` is about the label of an added task, rewords it to point to --add-task. It would otherwise point to
+ * --set, because added tasks are passed to the configuration as --set keys. */
 void new_labels_blame_option(const struct next_run *next, struct error *err);
 
 #endif

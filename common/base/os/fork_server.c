@@ -17,7 +17,8 @@
 #include "common/base/os/full_io.h"
 
 static const char option[] = "--fork-server", end_mark[] = "exit ";
-/* The fields of a request, after the number of its words. */
+/* The indices of the fields in a request to the fork server, not counting the leading number of words: the working
+ * directory, the files of the three standard streams, and then the words of the command line. */
 enum { FOLDER, STREAMS, WORDS = STREAMS + 3 };
 enum { MOST_WORDS = 1 << 20, ABORT_SIGNAL = SIGALRM };
 
@@ -80,7 +81,8 @@ static sigset_t set_of(int one, int other)
     return set;
 }
 
-/* Waits for the command and reports its end, unless a signal has asked the server to end too. */
+/* Waits for the forked command, and writes its exit code to the client. If the server gets SIGTERM or ABORT_SIGNAL
+ * meanwhile, it ends the command and then exits itself, without writing a code. */
 static void see_to_end(pid_t pid)
 {
     sigset_t watched = set_of(SIGTERM, ABORT_SIGNAL);

@@ -1,5 +1,6 @@
-/* The retrieval tasks: their place among the tasks, their sides, and the features of the items' biases.
- * The graph checks the sides' inputs and widths (model/blocks/retrieval.c). */
+/* Checks and completes the settings of retrieval tasks. It moves them after the ranking tasks, settles their user
+ * and item towers, and adds a feature for the items' biases. The towers' inputs and widths are checked later, in
+ * model/blocks/retrieval.c. */
 #include <ctype.h>
 #include <string.h>
 
@@ -54,8 +55,8 @@ static void put_ranking_first(struct settings *s)
     }
 }
 
-/* Names the feature that holds a retrieval task's bias for each item. The first retrieval task's biases apply to
- * all, and a later task adds its own to them. */
+/* Names the feature that holds a retrieval task's bias for each item: ITEM_bias for the first retrieval task, and
+ * ITEM_bias_TASK for later ones. A later task's score includes both the first task's bias and its own. */
 static enum status name_biases(struct settings *s, struct task_cfg *t, struct error *err)
 {
     struct retrieve_cfg *r = &t->retrieve;
@@ -167,8 +168,8 @@ static struct table_cfg *table_named(const struct settings *s, const char *name)
     return NULL;
 }
 
-/* Adds the table of item biases. Its rows come and go with those of the item's table, and have one float that starts
- * at 0. */
+/* Adds the embedding table of the item biases, with one float for each item, which starts at 0. It copies the other
+ * settings from the table of the item ids, so that both admit and evict the same ids. */
 static enum status add_bias_table(struct settings *s, const char *name, const char *item_table, struct error *err)
 {
     struct table_cfg *table = table_named(s, name);

@@ -21,8 +21,9 @@ enum status short_forms_complete(struct arena *a, struct node *root, struct erro
 /* Adds the default layer sizes that the model's type needs and the file leaves out (presets/model_sizes.c). */
 enum status model_sizes_add(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
-/* Refuses an expression with a constant that is valid, but that no user can have meant (constants.c). Values from
- * `stored`, the file of a stored configuration or NULL, are not checked. */
+/* Refuses expressions that parse but are surely mistakes, such as `where: 0.2`, which is true for every row, or a
+ * date without quotes (constants.c). `stored` is the path of a run's stored configuration, or NULL; values from that
+ * file are not checked. */
 enum status constants_check(const struct settings *s, const struct node *root, const char *stored,
                             struct error *err) MUST_USE;
 

@@ -32,9 +32,9 @@ static bool is_in(const struct need_site *site, const char *section)
     return !strcmp(site->section, section);
 }
 
-/* Returns from which source a value must come to draw a warning, when the key `cause` leaves it without effect.
- * Usually a configuration file is enough. But if `cause` is set on the command line, the value must be set there
- * too: whoever types --set hot_start.mode=cold means to turn off the file's keys that depend on it. */
+/* Returns where a value must have been set to get a warning, if the key `cause` leaves it without effect. Usually a
+ * value in a configuration file gets one. But if `cause` is on the command line, only values on the command line do.
+ * For example, a user who types --set hot_start.mode=cold means to disable the file's other hot start keys. */
 static enum writer unless_typed(const struct node *cause)
 {
     return value_is_typed(cause) ? WRITER_TYPED : WRITER_IN_FILE;
@@ -72,9 +72,10 @@ static bool reads_only_jsonl(const struct need_site *site)
     return true;
 }
 
-/* Returns which values draw a warning when the data's format leaves them without effect. Usually values from files
- * do. But if a format is given on the command line, only other values from there do. Python and `train --from` give
- * one when they replace the data, and the file's keys were meant for the old format. */
+/* Returns where a value must have been set to get a warning, if the data's format leaves it without effect. Usually
+ * a value in a configuration file gets one. But if the format is on the command line, only values on the command
+ * line do. Python and `train --from` set the format there when they replace the data, and the configuration's keys
+ * were then meant for the old format. */
 static enum writer unless_format_is_typed(const struct need_site *site)
 {
     static const char *const formats[] = {"data.format", "data.train.format", "data.eval.format", "data.valid.format"};
@@ -138,9 +139,9 @@ static bool may_read_training_rows(const struct need_site *site)
            may_share_files(test, &d->train.files);
 }
 
-/* Whether a key may have an effect on a command that only scores. Keys that are marked as affecting only training
- * have none, with the exceptions listed here. Those also affect the reported losses, the reading of rows, the
- * loading of tables or `eval --against`. */
+/* Whether a key may have an effect on a command that scores without training. A key that is marked SHAPES_TRAINING
+ * has none, unless it or its section is listed below. The listed keys also affect the reported losses, the reading
+ * of rows, the loading of tables or `eval --against`. */
 static bool may_shape_scoring(const struct need_site *site)
 {
     static const char *const sections[] = {"data", "data.joins.events", "tasks", "calibration", "cluster"};
@@ -308,8 +309,8 @@ static bool has_id_feature(const struct settings *s)
     return open_keys_exist(s);
 }
 
-/* Whether the model may have matrix products. A model type that ignores model.cross has no dense layers of its own,
- * except for the type `blocks`. It may still get some through a bias tower, attention or the like. */
+/* Whether the model may multiply matrices. The types that ignore model.cross have no dense layers, except for the
+ * type `blocks`. But even such a model may get dense layers from other settings, such as a bias tower or attention. */
 static bool may_multiply_matrices(const struct settings *s)
 {
     if (!preset_lacks_cross(&s->model) || has_other_embeddings(s) || has_bias_tower(s)) return true;
@@ -343,16 +344,17 @@ static bool has_loss(const struct task_cfg *t, const char *name)
     return !strcmp(loss_names[t->loss], name);
 }
 
-/* Whether the learning rate has a warm-up or a decay. A table with evict.each_epoch is exempt from that schedule,
- * even in a single epoch. */
+/* Whether the learning rate has a warm-up or a decay. If so, evict.each_epoch has an effect even in a single epoch,
+ * because it also exempts its table from that schedule. */
 static bool has_schedule(const struct settings *s)
 {
     return s->train.schedule.warmup_steps || s->train.schedule.decay != DECAY_NONE;
 }
 
-/* Returns which values draw a warning when the number of epochs leaves them without effect. Usually values from
- * files do. But if the command line sets the epochs, the schedule, `hot_start` or `follow`, only other values from
- * there do: the file may be written for a hot start or a followed job that the command line has turned off. */
+/* Returns where a value must have been set to get a warning, if the number of epochs leaves it without effect.
+ * Usually a value in a configuration file gets one. But if the command line sets the epochs, the schedule,
+ * `hot_start` or `follow`, only values on the command line do. The configuration file may then be meant for a hot
+ * start or a followed job that the command line has turned off. */
 static enum writer unless_epochs_are_typed(const struct need_site *site)
 {
     static const char *const causes[] = {"train.epochs", "train.schedule", "hot_start", "follow"};
@@ -361,8 +363,8 @@ static enum writer unless_epochs_are_typed(const struct need_site *site)
     return WRITER_IN_FILE;
 }
 
-/* Whether the settings of `hot_start` may ever load weights. In a followed job they may even with `mode: cold`,
- * because the job may later hot-start from its own checkpoint. */
+/* Whether the configuration has a hot start that may load weights from a checkpoint. `mode: cold` without `include`
+ * loads none, except in a followed job, which may later hot-start from its own checkpoint. */
 static bool loads_parts(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;

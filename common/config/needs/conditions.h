@@ -5,7 +5,8 @@
 #include "common/config/needs/need.h"
 #include "common/config/needs/writers.h"
 
-/* What the settings do not say about the command that reads them. */
+/* Facts about the running command, such as whether it trains or only scores. They decide together with the settings
+ * whether a key has an effect. */
 struct need_command {
     bool retrains; /* the command is `mtps retrain`, so keys of publishing and hot starts may apply */
     /* Which data the command scores with a stored model: "data.eval", "data.valid" or "data.train". NULL: the
@@ -23,16 +24,16 @@ struct need_site {
     const char *section;
     const char *key;
     const struct node *map, *value; /* the mapping around the key, and the key's value */
-    size_t element;                 /* the number of the feature, table, task or side table around the key */
+    size_t element;                 /* the index of the feature, table, task or side table that the key belongs to */
     unsigned shapes;                /* what the key affects, as bits of enum option_shapes; 0 for a mapping of keys */
 };
 
 /* Whether a condition holds under which the key has an effect (need.h). For a command that only scores, all
  * conditions count as met, except those about the command itself. */
 bool need_holds(enum need need, const struct need_site *site);
-/* A key without effect draws a warning only if its value was set deliberately enough. Returns that threshold for a
- * key whose condition `need` is not met: for example, WRITER_TYPED warns only of values from the command line
- * (writers.h). */
+/* Returns where a value must have been set to get a warning, if its key has no effect because the condition `need`
+ * is not met. For example, WRITER_IN_FILE warns of values in a configuration file or on the command line, and
+ * WRITER_TYPED only of the latter (writers.h). */
 enum writer need_least_writer(enum need need, const struct need_site *site);
 
 #endif

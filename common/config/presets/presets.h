@@ -20,7 +20,7 @@ struct preset_features {
 struct definition {
     struct block_cfg *blocks;
     size_t n_blocks, capacity;
-    size_t n_needed;          /* it is an error if one of the first n_needed blocks leads to no output */
+    size_t n_needed; /* the first n_needed blocks must each feed some output of the model; later ones may be unused */
     struct range retrieval;   /* the indices of the blocks that were generated for retrieval */
     struct list_cfg *outputs; /* [n_tasks] the names of the blocks whose sum is each task's logit */
 };
@@ -45,7 +45,8 @@ void definition_print(const struct definition *d, const struct task_cfg *tasks, 
 bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *tasks, size_t n_tasks);
 /* Whether the model's type reads this key. */
 bool preset_uses(const struct model_cfg *model, const struct option *key);
-/* The pattern of hot_start.include for the model's experts, or else for its shared bottom. NULL if it has neither. */
+/* Returns the name pattern with which hot_start.include selects the weights of the model's experts, or else of its
+ * shared bottom. NULL if the model has neither. */
 const char *preset_experts_pattern(const struct model_cfg *model);
 /* Whether the type is known to have no embeddings, whatever its features are. */
 bool preset_lacks_embeddings(const struct model_cfg *model);

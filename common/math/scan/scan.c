@@ -24,8 +24,8 @@ enum {
     MAX_CODE = 127,
     TILE_BLOCKS = 16, /* blocks of items that are tested between two updates of the k-th best score */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
-    HEAD_BLOCKS = 2048, /* so many first blocks of items are scanned best first, by scan_head() */
-    HEAD_SAMPLE = 1024, /* sets the size of the sample of score bounds in guess_floor() */
+    HEAD_BLOCKS = 2048, /* the leading blocks of items that scan_head() scores in the order of their score bounds */
+    HEAD_SAMPLE = 1024, /* guess_floor() samples roughly so many of the score bounds */
     MOST_STRIDE = HEAD_BLOCKS * SCAN_BLOCK / HEAD_SAMPLE
 };
 
@@ -358,7 +358,7 @@ struct scanning {
     struct scan_test test;
     const struct scan_kernel *kernel;
     struct scan_hit to_beat; /* a lower bound on the k-th best hit so far; its score begins at -INFINITY */
-    double offset;           /* the kernel's result plus this is an upper bound of an item's score */
+    double offset; /* added to the int8 kernel's result for an item, it gives an upper bound of the item's score */
     /* The items that may be among the best by their int8 score bounds, and await their exact score in f32. They are
      * scored only after the next blocks are tested, which gives the prefetch of their vectors time to finish. */
     uint32_t waiting[TILE];
@@ -396,8 +396,9 @@ static size_t most_hits(size_t k)
     return k + k / 2;
 }
 
-/* Drops all but the best k hits, and raises the threshold that an item's score bound must exceed to match. The
- * threshold lies just below the k-th best score, because an item that ties with it may still win. */
+/* Drops all but the best k hits, and raises the threshold that an item's upper score bound must exceed for the item
+ * to be scored exactly. The threshold is put just below the k-th best score, because an item with an equal score may
+ * still win the tie by its lower index. */
 static void raise_floor(struct scanning *s)
 {
     s->to_beat = keep_best(s->work, s->k);
@@ -468,7 +469,7 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
 /* Estimates, from a sample, a value that about `wanted` of the n score bounds in w->bounds exceed. */
 static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
 {
-    enum { SAMPLED_ABOVE = 16 }; /* about so many sampled bounds should exceed the estimate */
+    enum { SAMPLED_ABOVE = 16 }; /* limits the stride, so that about so many sampled bounds lie above the result */
     const size_t stride = smaller(n / HEAD_SAMPLE, MOST_STRIDE) + wanted / SAMPLED_ABOVE + 1;
     const size_t n_keys = n / stride, rank = wanted / stride + 2;
     if (rank > n_keys) return -INFINITY;

@@ -1,11 +1,10 @@
-/* Finds the items with the highest score <query, vector> + bias among all items.
+/* Finds the k items with the highest score <query, vector> + bias, by scanning all items.
  *
- * The result is exact: it is that of sorting all scores in f32, and so it is the same on
- * every processor. Only the work is smaller. A scan reads an int8 copy of the vectors, a
- * quarter of their bytes, and computes an upper bound of each score from it. The few items
- * whose bound is above the k-th best score so far are scored again in f32.
+ * The result is exactly that of sorting all scores in f32, and so is the same on every processor. To be faster, a
+ * scan reads an int8 copy of the vectors, a quarter of their bytes, and computes an upper bound of each score from
+ * it. Only the few items whose bound is above the k-th best score so far are scored in f32.
  *
- * An index is read-only, so any number of threads may scan it, each with its own work. */
+ * An index is read-only, so any number of threads may scan it, each with its own struct scan_work. */
 #ifndef MTPS_MATH_SCAN_SCAN_H
 #define MTPS_MATH_SCAN_SCAN_H
 
@@ -25,7 +24,7 @@ struct scan_items {
     const float *biases;  /* [n] */
     /* Optionally, a separate array with the vectors of the first n_shared items. Their rows of `vectors` are then
      * not read. */
-    const float *shared; /* [n_shared, dim] */
+    const float *shared; /* [n_shared, dim] may be shared with another index */
     size_t n_shared;
 };
 
@@ -43,9 +42,9 @@ enum status scan_index_create(const struct scan_items *items, struct scan_index 
  * not its arrays. */
 enum status scan_index_extend(const struct scan_index *base, const struct scan_items *items, struct scan_index **out,
                               struct error *err) MUST_USE;
-/* Begins an index that is filled item by item, for items whose f32 vectors are not kept in memory. It extends
- * `base`. If that is NULL, `sample` must have some typical items. The caller then calls scan_index_put() for all
- * items from scan_index_first_own() on. */
+/* Begins an index that is filled item by item, for items whose f32 vectors are not kept in memory. Its first items
+ * come from the existing index `base`. If that is NULL, `sample` must have some typical items, on which the int8
+ * quantisation is centred. The caller then calls scan_index_put() for each item from scan_index_first_own() on. */
 enum status scan_index_begin(const struct scan_index *base, const struct scan_items *sample,
                              const struct scan_items *items, struct scan_index **out, struct error *err) MUST_USE;
 size_t scan_index_first_own(const struct scan_index *index);

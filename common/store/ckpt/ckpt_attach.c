@@ -138,9 +138,9 @@ static bool looks_whole(const char *dir, const char *checkpoint)
     return is_whole;
 }
 
-/* Gives the paths of the file `name` in the newest checkpoint, paths[0], and in the one before it, paths[1]. The
- * step `unfinished`, which is still being saved, counts as the newest. paths[1] is empty if a damaged checkpoint is
- * met on the way. */
+/* Gives the paths of the file `name` in the newest checkpoint, paths[0], and in the one before it, paths[1].
+ * `unfinished` is the step of a checkpoint that is still being saved, which then counts as the newest, or
+ * CKPT_NO_STEP. paths[1] is empty if the search for the two passes a damaged checkpoint. */
 static enum status find_earlier(const char *dir, uint64_t unfinished, const char *name, char paths[2][CKPT_PATH],
                                 struct error *err)
 {
@@ -181,9 +181,9 @@ static bool try_link(const struct ckpt_attachment *a, char earlier[2][CKPT_PATH]
 {
     char open_file[32];
     snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", a->fd);
-    /* Chooses the file to link. A run's first checkpoint links the job's own open file. Later ones do not, since it
-     * was last verified when the job began. They link the file of the checkpoint before the last, so that no two
-     * consecutive checkpoints share one. */
+    /* Chooses the file to hard-link. A run's first checkpoint links the file that the job has open. Later
+     * checkpoints do not, since that file has not been verified since the job began. They link the file of the
+     * checkpoint before the previous one, so that two consecutive checkpoints never share a file. */
     const char *source = !*earlier[0] ? open_file : is_untouched(earlier[1]) ? earlier[1] : "";
     return !file_is_same(source, earlier[0]) && !linkat(AT_FDCWD, source, AT_FDCWD, path, AT_SYMLINK_FOLLOW);
 }

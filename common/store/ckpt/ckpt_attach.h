@@ -1,12 +1,13 @@
 /* Puts the files with the states of counters into checkpoints. These files are complete before a save begins, and
  * are the same in all checkpoints of a run.
  *
- * Large ones are therefore hard-linked where possible. But a checkpoint never shares a file with the one just before
- * it, so damage to a single file spares one of the newest two. The second copy that this needs is made in advance
- * (ckpt_spares.h).
+ * Large ones are therefore hard-linked where possible. Two consecutive checkpoints never link to the same file, so
+ * one damaged file cannot spoil both of the newest two. That needs a second copy of each file, which is made in
+ * advance (ckpt_spares.h).
  *
- * A file is named by an id, its fast checksum (file_sum.h), which is verified many times faster than its SHA-256. A
- * stored file may have another id, so one that does not match its id is judged by its SHA-256. */
+ * A file's name contains an id, which is a checksum of its contents (file_sum.h) that is many times faster to verify
+ * than SHA-256. An existing checkpoint's file may be named by another id, so a file whose checksum differs from its
+ * id counts as damaged only if its SHA-256 is wrong too. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 

@@ -77,7 +77,7 @@ static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *
     struct manifest_file *mf = &m->files[file];
     char path[CKPT_PATH];
     TRY(manifest_path(ckpt_path(c), mf->info.name, path, sizeof path, err));
-    if (!mf->trusted) /* libhdf5 must not parse damaged bytes */
+    if (!mf->trusted) /* verifies the file first, since libhdf5 is not safe on damaged input */
         TRY(manifest_check_file(ckpt_path(c), mf, true, err));
     TRY(h5_open(path, &s->h5, err));
     atomic_fetch_add(&n_open, 1);

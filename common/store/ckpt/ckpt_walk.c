@@ -192,7 +192,8 @@ static void copy_row(const struct ckpt_walk *w, const struct key_stream *s, size
     }
 }
 
-/* Returns the list of keys with the smallest current key, and of several the newest checkpoint's; NULL at the end. */
+/* Returns the stream whose current key comes next in the merge, or NULL if all have ended. If several streams are at
+ * that key, it returns the one from the newest checkpoint. */
 static struct key_stream *find_smallest(const struct ckpt_walk *w)
 {
     struct key_stream *least = &w->streams[0];

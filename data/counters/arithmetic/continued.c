@@ -22,16 +22,16 @@ static bool same_expressions(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* Whether a list counter has only been made longer, so that it can continue from its stored items. That is not
- * allowed for a list that is aligned with others in a sequence. */
+/* Whether a list counter, such as a history, now keeps more items (`last`) than before, and may still continue from
+ * its stored items. A list without times may not, nor may one that must stay aligned with other lists. */
 static bool has_grown(const struct counter_cfg *now, const struct counter_cfg *then)
 {
     return then->last && now->last > then->last && !counter_is_untimed(now) && !now->beside.n;
 }
 
-/* Returns the name of a setting that differs between two counters and makes their stored states incompatible, even
- * with hot_start.rename; or NULL. `smooth` and `prior` apply only when a value is computed from a state, so they may
- * differ, unless just one counter learns its prior (`prior: auto`), which needs a state of its own. */
+/* Returns the name of a setting in which counters a and b differ so that one cannot use the other's stored states,
+ * even if hot_start.rename asks for it; or NULL. `smooth` and `prior` may differ, since they apply only when a value
+ * is computed from a state. The exception is if only one of the two has `prior: auto`, which stores extra state. */
 static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!same_expressions(&a->of, &b->of)) return "of";
@@ -46,8 +46,9 @@ static const char *other_shape(const struct counter_cfg *a, const struct counter
     if (a->delay != b->delay) return "delay";
     if (counter_learns_prior(a) != counter_learns_prior(b))
         return a->prior_from_log == b->prior_from_log ? "smooth" : "prior";
-    /* A list must still be aligned with the same other lists of its `sequence` block. If only some of them kept
-     * their stored items, element k of each would no longer come from the same row. */
+    /* The two counters must be aligned with the same other lists in a `sequence` block. Otherwise some lists of the
+     * block would keep their stored items while others start empty, and the k-th items of the lists would come from
+     * different rows. */
     return same_expressions(&a->beside, &b->beside) ? NULL : "the lists of its sequence";
 }
 
@@ -109,9 +110,9 @@ static const char *other_column(const struct comparison *c, const char *name)
     return NULL;
 }
 
-/* Returns the key of a setting that has changed the meaning of one of the expression's columns since the earlier
- * run, or NULL. It is also NULL if the expression cannot be parsed against that run's columns. That happens if its
- * files had the counter as a ready-made column, and lacked its inputs. */
+/* Checks whether the columns that a counter's expression reads still mean the same as in the earlier run. Returns
+ * the key of a setting that has changed one of them, or NULL. It also returns NULL if the earlier run's data lacked
+ * the expression's columns, as when its files supplied the counter's values ready-made. */
 static const char *other_inputs(const struct comparison *c, struct text_cfg text)
 {
     struct expr *e;

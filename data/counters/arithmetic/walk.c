@@ -1,4 +1,5 @@
-/* Folds a group's events in the order of time, and gives its values on the way. */
+/* Computes a counter for one group, such as one user. It *walks* through the group's events in the order of time,
+ * *folds* (adds) each into the running totals, and gives the counter's value at the time of each row. */
 #include <assert.h>
 #include <string.h>
 
@@ -182,9 +183,9 @@ static double count_at(const struct counter_walk *w, double time)
     return counter_count(w->cfg->gives, w->cfg->gap, totals, time);
 }
 
-/* Returns the time at which the group's current session began, once an event known at `known` is added. A session
- * ends after a pause longer than `gap`. An event that arrives out of order moves that beginning back, unless such a
- * pause lies between the two. */
+/* Returns when the group's current session began, after adding an event that becomes known at the time `known`. A
+ * session ends after a pause longer than `gap`. If the event is older than the session's start so far (w->sum), it
+ * becomes the new start, unless more than `gap` lies between the two. */
 static double first_known(const struct counter_walk *w, double known)
 {
     if (starts_anew(w, known)) return known;
@@ -279,8 +280,9 @@ static void look_ahead(const struct counter_walk *w, struct decays_ahead *a)
     fmath_exps(a->n, a->decay);
 }
 
-/* Folds the stored state's pending events that are known before a time into the totals, along with any new events
- * that come between them. It stops when no stored ones are left. */
+/* A stored state may hold *pending* events, which are not in its totals yet. This adds those that are known before
+ * the time `before` to the totals, in the order of time with any new events between them. It stops after the last
+ * pending event. */
 NEVER_INLINE void fold_pending(struct counter_walk *w, double before)
 {
     for (struct counter_event e; w->pending != w->pending_end && counter_walk_next(w, before, &e);)
@@ -316,8 +318,9 @@ void counter_walk_fold(struct counter_walk *w, double before)
     if (w->pending != w->pending_end || (w->events != w->events_end && w->events->known < before)) fold_some(w, before);
 }
 
-/* Copies the items of a stored list into the walk. The ids of pending events follow them in `ids`, and are not
- * copied. */
+/* Starts a list counter, such as a history, from its stored ids. The first w->n_folded of `ids` are the list's
+ * items, and are copied to w->ids. The rest belong to events that are not in the list yet, and w->pending_ids points
+ * to them. */
 static void begin_list(struct counter_walk *w, struct text ids)
 {
     w->pending_ids = ids;
@@ -357,8 +360,8 @@ void counter_walk_close(struct counter_walk *w)
 
 /* ---- values ---- */
 
-/* Returns the count and the sum of the folded events for a row at this time, after applying the counter's window,
- * gap or half-life. */
+/* Returns the count and the sum of the group's events so far, as a row at `time` sees them. Events outside the
+ * counter's `window` or before a pause longer than `gap` are left out, and `half_life` decays the others. */
 static struct counter_bucket totals_at(struct counter_walk *w, double time)
 {
     struct counter_bucket total = {0};

@@ -20,8 +20,9 @@ enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
 
 struct finished_counts {
     struct counter_plan plan;
-    struct counter_lines *lines;   /* the row numbers of each thread */
-    struct counter_values *values; /* the rows' counter values; NULL if they must be computed again in another way */
+    struct counter_lines *lines; /* [threads] finds a row's index in `values` by its file and line */
+    /* The rows' counter values; NULL if this attempt has failed to give exact ones (try_after()). */
+    struct counter_values *values;
 };
 
 void finished_counts_destroy(struct finished_counts *c)
@@ -40,13 +41,14 @@ struct earlier_rows {
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
     bool has_stand_in;
-    bool must_be_later;            /* stored states replace the training files, so new rows must be later */
-    struct counter_copies *copies; /* finds rows that `sources` have too; NULL: these count twice */
+    /* `snapshots` replace the training files, which is exact only for rows later than all of theirs. */
+    bool must_be_later;
+    struct counter_copies *copies; /* detects rows that are also in `sources`; if NULL, such rows are counted twice */
 };
 
-/* Lets counting continue from the states that were stored after the training files, instead of reading those files
- * again: replaces the files in `e` by those states, if they have all counters which[n]. Collective: the leader
- * decides for all, because only it need see the files. */
+/* Saves reading the training files again: replaces them in `e` by the counter states that were stored after counting
+ * them. It does so only if states are stored for all of the counters which[n]. Collective: the leader decides for
+ * all processes, because the others may not see the files. */
 static enum status use_stand_in(const struct data_cfg *data, const size_t *which, size_t n, const struct team *team,
                                 struct earlier_rows *e, struct error *err)
 {
@@ -73,7 +75,8 @@ static enum status use_stand_in(const struct data_cfg *data, const size_t *which
     return ST_OK;
 }
 
-/* Opens `g` for counting the counters of a plan. Collective. `st` is the status from opening the plan. */
+/* Opens `g`, the state of one counting of files, for the counters in `plan`. Collective. `st` says whether this
+ * process could open the plan; if any process could not, all return that failure. */
 static enum status open_counting(struct file_counting *g, struct counter_plan *plan, const struct earlier_rows *earlier,
                                  enum status st, struct error *err)
 {
@@ -124,10 +127,10 @@ static void add_objection(void *own, void *any)
     *(bool *)any |= *(const bool *)own;
 }
 
-/* Lets this counting also store the counters' states after the training files, if data.counter_past (`keeper`) asks
- * for them. That saves reading the files again, but must give the same states. So this counting must cover the same
- * files, with none listed under two names. It must also have exactly the same counters, because a further counter
- * could reject more rows as bad. Collective. */
+/* Sets g->keeper if this counting of rows can also store the counters' final states, which data.counter_past->keeper
+ * asks for. That saves reading the training files again. The states must equal those of a separate counting, so the
+ * files must be the training files, with none listed under two names. The counters must be the same too, because an
+ * additional one could reject more rows as bad. Collective. */
 static enum status find_keeper(const struct finished_counts_spec *spec, struct file_counting *g, struct error *err)
 {
     struct counter_keeper *k = spec->data->counter_past ? spec->data->counter_past->keeper : NULL;
@@ -136,7 +139,7 @@ static enum status find_keeper(const struct finished_counts_spec *spec, struct f
     for (size_t i = 0; i < k->n; i++)
         for (size_t j = 0; j < k->n; j++) n_same += k->which[i] == spec->which[j];
     if (n_same != k->n) return ST_OK;
-    counter_keeper_clear(k); /* drops an earlier result: files are counted again only if it was wrong */
+    counter_keeper_clear(k); /* drops any states from an earlier attempt, which is repeated only if it was wrong */
     bool objects = !team_self(g->assignment->team) && !counter_files_are_distinct(g->assignment->all), any = false;
     TRY(team_fold(g->assignment->team, &any, sizeof any, add_objection, &objects, err));
     if (!any) g->keeper = k;
@@ -212,9 +215,9 @@ static enum status compute_values(struct file_counting *g, const struct finished
     return give_values(g, spec->uses, c, err);
 }
 
-/* Makes one attempt to compute the counters of rows that continue from `earlier`. It leaves *out as it is if the
- * attempt must be repeated in another way: the stored states would not give exact values, or some rows may repeat
- * those of the earlier files. */
+/* Makes one attempt to compute the rows' counter values, continuing from the files or stored states in `earlier`. It
+ * leaves *out unset in two cases, and the caller must then try again. Either the stored states would not give exact
+ * values, or some rows may be duplicates of rows in the earlier files. */
 static enum status try_after(const struct earlier_rows *earlier, const struct finished_counts_spec *spec,
                              const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                              struct error *err)
@@ -231,8 +234,9 @@ static enum status try_after(const struct earlier_rows *earlier, const struct fi
     return st;
 }
 
-/* Computes the counter values of rows that come after the files or stored states in `earlier`. It leaves *out unset
- * if `earlier` has stored states in place of the training files, and these would not give exact values. */
+/* Computes the rows' counter values, continuing from the files or stored states in `earlier`. If some rows may be
+ * duplicates of earlier ones, it counts a second time to allow for them. It leaves *out unset if stored states
+ * replace the training files in `earlier`, and would not give exact values. */
 static enum status create_after(struct earlier_rows earlier, const struct finished_counts_spec *spec,
                                 const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                                 struct error *err)
@@ -303,9 +307,10 @@ enum status finished_counts_get(const struct finished_counts *c, struct finished
 /* ---- final states ---- */
 
 /* If a few events lie far after all others, as from a wrong clock, returns the time at which the log really ends;
- * otherwise NaN. It also looks at the events in the stored states, since an earlier run may have counted such a row
- * from a file that is gone. But this run's rows may be few and follow a pause, and would then look wrong beside the
- * stored ones. So if the result would cut off any of them, it is computed from this run's rows alone. */
+ * otherwise NaN. The events in the stored states are included, since an earlier run may have counted such an outlier
+ * from a file that is gone. But a few valid new rows after a pause would look like outliers beside the stored
+ * events. So if any new row lies beyond the result, it is computed again from the new rows alone, unless is_past_own
+ * is set. */
 static double find_usual_end(struct file_counting *g, bool is_past_own)
 {
     struct counter_timeline all = {0};
@@ -373,8 +378,9 @@ enum status finished_counts_final_states(const struct finished_counts_states *sp
     if (!spec->n) return ST_OK;
     for (size_t i = 0; i < files.n; i++) files.sources[i] = spec->sources[i];
     struct earlier_rows stored = files;
-    /* The states that were stored after the training files save reading those files. But they include every row, so
-     * they cannot be used if `where` or `before` leaves some rows out. */
+    /* Tries to use the counter states that were stored after counting the training files, which saves reading those
+     * files. The states include every training row, so they cannot be used if spec->where or spec->before excludes
+     * some. */
     if (!spec->where && (!spec->before || isinf(*spec->before)))
         TRY(use_stand_in(spec->data, spec->which, spec->n, spec->team, &stored, err));
     TRY(states_after(&stored, spec, times, &is_done, err));

@@ -1,14 +1,14 @@
-/* The counters of a finished log: columns that are computed from earlier rows (data/counters/arithmetic/state.h).
+/* Computes the counters (data/counters/arithmetic/state.h) of a log that is complete, unlike a followed one.
  *
- * All rows of a source's files count, whatever its `where` says. The values depend neither on the order of rows and
- * files nor on the number of processes. A file listed twice counts once. A row without a time or without one of the
- * values of `of` gets no counter and is not counted. A row of which a counter cannot parse a value is a bad row. The
- * counters go on from the states of earlier runs, in data.counter_past.
+ * All rows of a source's files are counted, whatever its `where` says, and a file that is listed twice counts once.
+ * The values depend neither on the order of rows and files nor on the number of processes. A row that lacks its time
+ * or a value of `of` is not counted and gets no value. A row with a value that a counter cannot parse is a bad row.
  *
- * If that also has the states as of the end of the training files, rows that are all later go on from those. That
- * gives the same bits as counting the files again.
+ * Counting continues from the states that earlier runs have stored, in data.counter_past. That may also hold the
+ * states after this run's training files. Rows that are all later than those files then continue from these states,
+ * which gives the same bits as counting the training files again.
  *
- * Each process takes at most about data.join_memory (plan.h). What exceeds it goes to temporary files on the host's
+ * Each process takes at most about data.join_memory bytes (plan.h). The rest goes to temporary files on the host's
  * own disk, or else in data.cache (common/base/os/spill_file.h). */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 #define MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
@@ -23,9 +23,9 @@ struct finished_counts_spec {
     size_t n;
     const enum column_use *uses; /* [n] the form in which each counter's value is needed; borrowed; NULL: as text */
 };
-/* Computes the counters of the rows in this process's byte ranges of the files. Collective. *cut is set if a file
- * was split within a row, as in raw_count(). If data.counter_past has a request (`keeper`) to store the final states
- * of the same counters, this fulfils it too. */
+/* Computes the counter values of the rows in this process's byte ranges of the files. Collective. *cut is set if a
+ * range of a file ends in the middle of a row, as in raw_count(). If data.counter_past->keeper asks for the final
+ * states of the same counters, they are stored too, which saves another reading of the files. */
 enum status finished_counts_create(const struct finished_counts_spec *spec, const struct raw_assignment *assignment,
                                    bool *cut, struct finished_counts **out, struct error *err) MUST_USE;
 /* Computes the counters of all rows in one process, for readers of whole files. */
@@ -59,15 +59,19 @@ struct finished_counts_states {
     size_t n_sources;
     const struct team *team; /* the processes that count together; NULL: one process */
     size_t threads;          /* threads of this process; 0: all cores that it may use */
-    double *usual_end;    /* gets the log's end if a few times lie far beyond it, else NaN; or NULL in all processes */
-    bool past_is_own;     /* for usual_end, the stored states' events count as this run's rows */
-    const double *before; /* only rows before this time count; or NULL */
+    /* Output: the log's real end if a few rows have times far after it, else NaN. It is NULL in all processes or in
+     * none. */
+    double *usual_end;
+    /* When finding usual_end, the events in the stored states count as this run's, and not as an earlier run's. */
+    bool past_is_own;
+    const double *before;         /* only rows before this time count; or NULL */
     const struct text_cfg *where; /* selects the rows of the first source that count; or NULL */
     /* Either `take` or `keeper` gets the final counter states. `keeper` stores them in files. `take` is called for
      * each group that has events, and for each mean's prior, each in just one process. */
     counter_state_taker *take;
     struct counter_keeper *keeper;
-    /* A callback for progress, or NULL. It is like that of struct raw_assignment, but `bytes` is always 0. */
+    /* A callback that is told how many rows have been counted, or NULL. Its `bytes` is always 0, and exists only to
+     * match the callback of struct raw_assignment. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
 };

@@ -60,8 +60,8 @@ static double length_of(const struct counter_pause *p)
 {
     double end = p->ends[0] > -p->starts[1] ? p->ends[1] : p->ends[0];
     double start = -p->starts[0] < p->ends[1] ? -p->starts[1] : -p->starts[0];
-    /* A pause must be longer than the usual step between times. Otherwise, in a log that has only dates, the step to
-     * the next day would count as one. */
+    /* A gap counts as a pause only if it is longer than the interval between neighbouring times on either side of
+     * it. Otherwise, in a log that has only dates, every change to the next day would be a pause. */
     double step = fmin(p->ends[0] - p->ends[1], p->starts[0] - p->starts[1]);
     return isfinite(start - end) && start - end > step ? start - end : 0;
 }

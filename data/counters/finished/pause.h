@@ -10,16 +10,17 @@
 /* The times around the pause between the rows that counters continue from, such as training rows, and the evaluated
  * rows. Each array keeps the two most extreme distinct times, so that a single wrong time can be ignored. */
 struct counter_pause {
-    double ends[2];   /* the last times of the rows counted before the evaluated ones, the latest first */
-    double starts[2]; /* the first times of the evaluated rows, the earliest first; negated */
+    /* The two latest times of the rows before the evaluated ones, such as training rows; latest first. */
+    double ends[2];
+    double starts[2]; /* the two earliest times of the evaluated rows, earliest first; stored negated */
     double lasts[2];  /* the last times of the evaluated rows, the latest first */
-    uint64_t renewed; /* bit i % 64: some evaluated row adds an event to the family's counter i */
+    uint64_t renewed; /* bit i % 64 is set if some evaluated row updates counter i */
 };
 
 struct counter_pause counter_pause_empty(void);
 void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
-/* Records which of n counters get an event from an evaluated row, and so stay up to date. rows[i] is what counter i
- * has read of that row. */
+/* Takes one evaluated row, and notes in p->renewed which of n counters it updates, since those do not go stale.
+ * rows[i] holds the row's inputs for counter i. */
 void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows, size_t n);
 
 void counter_pause_merge(struct counter_pause *to, const struct counter_pause *from);

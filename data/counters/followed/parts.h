@@ -22,16 +22,17 @@
 /* The times that one counter has reached in the log, measured by its own `time` expression. Checkpoints store them. */
 struct counter_times {
     struct log_clock clock;
-    double folded;  /* the latest time up to which any group's events were added to its totals; NaN at first */
-    double present; /* a safe "now" for expiry: both the clock and the last delivery have reached it; or NaN */
-    double until;   /* the time of the latest counted row, ignoring wrong times; NaN if there is none */
+    double folded; /* events up to this time may have been added to their groups' totals; NaN at first */
+    /* The time by which groups expire: one that both `clock` and the last delivery have reached; or NaN. */
+    double present;
+    double until; /* the time of the latest counted row, ignoring wrong times; NaN if there is none */
     uint32_t has_parked;
-    uint32_t era; /* how many earlier runs' stored states the counter continues from */
+    uint32_t era; /* the number of earlier runs whose stored states the counter continues from */
 };
 
 struct followed_layer {
     struct group_log groups;
-    struct counter_times *times; /* [data->n_counters] */
+    struct counter_times *times; /* [data->n_counters] how far each counter has come in the log's time */
     const struct followed_layer *below;
 };
 
@@ -47,8 +48,9 @@ struct counted_value {
 /* The group states that earlier runs have stored for a counter. They stay in memory until the log has moved past the
  * last row that those runs have counted. */
 struct loaded_past {
-    const struct counter_cfg *cfg;                     /* the counter; NULL while its states are not loaded */
-    struct group_table tables[COUNTER_MOST_SNAPSHOTS]; /* the groups of each snapshot, the oldest snapshot last */
+    const struct counter_cfg *cfg; /* the counter; NULL while its states are not loaded */
+    /* The groups' states in each stored snapshot of the counter, newest snapshot first. */
+    struct group_table tables[COUNTER_MOST_SNAPSHOTS];
 };
 void loaded_past_close(struct loaded_past *p);
 
@@ -56,28 +58,30 @@ struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
     uint64_t *definitions; /* [data->n_counters] a hash of each counter's settings */
-    /* [data->n_counters] The hash of each counter's settings (counter_definition()) at the time when its groups were
-     * stored. It differs from `definitions` if the counter was changed but keeps its old states, until its first
-     * delivery has been counted. */
+    /* [data->n_counters] The hash of the settings (counter_definition()) under which each counter's loaded states
+     * were stored. If the user has changed a counter in a way that keeps its states, this differs from `definitions`
+     * until the counter has counted its next delivery. */
     uint64_t *loaded_definitions;
-    struct loaded_past *pasts; /* [data->n_counters] */
+    struct loaded_past *pasts; /* [data->n_counters] each counter's states from earlier runs */
     struct followed_layer committed, ended, current;
-    size_t ended_bytes;  /* bytes of the pass's recorded rows that are counted in the uncommitted layer `ended` */
-    bool is_accepting;   /* followed_counts_commit_accepted() is at work */
+    /* How many bytes of the current pass's recorded rows the layer `ended` has counted, but not yet committed. */
+    size_t ended_bytes;
+    bool is_accepting;   /* the pass being committed was set aside by the guard, and is accepted late */
     double said_full;    /* clock_seconds() at the last notice that memory is full */
     struct buffer saved; /* the copy of the committed groups that followed_counts_save() gives out */
 
     /* The counter values of the delivery that is being read. `moments` numbers its distinct pairs of group key and
      * time, and `values` has the value for each. */
     struct key_set moments;
-    struct counted_value *values; /* [moments.n] */
+    struct counted_value *values; /* [moments.n] the value for each pair of group and time */
     size_t max_values;
     struct buffer items;
 };
 
-/* The kinds of counter state that one group can have. ROLE_OWN is the normal one. ROLE_PARKED is kept aside when the
- * log jumps back in time (wrong_times.c). The others serve rows that an earlier run has counted and that are read
- * again, one for each such run (eras.c). Each is stored under its own key and group_record.owner. */
+/* The kinds of counter state that one group, such as a user, can have at once. ROLE_OWN is the normal state.
+ * ROLE_PARKED is the state from before the log jumped back in time, kept in case it jumps forward again
+ * (wrong_times.c). Each _ERA role serves old rows that one earlier run has already counted, if they are read again
+ * (eras.c). Each state is stored under its own key and group_record.owner. */
 enum state_role { ROLE_OWN, ROLE_PARKED, ROLE_FIRST_ERA, ROLE_SECOND_ERA };
 enum { OWNERS_PER_COUNTER = ROLE_FIRST_ERA + COUNTER_MOST_SNAPSHOTS };
 
@@ -115,8 +119,9 @@ struct counting {
     struct followed_layer *layer;
 };
 
-/* Returns a group's counter state of this kind (`role`), from x.layer or else the layers below. It is empty if there
- * is none, and valid until x.layer changes. */
+/* Returns the state of the counter x for the group `key`, such as a user; `role` is usually ROLE_OWN. The newest
+ * state wins: x.layer is searched first, and then the older layers below it. The result is empty if the group has no
+ * state, and is valid until x.layer changes. */
 struct text counting_find(struct counting x, uint64_t key, enum state_role role);
 /* Sets a group's counter state of this kind (`role`) in x.layer. An empty state removes it. */
 enum status counting_put(struct counting x, uint64_t key, enum state_role role, struct text state,
@@ -131,27 +136,30 @@ struct time_span followed_period(struct text set);
  * it before followed_advance(). */
 enum status followed_follow_jumps(struct counting x, struct text set, struct time_span period,
                                   struct error *err) MUST_USE;
-/* Advances a counter's clock over a delivery's time span. Returns the time up to which events may be folded into the
- * groups' totals: the end of the span, or the clock's time if the span lies too far ahead to be believed. */
+/* Advances a counter's clock by a delivery whose rows span `period`. Returns the time up to which events may now be
+ * added to their groups' totals. That is the end of the period, unless the period lies so far ahead that its times
+ * are probably wrong; it is then the clock's time. */
 double followed_advance(struct counter_times *t, struct time_span period);
 
 /* ---- eras.c ---- */
 
-/* Whether the log has moved past the last row that earlier runs have counted (data.counter_past), so that the
- * counter no longer needs their stored states. */
+/* Whether the counter with the times `t` has passed the last row that earlier runs have counted. It then no longer
+ * needs the states that those runs have stored (data.counter_past). */
 bool followed_is_beyond_past(const struct followed_counts *c, const struct counter_times *t);
 
-/* A set of rows, split by the kind of group state (enum state_role) from which each row is counted. Usually all are
- * in sets[ROLE_OWN]. A zeroed struct is empty. */
+/* A delivery's rows for one counter, split by which of their group's states they use (enum state_role). Usually all
+ * rows use the normal state, and are in sets[ROLE_OWN]. Only old rows that an earlier run has counted use another. A
+ * zeroed struct is empty. */
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
     struct counter_first_events first; /* the log's first events so far, from which `prior: auto` is estimated */
 };
 void divided_set_close(struct divided_set *d);
-/* Prepares a set of rows for counting, by splitting it by the kind of group state (enum state_role) that each row
- * needs. At a counter's first rows, it also loads the states of earlier runs (data.counter_past). Events that those
- * states have already are dropped. The result may point into `set`. */
+/* Splits a delivery's rows for one counter into new rows, and old rows that an earlier run has already counted,
+ * since they use different states (enum state_role). Events that the earlier runs' stored states (data.counter_past)
+ * already include are dropped, so they do not count twice. The first call for a counter loads those states. The
+ * result may point into `set`. */
 enum status followed_divide(struct followed_counts *c, struct counting x, struct text set, struct divided_set *out,
                             struct error *err) MUST_USE;
 
@@ -167,14 +175,16 @@ enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct e
  * headers, each followed by its rows. */
 struct followed_block {
     uint64_t definition;
-    uint64_t n_released; /* entries in an old release's format (common/upgrade); if 0, `bytes` of records follow */
+    /* If not 0, so many entries in an earlier release's format follow (common/upgrade), and not `bytes` of rows. */
+    uint64_t n_released;
     uint64_t bytes;
     double unused;
 };
 typedef enum status followed_block_reader(struct followed_counts *c, struct counting x, bool is_released,
                                           struct text contents, struct error *err);
-/* Goes through the recorded rows of a pass, one block for each delivery and counter, and calls `read` for each block
- * with this layer. Blocks of counters that are no longer configured are skipped. */
+/* Calls `read` for each block in `blocks`, and passes `layer` on to it. A block is a struct followed_block and the
+ * rows that one delivery of a pass has recorded for one counter. Blocks of counters that are no longer configured
+ * are skipped. */
 enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer, struct text blocks,
                                  size_t released_size, followed_block_reader *read, struct error *err) MUST_USE;
 enum status followed_damaged(struct error *err);

@@ -15,14 +15,14 @@ ALWAYS_INLINE double expr_finite_or_missing(double x)
 
 /* Replaces x[n] by the results of OP_NOT, OP_NEG, OP_IS_MISSING or a function of one number. */
 void expr_vector_unary(enum expr_op op, size_t n, double *x);
-/* Replaces x[n] by the results of an operation on several numbers. OP_CLIP and OP_IF have the arguments x, y and z;
- * the rest, with OP_MIN, OP_MAX and OP_COALESCE, have x and y. The arrays do not overlap. */
+/* Applies an operation with two or three arguments to n rows: x[i] = op(x[i], y[i]). OP_CLIP and OP_IF take z[i] as
+ * their third argument. OP_MIN, OP_MAX and OP_COALESCE take just two here. The arrays do not overlap. */
 void expr_vector_apply(enum expr_op op, size_t n, double *x, const double *y, const double *z);
 
 /* One level of an expression's stack, with a number for each row of a block. */
 struct expr_lanes {
     struct expr_numbers v;
-    bool has_whole; /* if false, all are floats and v.is_whole is stale */
+    bool has_whole; /* some numbers may be integers, as v.is_whole says; if false, none is, and v.is_whole is invalid */
 };
 /* Applies one of the operations from OP_AND to OP_IS_MISSING (enum expr_op) to n rows of args[n_args], and leaves
  * the results in args[0]. If a result may be an integer too large to be exact in a double, it changes no value and

@@ -58,10 +58,10 @@ struct preparation {
     const struct readers *readers; /* who may read new segments, as privacy_limit_to() takes them */
     struct readers own_readers;
     struct arena arena;
-    struct range_result *results; /* [n_ranges] */
+    struct range_result *results; /* [n_ranges] the outcome and the parse report of each range of the files */
     size_t *own, n_own;           /* the indexes of the file ranges that this worker handles now */
     bool *cut;                    /* [n_files] whether the file must be read as one range */
-    bool troubled;                /* a worker has given up */
+    bool troubled; /* some worker has failed at its ranges of the files, so the leader must take them over */
     struct parsers *parsers;
     struct segment_files shared_files;
     struct read_warnings side_warnings; /* from reading the side tables */
@@ -116,7 +116,7 @@ struct range_job {
     bool remembered; /* the cache remembers the hash of this range's bytes, so they need not be read again */
     struct source_guard before;
     struct source_hash name;
-    char path[PATH_MAX]; /* of the segment */
+    char path[PATH_MAX]; /* the cache file for this range's parsed rows */
     struct segment_files files;
     struct read_warnings warnings;
 };
@@ -141,8 +141,8 @@ static void name_segment(const struct preparation *p, struct range_job *j, struc
 {
     j->name = p->in->rules;
     inputs_hash_path(&j->name, j->key.path);
-    /* A Parquet file in an object store is never read whole, so there may be no hash of its contents, and its
-     * address is hashed too. A text file is hashed in full. */
+    /* The name of a Parquet file's cached rows also depends on its address, if it is in an object store. Such a file
+     * is never read whole, so `contents` may not be a hash of all its bytes, as it is for a text file. */
     if (j->range->parquet) inputs_hash_address(&j->name, j->key.path);
     /* With counters, two files with equal contents may get different counts, so the file's index is hashed too. */
     if (counters_read_earlier_rows(p->data)) source_hash_add(&j->name, &j->range->file, sizeof j->range->file);
@@ -285,9 +285,12 @@ static bool is_missing(const struct preparation *p, size_t range)
 
 enum range_choice { MISSING_RANGES, ALL_RANGES };
 
-/* Chooses this worker's ranges. Divides all ranges, or those missing from the cache, among the first n_workers, in
- * contiguous shares of about equal bytes. Returns whether there are any. A range belongs to the share that has its
- * middle, and counts one byte more so that empty ones have a share too. */
+/* Chooses the byte ranges of the files that this worker handles. All ranges, or those missing from the cache, are
+ * divided among the first n_workers workers. Each worker gets consecutive ranges with about the same number of
+ * bytes. Returns whether there are any ranges to divide.
+ *
+ * A range goes to the worker whose share contains the range's middle byte. Each range counts as one byte longer, so
+ * that empty ones are assigned too. */
 static bool choose_own(struct preparation *p, size_t n_workers, enum range_choice choice)
 {
     const struct raw_range *ranges = p->in->ranges;
@@ -397,9 +400,12 @@ static bool is_any_cut(const struct preparation *p)
     return memchr(p->cut, true, p->in->n_files) != NULL;
 }
 
-/* After the counters were computed, keeps only those of this worker's ranges that the cache lacks, and that must be
- * parsed. If a file was split inside a quoted cell, its rows were misread, and all counters are wrong. Only that
- * file is then parsed, so that the cache records that later jobs must read it as one range. */
+/* Reduces this worker's ranges of the files to those that must still be parsed once the counters are computed: the
+ * ranges that the cache lacks.
+ *
+ * The counting may have found a file whose ranges were split inside a quoted cell. That file's rows were misread, so
+ * all counter values are wrong. Only that file is then parsed, to record in the cache that later jobs must read it
+ * as one range. */
 static void keep_missing(struct preparation *p)
 {
     size_t n = 0, end = n_needed(p);
@@ -419,8 +425,8 @@ static void keep_missing(struct preparation *p)
     p->n_own = n;
 }
 
-/* Computes the counters, collectively over the assignment's team, and collects the warnings. These replace the
- * warnings of an earlier count. */
+/* Computes the counters together with the other workers in assignment->team. The warnings of all workers go to
+ * p->shared_warnings, where they replace those of any earlier attempt to compute the counters. */
 static enum status count_and_collect(struct preparation *p, const struct raw_assignment *assignment, struct error *err)
 {
     struct read_warnings found = {0}, *before = read_warnings_collect(&found);

@@ -171,7 +171,8 @@ enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, boo
     if (!newer) return mem_error(err, "the states of counters", sizeof *newer);
     *newer = *train;
     newer->files = newer_files;
-    /* data.command may give other rows each time, so saved counter states cannot replace reading it. */
+    /* The saved counter states may be used in place of reading the training data again, but not if that data comes
+     * from data.command, which may give other rows each time. */
     if (c->after.snapshots.n && !source_is_command(train))
         c->past.stand_in =
             (struct counter_stand_in){c->after.snapshots, true, newer_files.n ? newer : NULL, are_files_gone, false};

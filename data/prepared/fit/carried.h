@@ -9,7 +9,8 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/counters/finished/finished_counts.h"
 
-/* The saved states of all counters. `stored` is their array in a checkpoint, and is empty if there are none. */
+/* The saved states of all counters at one point of a run. `stored` has the bytes of the checkpoint array that
+ * describes them, and is empty if there are no states. */
 struct carried_states {
     struct text stored;
     struct text snapshots; /* `stored` without its first word, which names the format */
@@ -20,14 +21,14 @@ struct carried {
     struct arena *arena;          /* owns all memory of this struct */
     struct carried_states before; /* the counters' states that a hot start inherits from its checkpoint */
     struct carried_states after;  /* the counters' states after the training files; a followed job has none */
-    struct state_files files;     /* the files that hold the counters' states of `before` and `after` */
+    struct state_files files;     /* the open files with the counter states that `before` and `after` refer to */
     struct erased_ids erased;
     struct text counted; /* the files that counters have read (worker/counters/counted_files.h), or empty */
-    bool is_recounted;   /* the counters start from zero, as this run reads all earlier files again */
+    bool is_recounted;   /* no states are inherited from the hot start, since this run counts all earlier files again */
     bool is_followed;
-    /* Whether later runs may read further rows that erased ids had before `mtps forget`. In a log without times, one
-     * run lists all rows of the erased ids, and any row that is not in this list counts as new. If this flag is set,
-     * that list is not made yet, since it would be incomplete. */
+    /* Whether this run puts off listing the old rows of erased ids, because later runs may find more of them. In a
+     * log without times, only such a list tells an id's rows from before `mtps forget` from its new ones. The list
+     * is made only once, so it must be complete. */
     bool awaits_old_rows;
     struct counter_past past;      /* the inherited states and the erased ids, as the counters read them */
     struct counter_keeper keeper;  /* receives the counters' final states while the training files are counted */
@@ -42,7 +43,8 @@ enum status carried_create(struct data_cfg *data, struct arena *arena, struct ca
 /* Reads the counters' states and the erased ids of a checkpoint, and opens the states' files. States that lie in its
  * arrays are converted into a temporary file. ST_NOINPUT if they are damaged. */
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Set the counters' saved states, or the erased ids, to a copy of the argument. `states` is c->before or c->after. */
+/* carried_set_states() copies `snapshots` into `states`, which is c->before or c->after. carried_set_erased() copies
+ * the ids that `mtps forget` has erased into c->erased. */
 enum status carried_set_states(struct carried *c, struct carried_states *states, struct text snapshots,
                                struct error *err) MUST_USE;
 enum status carried_set_erased(struct carried *c, struct erased_ids erased, struct error *err) MUST_USE;
@@ -53,9 +55,9 @@ enum status carried_set_counted(struct carried *c, struct text list, bool starts
 /* Returns a checkpoint's list of the files that counters have read. The checkpoint's state must have been read. */
 struct text carried_stored_counted(struct ckpt *ckpt);
 
-/* Marks the run as a followed job, which changes how it treats the rows of erased ids. In a log with times, it skips
- * those up to the time of the erasure. In a log without times it skips none, because any row that it has not read
- * yet came after the erasure. */
+/* Marks the run as a followed job, which changes which rows of an erased id it skips. If the log has times, the job
+ * skips the id's rows up to the time of the erasure. Otherwise it skips none, because any row that it has not read
+ * yet arrived after the erasure. */
 void carried_follow(struct carried *c);
 /* The erased ids of the run that these settings belong to, or NULL if there are none. */
 const struct erased_ids *carried_erased(const struct data_cfg *data);

@@ -4,7 +4,8 @@ enum {
     /* Empty labels count as related to the funnel's earlier step, such as a click, if their share differs by this
      * factor between the rows with and without that step. The share of present labels is tested likewise. */
     FAR_APART = 3,
-    LEAST_ROWS = 20 /* mixed meanings of empty labels are an error only given so many labelled rows */
+    /* The fewest labelled rows after the earlier step that prove that empty labels mean both 0 and unknown. */
+    LEAST_ROWS = 20
 };
 static const double FEW = 0.1; /* a share of empty labels up to this counts as small */
 
@@ -13,8 +14,8 @@ static double empty_share(struct funnel_cells c)
     return (double)c.empty / (double)c.n;
 }
 
-/* Whether a task's row_weight differs from that of the funnel's previous step. Its empty labels then cannot be
- * filled with 0, because this task's weight is unknown for a row without a label. */
+/* Whether task t has a row_weight other than that of `before`, the previous task in its funnel. If so, t's empty
+ * labels cannot be filled with 0, because t's weight is unknown in the rows that have no label for t. */
 static bool has_own_weights(const struct task_cfg *t, const struct task_cfg *before)
 {
     return t->row_weight.text && !(before->row_weight.text && !strcmp(t->row_weight.text, before->row_weight.text));

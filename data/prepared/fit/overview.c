@@ -1,4 +1,5 @@
-/* Sums are exact, so an overview is the same however its rows are divided. */
+/* Collects the time span and the label sums of a data set (overview.h). The sums have no rounding errors, so they do
+ * not depend on how the rows are divided among threads and workers. */
 #include "data/prepared/fit/overview.h"
 
 #include <math.h>

@@ -43,7 +43,8 @@ struct pass_maker {
     struct raw_convert_hold converted;
     uint64_t hash;
 
-    /* The state of parsing, which is set up with the first file that is parsed. */
+    /* The members of this group parse and filter the rows. They are set up when the first file is opened, which sets
+     * can_parse. */
     bool can_parse, foreign_file;
     struct buffer kept;
     struct layout layout;
@@ -53,7 +54,7 @@ struct pass_maker {
     struct page page;
     struct parsers *parsers;
     uint64_t joins_version;       /* identifies the side tables that `parsers` were opened with */
-    struct raw_followed unjoined; /* what the parsers get in place of side tables, if there is no joiner */
+    struct raw_followed unjoined; /* without joins, this gives the parsers the schema's columns and no side tables */
 
     /* The members from here on describe the pass that is being made. */
     struct open_pass open;
@@ -201,8 +202,9 @@ enum status pass_maker_check_columns(const struct settings *s, const char *path,
     return st;
 }
 
-/* Decides whether files must have the tasks' columns. They may lack one only if the log began without one. A label
- * that vanishes from a followed log is a fault, and the file is left out until it is repaired. */
+/* Decides whether each file of the log must have all label columns. A file may lack one only if some task's column
+ * was missing when the log began, and came later. Otherwise a missing label column is a fault, and the file is left
+ * out until it is repaired. */
 static void require_labels(struct pass_maker *m)
 {
     m->source.settings = NULL;
@@ -242,9 +244,9 @@ static enum status open_parsers(struct pass_maker *m, const struct log_file *f, 
     TRY(joiner_prepare(m->spec.joiner, &m->layout, f, m->files.n, err));
     if (m->spec.joiner) TRY(log_file_check(f, err));
     const struct raw_followed *joins = joiner_followed(m->spec.joiner, &version);
-    /* Without joins, the parsers are given the schema's list of columns, instead of finding the columns themselves.
-     * They could not use this file's header, which may lack a label that the log got later. Searching the other
-     * files for such columns would list the whole log each time. */
+    /* Without joins, the parsers get the log's columns from the schema, and do not look for them in the files. This
+     * file's header is not enough, since it may lack a label column that the log got later. Searching the other
+     * files would mean listing the whole log each time that the parsers are opened. */
     if (!joins) {
         m->unjoined = (struct raw_followed){.data = &m->spec.settings->data, .columns = schema_columns(m->schema)};
         joins = &m->unjoined;
@@ -330,8 +332,8 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
                                 struct error *err)
 {
     struct page_slice s;
-    /* Random choices, such as the sampling of negatives, depend on a row's number. That is derived from the file's
-     * hash and the row's position in it, so that a replay makes the same choices. */
+    /* Computes the row number on which random choices depend, such as the sampling of negatives. It is made of the
+     * file's hash and the row's position in the file, so that a replay of the pass makes the same choices. */
     uint64_t first_row = m->hash + file_rows_position(m->rows).row - rows->end;
     TRY(filter_page(&m->filter, rows->page, first_row, &s, err));
     /* The filter has run on the whole page. Drops the selected rows outside [rows->first, rows->end), which belong
@@ -351,8 +353,8 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     return census_add(&m->census, &s, err);
 }
 
-/* Replaces the parse report's counts of feature values by those of the selected rows. The parser has counted whole
- * pages, but a pass reports the values of its own rows. */
+/* Corrects the statistics of each feature in `report`, such as how many rows have a value, by those in `selected`.
+ * The parser has counted every row that it read, but a pass must report only the rows that were selected for it. */
 static void replace_counts(struct parse_report *report, const struct parse_report *selected)
 {
     const struct schema *s = report->schema;
@@ -367,7 +369,8 @@ static enum status read_rows(struct pass_maker *m, struct log_file *f, uint64_t 
     struct page_rows rows;
     TRY(parse_report_open(m->schema, report, err));
     TRY(parse_report_open(m->schema, selected, err));
-    /* Keeps the side tables' bad rows out of this report. They were checked when the tables were copied. */
+    /* Marks the side tables' bad rows as already reported, so that they are not added to this file's report. They
+     * were checked when the tables were copied into the run directory. */
     report->has_side_rows = true;
     do {
         TRY(file_rows_next(m->rows, most, report, &rows, err));

@@ -26,7 +26,7 @@ void pass_maker_destroy(struct pass_maker *m);
 /* Returns the schema of the passes, or NULL while the columns are not known. */
 const struct schema *pass_maker_schema(const struct pass_maker *m);
 
-/* Whether the configuration has fitted some file. */
+/* Whether the parsers have been set up, which needs one file with the columns that the configuration reads. */
 bool pass_maker_can_parse(const struct pass_maker *m);
 /* Whether the last file from which the log's columns were to be taken has none of the features' columns, and so
  * probably does not belong to the log. */
@@ -50,9 +50,10 @@ struct open_pass pass_maker_open_pass(const struct pass_maker *m);
  * a binary task, and one above 0 if no output can predict 0. */
 bool pass_maker_has_labels(struct pass_maker *m, size_t task);
 
-/* Writes the collected rows as pass number `pass`, and begins an empty pass. *record (mem_free) still lacks the
- * guard's verdict and the pass's index in its delivery. *bytes (buffer_close) are those of the pass's file. After a
- * failure to write, the rows stay. */
+/* Writes the collected rows as pass number `pass`, and begins an empty pass. *record gets the pass's journal record,
+ * to which the caller must add the guard's verdict and the pass's index in its delivery; free it with mem_free().
+ * *bytes gets the contents of the written file; free them with buffer_close(). If writing fails, the collected rows
+ * are kept. */
 enum status pass_maker_finish(struct pass_maker *m, uint64_t pass, struct journal_record **record, struct buffer *bytes,
                               struct error *err) MUST_USE;
 

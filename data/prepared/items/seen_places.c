@@ -87,9 +87,9 @@ size_t seen_places_most(const struct seen_places *s, uint64_t group, double mome
     return histories_find(s->histories, group)->n + n_earlier;
 }
 
-/* Whether some evaluated row has this user (or other group) and item. If so, a row of that pair which training left
- * out must not mark the item as seen: it may be the evaluated row itself, whose target could then never be
- * retrieved. */
+/* Whether some evaluated row has this user (`group`) and this item (`place`, its catalogue index). If so, the item
+ * must not count as seen on account of a row that was left out of training. That row may be the evaluated one
+ * itself, and its item could then never be retrieved, since seen items are excluded. */
 static bool is_evaluated(const struct seen_places *s, uint64_t group, uint32_t place)
 {
     return key_set_find(&s->evaluated, hash_pair(group, place)) != SET_NONE;

@@ -30,13 +30,14 @@ enum status seen_places_open(const struct counter_histories *h, const struct cat
                              struct error *err) MUST_USE;
 void seen_places_close(struct seen_places *s);
 
-/* Adds a row of the evaluated files. seen_places_sort() follows the last one. */
+/* Adds the user and the item of one row of the evaluated files. `is_selected` says whether the row itself is
+ * evaluated. Call seen_places_sort() after the last row. */
 enum status seen_places_add(struct seen_places *s, struct sighting row, bool is_selected, struct error *err) MUST_USE;
 void seen_places_sort(struct seen_places *s);
 
-/* Writes the catalogue indices of the items that a user (or other group of retrieve.seen) has seen before `moment`,
- * a time or a MOMENT_ constant of histories.h. They come in any order and may repeat. Returns their number. This and
- * seen_places_most() are thread-safe. */
+/* Writes to `out` the catalogue indices of the items that a user has seen before `moment`, and returns their number.
+ * `group` identifies the user, or whatever else retrieve.seen groups by. `moment` is a time, or a MOMENT_ constant
+ * of histories.h. The indices come in any order and may repeat. This and seen_places_most() are thread-safe. */
 size_t seen_places_of(const struct seen_places *s, uint64_t group, double moment, uint32_t *out);
 /* Returns an upper bound on the result of seen_places_of(). */
 size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment);

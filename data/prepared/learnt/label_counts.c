@@ -6,8 +6,8 @@
 #include "common/base/hash.h"
 #include "common/config/same_meaning.h"
 
-/* Positive labels have expired if a day had at least LEAST_POSITIVE, and their rate has fallen by the factor
- * COLLAPSE. */
+/* A day's positive labels count as expired, as when old likes are deleted from the log, if their rate has fallen by
+ * the factor COLLAPSE. The day must have had at least LEAST_POSITIVE of them, to rule out chance. */
 enum { LEAST_POSITIVE = 5, COLLAPSE = 4 };
 
 static size_t length_of(const struct buffer *counts)
@@ -54,9 +54,9 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Adds the numbers of rows and labels that are recorded for one time span or file (slots.h) to a task's count. For a
- * frozen task, or in the oldest format, the record has the labels' checksum but not their number. A nonzero checksum
- * then counts as one label. */
+/* Adds to `to` the numbers of rows, labels and positive labels of one task in `s`, the record of one time span or
+ * file of learnt rows (slots.h). For a frozen task, and in the oldest format, the record has only a checksum of the
+ * labels. A nonzero checksum proves that there was at least one label, and so counts as one. */
 static void add_slot(const struct learnt_slot *s, size_t width, size_t task, bool with_expired, struct label_count *to)
 {
     const uint64_t *offered = s->sums + width + 1 + task;
@@ -114,9 +114,9 @@ void label_counts_rename(struct buffer *counts, const struct settings *now, cons
     for (const struct task_cfg *t = now->tasks; t < now->tasks + now->n_tasks; t++) {
         const struct task_cfg *old = rename_old_task_with_label(now, t, then);
         if (!old) continue;
-        /* Counts are keyed by a task's name, label and `present` condition. The copy gets the new name but the old
-         * condition. So a task whose `present` has changed finds no counts and begins anew, as it would without the
-         * renaming. */
+        /* `heir` gives the key for the copied counts, which is a hash of a task's name, label and `present`
+         * condition. It has the new name but the old condition. So if `present` has changed too, the task finds no
+         * counts and begins anew, as it would if it had not been renamed. */
         const struct task_cfg heir = {.name = t->name, .label = t->label, .present = old->present};
         const uint64_t from = hash_task(old), to = hash_task(&heir);
         for (size_t i = 0; i < n; i++) {
@@ -143,10 +143,12 @@ static double rate_of_task(const struct buffer *counts, uint64_t task)
     return positive / fmax(labelled, 1);
 }
 
-/* Returns the share of a day's learnt labels that today's rows lack. It is 1 if the rate of positive labels has
- * collapsed, because an export whose likes have expired writes 0 for them, not a missing value. The rate must also
- * be far below the task's usual one, since a repair may remove most positives of an inflated day. Labels that vanish
- * together with their rows, as duplicates do, are no loss. */
+/* Returns the share of one day's labels that have vanished since they were learnt. `then` and `now` are the day's
+ * counts. Labels that vanish together with their rows, as duplicates do, are no loss.
+ *
+ * The share is 1 if the rate of positive labels has collapsed, because a log whose likes have expired has 0 for
+ * them, and not a missing value. That rate must also be far below the task's usual_rate, or repairing a day with too
+ * many positives would count as a loss. */
 static double lost_share(const struct label_count *then, const struct label_count *now, double usual_rate)
 {
     const double kept_rows = fmin((double)now->rows / (double)then->rows, 1);

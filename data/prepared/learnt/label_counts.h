@@ -16,9 +16,10 @@ struct label_count {
 };
 _Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");
 
-/* Raises each task's daily counts of labels to those in the record of learnt rows, which must have the tasks of `s`.
- * No count ever falls. With `with_expired`, labels that earlier runs have learnt are counted even if they have since
- * vanished from the rows, as far as the record still shows them. */
+/* Updates `counts`, the number of labels that each task has learnt for each day, from `record`, the run's record of
+ * learnt rows. Each count becomes the larger of the two. The record must be for the tasks of `s`. With
+ * `with_expired`, labels that an earlier run has learnt count even if the rows no longer have them, provided that
+ * the record still has their checksum. */
 void label_counts_raise(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
                         bool with_expired);
 

@@ -50,15 +50,16 @@ static enum status set_bits(struct dataset *d, const struct buffer *marks, struc
     return ST_OK;
 }
 
-/* Collective. Makes one data set leave out the test rows in `marks`, the nonzero words of a bitmap. */
+/* Collective. Deselects those rows of `d` that are also test rows. `marks` lists them as a sparse bitmap: only its
+ * nonzero words, each with its index. */
 static enum status leave_out_of(struct dataset *d, const struct buffer *marks, struct error *err)
 {
     TRY(team_agree(d->spec.team, set_bits(d, marks, err), err));
     return dataset_select(d, err);
 }
 
-/* Returns the validation data if it is a random fraction of the training files, or NULL. Validation rows that a
- * `where` chooses may be test rows on purpose. */
+/* Returns the validation data if it is a random fraction of the training files, and so should lose its test rows
+ * too; otherwise NULL. If a `where` chooses the validation rows, the user may want them to overlap the test rows. */
 static struct dataset *fraction_of(struct training_sets sets)
 {
     const struct data_cfg *data = &sets.train->spec.schema->settings->data;
@@ -88,8 +89,9 @@ enum status tested_rows_restore(struct training_sets sets, struct ckpt *ckpt, st
 
 /* ---- finding them ---- */
 
-/* Collective. Gives the record of learnt rows that a model would have after training on just `d`. Destroy it also
- * after a failure. */
+/* Collective. Describes the rows of `d` by their files and a sample of row hashes, as if a model had learnt them.
+ * The code that finds learnt rows (overlap.h) can then find these rows in another data set. Destroy *out also after
+ * a failure. */
 static enum status record_rows(const struct dataset *d, struct learnt **out, struct error *err)
 {
     const struct team *team = d->spec.team;
@@ -98,7 +100,8 @@ static enum status record_rows(const struct dataset *d, struct learnt **out, str
     return team_agree(team, team_self(team) ? ST_OK : learnt_add_files(*out, d, err), err);
 }
 
-/* Collective. Adds to the bitmap `marks` those rows of `d` that `record` lists as learnt, and counts them. */
+/* Collective. Finds the rows of `d` that also belong to the data that `record` describes (record_rows()). It adds
+ * them to the sparse bitmap `marks`, and sets *n to their number. */
 static enum status mark_rows(const struct learnt *record, struct dataset *d, struct buffer *marks, uint64_t *n,
                              struct error *err)
 {
@@ -130,8 +133,9 @@ static enum status spare_rows_of(struct training_sets sets, const struct dataset
     return st;
 }
 
-/* Collective. Leaves the rows of data.eval and of validation files out of training. Searching the training data for
- * them is slow, so it is done only if a search of these few rows finds some training row among them. */
+/* Collective. Leaves the rows of data.eval and of separate validation files out of training. Going through all
+ * training rows is slow. So it first goes through the much smaller test or validation set, and stops if none of
+ * those rows is a training row. */
 static enum status spare_rows(struct training_sets sets, struct error *err)
 {
     const bool has_valid_files = sets.valid && sets.valid->spec.source != sets.train->spec.source;
@@ -147,8 +151,9 @@ static enum status spare_rows(struct training_sets sets, struct error *err)
     return st;
 }
 
-/* Returns ST_USAGE if data.one_pass would train on files that `tested` names too. It is allowed if `where` may keep
- * their rows apart, or if the two sources are the same in all respects, which must be on purpose. */
+/* Returns ST_USAGE if data.one_pass would train on a file that is also in `tested`, the test or validation source.
+ * There are two exceptions. A `where` may keep the training and test rows apart. And a source that equals data.train
+ * in all respects means that the user wants to test on the training rows. */
 static enum status check_one_pass(const struct data_cfg *data, const struct source_cfg *tested, const char *key,
                                   struct error *err)
 {

@@ -22,8 +22,8 @@ struct training_sets {
  * that are a fraction of the training files. data.one_pass cannot do that, and gives ST_USAGE if its files include
  * test files. */
 enum status tested_rows_leave_out(struct training_sets sets, struct error *err) MUST_USE;
-/* Collective, and only the leader needs the checkpoint. Leaves out of training the test rows that the checkpoint's
- * run has left out, whatever the test data is now. */
+/* Leaves out of training the same test rows as the checkpoint's run did, even if the test data has changed since.
+ * Collective; `ckpt` is read only at the leader. */
 enum status tested_rows_restore(struct training_sets sets, struct ckpt *ckpt, struct error *err) MUST_USE;
 /* Packs, for a checkpoint, which rows of the training files are left out because they are test rows too. Appends
  * nothing if there are none. */

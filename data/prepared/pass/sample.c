@@ -1,8 +1,9 @@
-/* The data set of data.one_pass: the first selected rows of ranges from all over the source,
- * in memory at every worker. The time that this takes does not grow with the source.
+/* Builds the data set for data.one_pass, which does not cache all rows. It is only a sample, which every worker
+ * keeps in memory: the first rows that pass the filter in some byte ranges from all over the files. So the time that
+ * it takes does not grow with the data.
  *
- * The ranges are divided into stretches, and each round reads one range of each stretch. More
- * than one round is needed only if a filter selects few rows. */
+ * The list of all ranges is cut into equal *stretches*, and each *round* of sampling reads one range of each
+ * stretch. More than one round is needed only if the filter selects few rows. */
 #include <stdlib.h>
 
 #include "common/base/containers/array.h"
@@ -20,15 +21,15 @@ enum {
     SAMPLE_ROWS = 1 << 17,
     N_STRETCHES = 64,
     EXPECTED_BYTES = 1 << 20, /* bytes that are prefetched of each range */
-    MOST_ROUNDS = 4,          /* of sampling; more follow only if no row has been selected yet */
+    MOST_ROUNDS = 4,          /* the most rounds of sampling, unless no row has been selected yet */
     PARSED_PER_ROW = 8        /* limits the parsing of a range to so many times its quota of rows */
 };
 
-/* The header of a segment of sampled rows. The blocks of d->sampled are sequences of these, each followed by its
- * segment. */
+/* The header of the sampled rows from one range of a file. In the memory blocks of d->sampled, each such header is
+ * followed by these rows, encoded as a segment (segment.h). */
 struct sampled {
     uint64_t range, rows;
-    double raw_bytes; /* that were parsed for this segment */
+    double raw_bytes; /* the bytes of the file that were parsed to get these rows */
 };
 
 struct sampled_segment {
@@ -39,11 +40,11 @@ struct sampled_segment {
 struct sample_job {
     struct dataset *d;
     struct parsers *parsers;
-    uint64_t quota;                /* the selected rows that the sample wants from each range of a file */
-    bool exhaustive;               /* nothing was found so far, so ranges are read to their end */
+    uint64_t quota;  /* the selected rows that the sample wants from each range of a file */
+    bool exhaustive; /* the starts of the file ranges had no selected row, so each range is read to its end */
     size_t ranges[N_STRETCHES], n; /* the n ranges of files that this worker samples in this round */
     struct buffer results[N_STRETCHES];
-    struct sampled_segment *segments; /* of all workers and rounds */
+    struct sampled_segment *segments; /* the rows sampled so far by all workers, one entry for each range of a file */
     size_t n_segments, max_segments;
     uint64_t rows; /* the sampled rows in all of `segments` */
 };
@@ -121,9 +122,9 @@ static enum status sample_range(void *arg, UNUSED size_t thread, size_t i, struc
     return st;
 }
 
-/* Chooses this worker's ranges of files for a round of sampling. The source is divided into N_STRETCHES stretches,
- * and each round takes one range from each, going backwards, so that the first round includes the newest rows.
- * Returns whether any worker has a range in this round. */
+/* Chooses the byte ranges of the files that this worker samples in one round. The list of all ranges is cut into
+ * N_STRETCHES equal parts. Round 0 takes the last range of each part, so that it includes the newest rows, round 1
+ * the one before, and so on. Returns whether any worker has a range in this round. */
 static bool choose_ranges(struct sample_job *j, size_t round)
 {
     const struct inputs *in = &j->d->inputs;
@@ -147,7 +148,8 @@ static enum status read_own(struct sample_job *j, struct error *err)
     return parallel_for(d->spec.threads, j->n, sample_range, j, err);
 }
 
-/* Lists the segments of a buffer, and gives its memory to the data set. */
+/* Appends the sampled rows in `found` to j->segments, one entry for each range of a file. The entries point into the
+ * buffer's memory, which the data set takes over. */
 static enum status keep_segments(struct sample_job *j, struct buffer *found, struct error *err)
 {
     struct unpacker u = unpacker_of(found);
@@ -209,7 +211,8 @@ static enum status run_rounds(struct sample_job *j, struct error *err)
     j->quota = SAMPLE_ROWS / (n < N_STRETCHES ? n : N_STRETCHES);
     TRY(run_until_enough(j, err));
     if (j->rows) return ST_OK;
-    /* The beginnings of all ranges have no selected row, so the ranges are read whole. */
+    /* Sampling has read only the start of each range of the files, and no row there has passed the filter. So it
+     * starts over, and reads each range to its end. */
     j->exhaustive = true;
     j->n_segments = 0;
     arena_close(&j->d->sampled);
@@ -242,7 +245,7 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
     }
     if (team_self(d->spec.team)) return ST_OK;
     if (d->overrides.ranges || d->overrides.erased)
-        return ST_OK; /* the rows were sampled before, which logged the notes and set the digest */
+        return ST_OK; /* an earlier sampling of these files has already logged the parser's notes and set the digest */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
     return digest_set(d, err);
 }
@@ -252,8 +255,8 @@ enum status dataset_sample(struct dataset *d, struct error *err)
     if (!d->counted && counters_read_earlier_rows(&d->spec.schema->settings->data)) TRY(one_pass_count(d, err));
     struct sample_job j = {.d = d, .parsers = d->counted};
     enum status st = run_rounds(&j, err);
-    /* The parsers hold the computed counters. They are kept only for training data, whose files are parsed again
-     * after this sample. */
+    /* Keeps the parsers only for training data, because they hold the computed counter values, and training parses
+     * the same files again after this sample. */
     if (d->spec.use != USE_TRAIN) d->counted = NULL;
     if (!d->counted) parsers_close(j.parsers);
     if (st == ST_OK) st = team_agree(d->spec.team, add_segments(d, j.segments, j.n_segments, err), err);

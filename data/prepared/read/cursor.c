@@ -146,7 +146,8 @@ enum status cursor_walk_all(struct cursor *c, uint64_t first, uint64_t end, take
 
 /* ---- blocks ---- */
 
-/* Visits n selected rows from the accepted row `row` on, after skipping `skip` of them. */
+/* Passes n rows that the filter selects to `take`. It starts at the data set's row `row`, which counts good rows
+ * whether selected or not, and first skips `skip` selected rows. */
 static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint64_t n, take_slice *take, void *arg,
                              struct error *err)
 {

@@ -13,12 +13,13 @@ struct cursor {
     struct segment_reader reader;
     size_t segment, index; /* the indices of the open segment and of its loaded page of rows; SIZE_MAX: none */
     struct page page;
-    uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, in the data set */
+    /* The indices of the loaded page's first good row and first bad row, among all good and all bad rows. */
+    uint64_t first_row, first_skipped;
     struct filter filter;
     struct page_slice selected; /* the page's selected rows; its page is NULL until the filter has run */
-    /* Lets a walk continue from the loaded page, instead of counting rows from the start of a block again. The last
-     * cursor_walk() began at the row walked_from, and n_walked selected rows lie between that and the loaded page.
-     * walked_from is UINT64_MAX if the cursor has left that page since. */
+    /* Where the last cursor_walk() has got to, so that the next can continue from the loaded page instead of
+     * scanning the same rows again. It began at the row walked_from, and passed n_walked selected rows before the
+     * loaded page. walked_from is UINT64_MAX if another page has been loaded since. */
     uint64_t walked_from, n_walked;
 };
 

@@ -57,12 +57,13 @@ struct page {
     const struct layout *layout;
     struct text bytes; /* none if the rows are still in a page_writer */
     size_t n_rows;
-    /* For each bad row, how many of the page's good rows precede it, since bad rows have a line in predictions too.
-     * In the text columns, the bad rows follow the good ones. */
+    /* [n_skipped] The position of each bad row, as the number of the page's good rows before it. `mtps predict`
+     * needs it, because it writes a line for bad rows too. The text columns store the cells of the bad rows after
+     * those of all good rows. */
     const uint32_t *skipped;
     size_t n_skipped;
-    struct column *columns; /* [layout->n_columns] */
-    uint32_t *starts;       /* [M, PAGE_ROWS + 1] first item of each row */
+    struct column *columns; /* [layout->n_columns] a view of each column's values */
+    uint32_t *starts;       /* [M, PAGE_ROWS + 1] for each of the M list features, the index of each row's first item */
 };
 
 enum status page_open(const struct layout *l, struct page *out, struct error *err) MUST_USE;
@@ -85,7 +86,7 @@ static inline const uint32_t *page_starts(const struct page *p, size_t m)
 /* Some rows of a page, in ascending order. */
 struct page_slice {
     const struct page *page;
-    const uint32_t *rows; /* [n] */
+    const uint32_t *rows; /* [n] the rows' indices within the page */
     size_t n;
     /* Row i of the slice has the number first_row + offsets[i] in its data set. */
     uint64_t first_row;
@@ -114,10 +115,10 @@ struct text_column {
 struct page_writer {
     const struct layout *layout;
     size_t n_rows, capacity, n_keys, n_words;
-    uint64_t *keys;            /* [capacity, n_keys] */
-    uint32_t *words;           /* [capacity, n_words] */
+    uint64_t *keys;            /* [capacity, n_keys] each row's keys of the features with a single id */
+    uint32_t *words;           /* [capacity, n_words] each row's 4-byte cells, such as its numbers */
     struct item_column *lists; /* [M] */
-    struct text_column *texts; /* [n_kept] */
+    struct text_column *texts; /* [n_kept] the raw columns that are kept as text */
     uint32_t skipped[PAGE_ROWS];
     size_t n_skipped, extra_bytes; /* the page's bad rows; the bytes of its list items and texts */
     struct page_dictionary *dictionary;
@@ -133,7 +134,8 @@ static inline uint64_t *page_next_keys(const struct page_writer *w)
     return w->keys + w->n_rows * w->n_keys;
 }
 
-/* Returns the 4-byte cells of the next row, indexed by the column less layout->numbers. */
+/* Returns the 4-byte cells of the row being added, for the caller to fill in. Column c of the layout is at the index
+ * c - layout->numbers, since the numbers are the first columns of this size. */
 static inline uint32_t *page_next_words(const struct page_writer *w)
 {
     return w->words + w->n_rows * w->n_words;
@@ -156,9 +158,10 @@ void page_write(struct page_writer *w, struct buffer *out);
  * `stays` (layout.h) keep their values. */
 void page_write_slice(struct page_writer *w, const struct page_slice *s, struct buffer *out);
 
-/* Makes p a view of the writer's rows where they lie, which saves finding each column's distinct values. Such a page
- * can be filtered and added to a store, but not counted, saved or sent. `texts` gets the text columns. The view ends
- * with page_writer_clear(), which must precede the next row. */
+/* Makes p a view of the rows in the writer, without encoding them, which saves building each column's dictionary of
+ * distinct values. Such a page can be filtered and copied into a store of rows. It cannot be saved, sent or passed
+ * to slice_count(). `texts` gets the memory of its text columns. Call page_writer_clear(), which ends the view,
+ * before adding another row. */
 enum status page_view_writer(struct page *p, struct page_writer *w, struct buffer *texts, struct error *err) MUST_USE;
 void page_writer_clear(struct page_writer *w);
 

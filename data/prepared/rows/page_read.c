@@ -61,7 +61,8 @@ static bool view_column(struct page *p, size_t column, const struct column_heade
     return c->n_values <= c->n && (column >= p->layout->items || c->n == p->n_rows);
 }
 
-/* Views the columns from `first` to the last. */
+/* Points p->columns, from the index `first` on, at their data in the page's bytes, which `u` reads. Returns false if
+ * the bytes are malformed. */
 static bool view_columns(struct page *p, size_t first, struct unpacker *u)
 {
     for (size_t column = first, n; column < p->layout->n_columns; column += n) {

@@ -75,8 +75,8 @@ struct cells {
     __mmask8 wanted, found; /* the vector lanes that have a column, and those of them with a short text */
     lanes length;
     lanes bytes;  /* the line's bytes from the start of the cell's text on */
-    lanes on_top; /* the cell's text, with its last byte as the highest, and zeros below its first */
-    lanes digits; /* `on_top` with '0' taken off each byte of the text */
+    lanes on_top; /* the cell's text, shifted to the high end of its 64-bit lane and padded with zeros below */
+    lanes digits; /* `on_top` with '0' subtracted from each character, so that digits become 0 to 9 */
 };
 
 /* Element i of the result is starts[cells[i]], where cells[i] is below WINDOW_STARTS. */
@@ -132,8 +132,9 @@ ALWAYS_INLINE __mmask8 are_doubted(const struct values_screen *s, const struct c
     return has_any(look_up(s->first, c->bytes) & look_up(s->last, c->on_top >> 56), 0xff);
 }
 
-/* Computes hash_id() of each cell. XXH3 reads up to 3 bytes in another way than 4 to 8, and then takes the same
- * steps with other constants. */
+/* Computes hash_id(), which is XXH3, of the 8 cells at once. XXH3 loads a text of up to 3 bytes differently from one
+ * of 4 to 8, so both forms are computed and each lane picks one. The mixing that follows is the same for both, with
+ * other constants. */
 ALWAYS_INLINE lanes hash_cells(const struct cells *c)
 {
     const uint8_t *secret = XXH3_kSecret;

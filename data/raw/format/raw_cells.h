@@ -24,13 +24,14 @@ struct raw_cells {
     struct raw_names names;   /* the distinct wanted names */
     uint32_t *first;          /* [n] for each distinct name, the first requested column that has it */
     uint32_t *next;           /* [n] for each column, the next one of the same name */
-    struct text *texts;       /* [n] */
-    struct raw_field *fields; /* [n] */
-    size_t *offset;           /* [n] where each value lies in the record */
-    uint8_t *readers;         /* [names.n] enum raw_readers; 0 until it is asked for */
-    /* The memory for typed values, which raw_cells_init_typed() sets up. */
-    struct field_form *forms; /* [n] */
-    struct field_room *rooms; /* [n] */
+    struct text *texts;       /* [n] the text of each requested column in the current row */
+    struct raw_field *fields; /* [n] the value of each requested column in the current row */
+    size_t *offset;           /* [n] each value's byte offset in the row's raw text, for error messages */
+    uint8_t *readers;         /* [names.n] caches raw_cells_readers() for each name; 0: not computed yet */
+    /* The members from here on are for formats whose values have types, such as Parquet and JSON Lines.
+     * raw_cells_init_typed() sets them up. */
+    struct field_form *forms; /* [n] how each requested column is read */
+    struct field_room *rooms; /* [n] the memory of each requested column's value */
     struct arena row;         /* the memory of the current row's data */
     const void *chunk;        /* the first memory block of `row`, to notice when that arena has outgrown it */
     bool no_memory;
@@ -44,23 +45,24 @@ void raw_cells_close(struct raw_cells *c);
 
 /* Starts a row in which all columns are missing. */
 void raw_cells_clear(struct raw_cells *c);
-/* Gives the name's index in `names`, or SIZE_MAX if it was not requested. Also adds it
- * to want.collect. */
+/* Sets *index to the index of a column name in c->names, or to SIZE_MAX if that column was not requested. If the
+ * caller collects all names that occur in the data (c->want.collect), the name is added there in either case. */
 enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index, struct error *err) MUST_USE;
 /* Sets every requested column with this name, unless the value means missing for it.
  * The value's bytes must last for the row, and may be changed in place. */
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
-/* Begins a row, and so invalidates the typed values of earlier rows. Their arena is freed only once it has outgrown
- * its first block of memory, not for each row. */
+/* Begins a new row, after which the typed values of earlier rows must not be used. To save time, their arena c->row
+ * is not freed for every row, but only when it has grown beyond its first block of memory. */
 static inline void raw_cells_next_row(struct raw_cells *c)
 {
     if (c->chunk && c->chunk != c->row.head) arena_close(&c->row);
     c->chunk = c->row.head;
 }
-/* Sets every requested column with this name to a typed value, whose bytes and items must last for the row. */
+/* Stores a typed value, such as a number or a list, in each requested column with the name c->names[index]. The
+ * value's text and list items are not copied, and must stay valid until the next row. */
 void raw_cells_put_datum(struct raw_cells *c, size_t index, const struct datum *d, size_t offset);
-/* Unwraps a list that stands for its only value, such as [12.7]. Returns why the column's features cannot take the
- * value, or NULL. */
+/* Adapts a typed value to the features that read its column: a list of one value, such as [12.7], becomes that value
+ * if they need it so. Returns an error message if the features cannot read the value, and otherwise NULL. */
 const char *raw_cells_fit(struct raw_cells *c, size_t index, struct datum *d);
 #define RAW_NOT_SINGLE "got a list, but a feature takes a single value: set its `split`"
 #define RAW_NOT_FLAT "expected a list of single values: flatten it, or set weight_split for ids with weights"

@@ -47,7 +47,7 @@ struct text_rows {
     struct source_lines *lines;
     bool whole, hashed, ended;
     struct raw_bounds bounds; /* the range's bytes; 0 and the size on disk for a whole file */
-    uint64_t offset;          /* the file offset from which the range's lines count */
+    uint64_t offset;          /* the byte of the file at which line numbers start: the range's first, or 0 */
     uint64_t lines_before;    /* header lines to add to line numbers; 0 if `lines` has counted them */
     struct text record;
 };
@@ -96,7 +96,8 @@ static void expect(const char *path, const struct raw_range *range, uint64_t byt
     source_expect(path, 0, SOURCE_PEEK);
 }
 
-/* Gives the hash of the bytes that were read, and of the header. bounds is NULL for a whole file. */
+/* Finishes the hash of the bytes that were read from a file. For a range of the file (`bounds`), the hash of the
+ * file's header is mixed in. `bounds` is NULL if the whole file was read. */
 static enum status end_hash(struct source_file *file, const struct raw_bounds *bounds, struct source_hash *out,
                             struct error *err)
 {
@@ -193,7 +194,7 @@ static enum status open_lines(struct text_rows *r, const char *path, struct erro
     return ST_OK;
 }
 
-/* Reads the file's header. The range has ended if the file ends before it. */
+/* Reads the file's header line. If the file ends before it, there are no rows to read, and r->ended is set. */
 static enum status read_header(struct text_rows *r, bool report, struct error *err)
 {
     enum source_line kind;
@@ -225,8 +226,8 @@ static enum status start_part(struct text_rows *r, const struct raw_range *range
     return r->hashed ? source_file_hash(source_lines_file(r->lines), r->bounds.end, err) : ST_OK;
 }
 
-/* Whether the range begins after the source's first row. The path is compared too, because the range may come from
- * another list of files. */
+/* Whether this byte range of a file begins after the very first row of the data source (r->first). A range from
+ * another list of files counts as later, since its file index means nothing here. Comparing the paths detects that. */
 static bool is_after_first_row(const struct text_rows *r, const struct raw_range *range)
 {
     const struct first_row *first = &r->first;
@@ -360,8 +361,9 @@ static double done(const void *self)
     return fmin(1, bytes / (double)(r->bounds.end - r->bounds.begin));
 }
 
-/* Adds the bytes after the file range to its hash, up to the longest possible record. A stray quote has made the
- * parser read beyond the range's end, so the range's rows depend on those bytes too. */
+/* Extends the hash of a file's byte range by the bytes that follow the range, as many as the longest possible record
+ * has. It is needed if a stray quote has made the parser read beyond the range's end, since the range's rows then
+ * depend on those bytes too. */
 static enum status hash_overrun(struct text_rows *r, struct source_hash *hash, struct error *err)
 {
     const struct raw_bounds after = {

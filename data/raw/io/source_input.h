@@ -10,7 +10,7 @@
 
 struct source_input {
     const char *path;             /* borrowed; NULL while the input is closed */
-    struct source_guard guard;    /* the input's inode, size and times when it was opened */
+    struct source_guard guard;    /* the inode, size and times at opening, to detect a later change of the file */
     int fd;                       /* the descriptor if the input is a file, or -1 */
     struct object_reader *object; /* the reader if the input is in object storage, or NULL */
 };
@@ -22,12 +22,13 @@ void source_input_close(struct source_input *in);
 /* Reads n bytes, or fewer at the end. */
 enum status source_input_read(struct source_input *in, uint64_t offset, void *to, size_t n, size_t *got,
                               struct error *err) MUST_USE;
-/* ST_NOINPUT unless all bytes that were read so far are of the version that was opened. */
+/* Returns ST_NOINPUT if the input has changed since it was opened, so that the bytes read so far may be
+ * inconsistent. */
 enum status source_input_check(const struct source_input *in, struct error *err) MUST_USE;
 
 /* ---- read-ahead ---- */
 
-/* The calls of this section prefetch objects. Local files ignore them. */
+/* The functions of this section prefetch data from object storage. They do nothing for local files. */
 
 /* Ends prefetching at this offset, where reading in order will stop. */
 void source_input_limit(struct source_input *in, uint64_t end);

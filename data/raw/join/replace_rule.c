@@ -26,7 +26,8 @@ enum replace_rule replace_rule_of(const struct join_cfg *join)
 /* Counts for the *tail* of a side table: its last files, in none of which `where` keeps a row. */
 struct tail {
     uint64_t n_rows;
-    uint64_t n_kept, n_hidden; /* the table's rows that pass `where`; those of them whose key is in the tail */
+    /* The table's rows that pass `where`, and how many of them have a key that recurs in those last files. */
+    uint64_t n_kept, n_hidden;
 };
 
 /* A scan of a side table. It reads the key, the inputs of `as_of`, and then those of `where`. */
@@ -152,10 +153,11 @@ static bool has_upper_bound(const char *text)
     return false;
 }
 
-/* Guesses whether a side table's last files, of which `where` keeps no row, are later snapshots and not updates that
- * remove items. They are if they repeat the keys of most kept rows. Half is enough with an upper bound such as `day
- * <= 2`, which suggests dates. Otherwise it takes 90%, since `hidden == 0` or `stock > 0` may really remove many
- * items. */
+/* Guesses the meaning of a side table's last files, when none of their rows passes `where`. They may be later
+ * snapshots of the whole table, which the user wants to ignore, or updates that remove items. They count as
+ * snapshots if they repeat the keys of most rows that pass `where`. Over half is enough if `where` is an upper bound
+ * such as `day <= 2`, which suggests dates. Otherwise it takes 90%, since `hidden == 0` or `stock > 0` may really
+ * remove many items. */
 static bool are_snapshots(const struct join_cfg *join, const struct tail *t)
 {
     const double most_hidden = has_upper_bound(join->source.where.text) ? 0.5 : 0.9;

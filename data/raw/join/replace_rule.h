@@ -1,8 +1,8 @@
-/* What `where` means in a side table with `replace`.
+/* Decides how `where` acts on a side table with `replace`, in which a key's newest row replaces its older ones.
  *
- * Usually the last file gives a key's row, and `where` judges that row, so an upload can hide an item. But in a
- * folder of daily snapshots, `day <= 2` is meant to leave the later files out, and these must hide nothing.
- * A stored model may have only one of these meanings. */
+ * Usually `where` is tested on the key's newest row. If that row fails, the key has no row at all, so an upload can
+ * hide an item. But in a folder of daily snapshots, `day <= 2` is meant to ignore the later files, and the older
+ * rows must stay valid. A stored model may be fixed to one of these two rules. */
 #ifndef MTPS_DATA_RAW_JOIN_REPLACE_RULE_H
 #define MTPS_DATA_RAW_JOIN_REPLACE_RULE_H
 
@@ -17,8 +17,9 @@ enum replace_rule {
 enum replace_rule replace_rule_of(const struct join_cfg *join);
 
 /* Counts the rows of a side table that fail `where` only because their files are later snapshots, as with `day <=
- * 2`. Unlike other rows that fail, they do not hide the older rows of their keys. Reading the files from the last to
- * the first, they are the first *out rows that have a key and fail. Usually this function reads only one row. */
+ * 2`. Any other row that fails `where` also hides the older rows of its key, but these do not. A reader that goes
+ * from the last file to the first must therefore ignore the first *out rows that have a key and fail. Usually this
+ * function reads only one row to find the answer. */
 enum status replace_rule_count_harmless(const struct join_cfg *join, uint64_t *out, struct error *err) MUST_USE;
 /* Warns if `where` keeps no row of a side table's last files, and these are therefore taken for later snapshots that
  * leave the older rows valid. It also warns if a stored model has another rule for that than the current one. */

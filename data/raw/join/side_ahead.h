@@ -10,8 +10,10 @@
 
 /* The keys that are being prefetched, for one table and one thread. A zeroed struct is ready. */
 struct side_ahead {
-    uint64_t at_directory, at_keys; /* hashes of the keys whose directory entry and stored key are prefetched next */
-    size_t at_offsets;              /* the row whose cell offsets are prefetched next */
+    /* Hashes of two coming keys: one waits for its entry in the table's hash directory, the other for the keys
+     * there. */
+    uint64_t at_directory, at_keys;
+    size_t at_offsets; /* the side table's row of a coming key, whose cells' offsets are to be prefetched next */
 };
 
 /* Whether the table is large enough for prefetching. A smaller one stays in the processor's cache. */

@@ -12,8 +12,8 @@
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/join/raw_join.h"
 
-/* Returns the number of columns in a join's stored list statistics: the key, a rate for each entry of items.in, and
- * the count of rows if items.count is set. */
+/* Returns the number of columns of a side table that is computed from lists (list_stats.h). It has the key, one rate
+ * for each list in items.in, and with items.count the number of rows. */
 static size_t width_of(const struct join_cfg *join)
 {
     return 1 + join->source.items.in.n + (join->source.items.count != NULL);

@@ -38,7 +38,7 @@ enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *
 /* Returns the next of the n_files files from which the statistics were computed: its original path, and the size and
  * hash of its exploded rows. */
 struct raw_converted stored_stats_file(struct stored_stats *k);
-/* Reads the next of n_rows rows: cells[i] gets the column names[i]. */
+/* Reads the next row of the stored table, which has k->n_rows. cells[i] gets its value in the column names[i]. */
 void stored_stats_row(struct stored_stats *k, const char *const *names, size_t n, struct text *cells);
 
 #endif

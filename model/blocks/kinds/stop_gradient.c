@@ -1,4 +1,4 @@
-/* The kind stop_gradient: a value whose readers do not train what it is made from. */
+/* The block kind stop_gradient. It outputs its input unchanged, but passes no gradient back to it. */
 #include "model/blocks/graph.h"
 #include "model/plan/plan.h"
 

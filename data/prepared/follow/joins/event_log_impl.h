@@ -14,11 +14,12 @@
 #include "data/prepared/follow/joins/event_log.h"
 
 struct pending_file {
-    struct event_batch batch; /* the file and its times; has a hash once it is copied and its events are in memory */
+    /* The file and its events' times; its hash is set once the file is copied into the run directory and loaded. */
+    struct event_batch batch;
     bool broken;
-    bool unreadable;    /* broken by a read error, which may pass */
-    bool counted;       /* the file was only renamed, so the statistics have its events already */
-    bool taken;         /* the running event_log_plan() has chosen the file */
+    bool unreadable; /* `broken` is set because of a read error, which may be temporary */
+    bool counted;    /* the file is a renamed earlier one, whose events must not be counted twice in the statistics */
+    bool taken;      /* the running event_log_plan() has chosen the file */
     uint64_t n_delayed; /* the file's events that came too late: their rows were labelled already */
     struct arena arena;
 };
@@ -32,9 +33,10 @@ struct event_log {
     bool has_polled;
     struct pending_file *pending; /* the event files that no rows have needed yet, in the order of reading */
     size_t n_pending, max_pending;
-    struct log_clock clock; /* follows the files' times, in the order in which they were read */
+    /* Estimates the log's current time from the event files, in the order in which they were read. */
+    struct log_clock clock;
     double advanced_at;
-    struct error mismatch; /* of the last file that lacked a configured column */
+    struct error mismatch; /* the error from the last event file that lacked a configured column */
     struct events *table;
     struct event_tally tally;
     uint64_t n_doubted; /* this pass's rows from times at which the event log may have had an outage */
@@ -44,8 +46,8 @@ struct event_log {
 /* Returns what the ledger (ledger.h) records of this event log: the files that rows have used, and the time span of
  * the last delivery. It is empty before the first delivery. */
 struct ledger_log event_log_state(const struct event_log *l);
-/* Returns file i of the event log: first those in `read`, which rows have needed, and then those in l->pending; NULL
- * after the last. */
+/* Returns file i among all known files of the event log, or NULL after the last. The files in `read`, whose events
+ * were already used to label rows, come first. The files in l->pending, which were not needed yet, follow. */
 const struct event_batch *event_log_file_at(const struct event_log *l, const struct event_batches *read, size_t i);
 /* Returns the id by which the in-memory table of events knows a file: the first 64 bits of the hash that names its
  * copy. */
