@@ -17,7 +17,7 @@ enum {
     MIN_STEPS = 20, /* a shorter training is not expected to beat a constant */
     SAMPLE_PARTS = 4,
     PART_ROWS = 2048,
-    LARGE_INPUT = 100, /* standardized inputs stay well below this */
+    LARGE_INPUT = 100, /* a larger numeric input is suspect; standardized ones stay well below it */
     FAR_OUTSIDE = 10   /* an input over so many times the largest in training is suspect */
 };
 
@@ -80,8 +80,7 @@ enum cause { NO_CAUSE, SORTED, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSI
 struct suspect {
     enum cause cause;
     const char *feature;
-    double size,
-        trained_size; /* the largest input in the sample and in training; for RARE_IDS, distinct ids / occurrences */
+    double size, trained_size; /* largest input in the sample, and in training. RARE_IDS: size = distinct ids / uses */
 };
 
 static double size_of(struct extent e)
@@ -95,7 +94,7 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     bool known = fit_input_range(s->fit, k, &trained.low, &trained.high);
     struct suspect c = {.size = size_of(seen), .trained_size = size_of(trained)};
     bool varies = seen.low < seen.high, varied = trained.low < trained.high;
-    if (known && c.trained_size == 0) /* an input that was always 0 in training has no weights */
+    if (known && c.trained_size == 0) /* the input was always 0 in training, so its weights have learnt nothing */
         c.cause = varies ? WAS_CONSTANT : NO_CAUSE;
     else if (known && c.size > FAR_OUTSIDE * c.trained_size)
         c.cause = OUTSIDE;
@@ -209,8 +208,9 @@ static bool is_absurd_logloss(double loss, double constant)
     return !(loss < 2 * constant + 0.1);
 }
 
-/* Returns the log loss per row that the constant baseline saves by using these rows' own mean label, instead of the
- * model's mean prediction. */
+/* Returns by how much the log loss per row of a constant prediction is lower if the constant is these rows' mean
+ * label, and not the model's mean prediction. It is the advantage that the constant baseline has from knowing the
+ * labels in hindsight. */
 static double gain_of_hindsight(const struct metric_result *r)
 {
     const double p = r->label_mean, predicted = r->pcoc * p;
@@ -218,9 +218,10 @@ static double gain_of_hindsight(const struct metric_result *r)
 }
 
 /* Whether the rows prove that the model is not useful, where useful means a loss 2 % below that of a constant
- * prediction. If the true gain in log-likelihood over all rows is G, the observed gain has a variance of about 2 G.
- * So G is ruled out if the observed gain is below G - Z sqrt(2 G). That bound is lowest at G = Z^2 / 2, so G is
- * taken as at least that. */
+ * prediction. Let G be the gain in log-likelihood over the constant that a useful model would have, summed over all
+ * rows. Its observed gain would have a variance of about 2 G. So an observed gain below G - Z sqrt(2 G), which is Z
+ * standard errors less, rules out such a model. For G below Z^2 / 2 that bound would rise again, so G is taken as at
+ * least that. */
 static bool rules_out_gain(enum loss_kind kind, const struct metric_result *r, double constant)
 {
     static const double USEFUL = 0.02, Z = 3;
@@ -281,14 +282,14 @@ static void judge(struct warning *w, const struct metric_result *results, uint64
     for (size_t k = 0; k < w->settings->n_tasks; k++) judge_task(w, k, &results[k], steps);
 }
 
-/* Warns if a task has learnt almost nothing and the weight decay is strong. Decay acts at each step, so a value that
- * was chosen for a small log shrinks the weights far more in an epoch of a large one. A task with weak gradients
- * then never starts to learn (tests/bench/studies.md). */
+/* Warns if a task has learnt almost nothing, and too strong a weight decay may be the cause. The decay acts at every
+ * step. So a value that was tuned on a small log shrinks the weights far more in an epoch of a large log, and a task
+ * with weak gradients never starts to learn (tests/bench/studies.md). */
 static void warn_of_decay(const struct settings *s, const char *what, const struct metric_result *results,
                           uint64_t steps)
 {
-    static const double usual = 1.0 / 3,
-                        strong = 2; /* one epoch's decay multiplies a weight by exp(-x), for x = usual or strong */
+    /* The weight decay of one epoch scales a weight by exp(-x). These are a usual and an excessive value of x. */
+    static const double usual = 1.0 / 3, strong = 2;
     const struct train_cfg *t = &s->train;
     const double batches =
         (double)steps / fmax(1, (double)t->epochs) * (double)t->batch_size / (double)t->base_batch_size;

@@ -150,9 +150,9 @@ static enum status read_facts(const struct settings *then, const struct settings
                  "checkpoint was trained with %s",
                  precision_name(now), precision_name(then));
     mem_free(idle);
-    /* A finished run keeps its stored settings if the new ones would not change its model. The first training of
-     * data.holdout takes the new ones all the same, because its config.yaml must show the settings for which its
-     * test metrics are reported. */
+    /* If the run has finished, and the changed settings cannot affect its model any more, it keeps its stored
+     * settings. The exception is the first training of data.holdout (split_by). It takes the new settings, because
+     * its config.yaml must show those for which its test metrics are reported. */
     out->keeps_settings = out->is_finished && (state.step > last || n_idle) && !now->split_by;
     return ST_OK;
 }
@@ -205,8 +205,8 @@ static enum status keep_hot_start(const struct settings *then, struct settings *
     char *diff;
     size_t n;
     TRY(settings_diff_part(then, now, DIFF_HOT_START, &diff, &n, err));
-    /* The comparison of settings treats an absent hot_start.relearn as false, but the two behave differently, so its
-     * presence is compared too. */
+    /* Also compares whether hot_start.relearn is given at all. The general comparison of settings, whose differences
+     * n counts, treats an absent key like `relearn: false`, but a hot start behaves differently with the two. */
     const bool differs = n || wanted->has_relearn != had->has_relearn;
     /* A resume ignores a changed `hot_start`, and warns of that. There is no warning if the section is merely left
      * out. */
@@ -254,8 +254,8 @@ enum status resume_check_settings(struct settings *now, const char *path, struct
     if (st == ST_OK && n_diff) st = hint_at_change(then, now, refuse_differences(path, diff, n_diff, err), err);
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
-    /* A finished run is not checked here for a changed source of its hot start. That happens later, with its other
-     * inputs. */
+    /* Warns if hot_start.from now leads to another model than the run began from. For a finished run, that is
+     * checked later instead, together with its other inputs. */
     if (st == ST_OK && !out->is_finished) warn_of_changed_link(then, now);
     if (st == ST_OK) st = keep_hot_start(then, now, ckpt_meta(ckpt)->config, err);
     mem_free(diff);
@@ -283,8 +283,8 @@ static enum status replace(const struct resume_spec *spec, const char *path, str
     struct ckpt **ckpt = spec->ckpt, *damaged = *ckpt;
     TRY(ckpt_open(path, false, ckpt, err));
     enum status st = saver_check_fallback(damaged, *ckpt, err);
-    /* The job has been set up with the batch settings of the damaged checkpoint. So an older checkpoint can replace
-     * it only if those settings have not changed in between. */
+    /* The job has already been set up with the batch size, lanes and other batch settings of the damaged checkpoint.
+     * So an older checkpoint can replace it only if it has the same ones, which hold since step shape_step. */
     if (st == ST_OK && ckpt_meta(*ckpt)->step < spec->session->shape_step) {
         error_set(err, ST_MISMATCH,
                   "checkpoint %s is damaged, and the older %s cannot replace it: "
@@ -326,9 +326,9 @@ static enum status resume(const struct resume_spec *spec, struct train_state *st
 
 /* ---- hot starts ---- */
 
-/* Reading the source of a hot start has failed with `st`. If that checkpoint is damaged, the hot
- * start is planned again from another one of its run; otherwise the error stands. A source that
- * the journal dictates is never replaced. */
+/* Handles the failure `st` to read the checkpoint that a hot start loads. If that checkpoint is damaged, the hot
+ * start is planned again from another checkpoint of the same source run. Otherwise `st` is returned. A followed job
+ * that hot-starts from its own checkpoint (from_journal) never falls back, since its journal fixes that checkpoint. */
 static enum status fall_back_if_damaged(const struct resume_spec *spec, enum status st, struct error *err)
 {
     struct hot_start *hot = spec->hot;

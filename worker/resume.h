@@ -19,10 +19,12 @@ struct resume_facts {
     bool is_finished;       /* under these settings, the checkpoint is at or past the last step */
     bool keeps_settings;    /* the run is finished, so it keeps its stored settings in place of the changed ones */
 };
-/* Checks that the checkpoint can be resumed with the settings `now`. ST_MISMATCH lists each difference that forbids
- * it. The lists of data files are not compared here, but later by the data's digest. It warns of each change that
- * has no effect. It also copies the checkpoint's hot_start and task weights into `now`, so that config.yaml goes on
- * saying how the run began. */
+/* Checks that the checkpoint can be resumed with the settings `now`. The message of ST_MISMATCH lists each changed
+ * setting that forbids it, and a change that will have no effect gets a warning. The lists of data files are not
+ * compared here, since the data's digest is checked later.
+ *
+ * It also copies the checkpoint's hot_start and task weights into `now`, so that the run's config.yaml still shows
+ * how the run began. */
 enum status resume_check_settings(struct settings *now, const char *path, struct resume_facts *out,
                                   struct error *err) MUST_USE;
 

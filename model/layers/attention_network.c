@@ -41,11 +41,12 @@ struct layer {
     size_t ld;
 };
 
-/* One example's range among the items that go through the network together (a piece). */
+/* The network takes the list items of several examples at once, up to PIECE items. This describes the items among
+ * them that belong to one example. */
 struct segment {
     size_t example;  /* the example's index within the block */
-    size_t item;     /* its first item, as an index in the list */
-    size_t first, n; /* the range of these items among those now in the network */
+    size_t item;     /* the index, in the example's own list, of the first of these items */
+    size_t first, n; /* these items are rows [first, first + n) of the network's input */
 };
 
 /* One thread's scratch for the network, whose first layer has h outputs. */
@@ -150,7 +151,8 @@ static void pack(const struct layer *y, struct gemm_operand w, size_t k, size_t 
         gemm_pack(w, k, n, 0, 1, packed);
 }
 
-/* Computes a product of a layer after the first, whose g->packed comes from pack(). */
+/* Computes the matrix product g for y, a layer after the first, in f32 or bf16. The weights in g->packed must come
+ * from pack(). */
 static void multiply_packed(const struct attention_network *t, const struct layer *y, const struct gemm *g)
 {
     if (y->bf16 != NULL)
@@ -224,7 +226,8 @@ VECTOR_CLONES static void own_matrix_transposed(const struct attention_network *
 
 /* ---- blocks and pieces ---- */
 
-/* A block of examples on its way through the network. */
+/* The state of one forward or backward pass over n examples, whose list items go through the network in groups of up
+ * to PIECE. */
 struct block {
     const struct attention_lists *lists;
     const struct attention_mlp *a;

@@ -53,9 +53,10 @@ void attention_network_forward(struct attention_network *t, const struct attenti
 struct attention_grads {
     const float *pooled; /* [n, dim] the gradient of the pooled vectors, with row stride ld */
     size_t ld;
-    bool adds_to_items; /* otherwise item_grads are overwritten, as targets and params always are */
-    float *targets;     /* [n, dim] the gradients of the attention targets */
-    float *params;      /* gradients of attention_mlp_params(), summed over the examples */
+    /* Add to the items' gradients instead of overwriting them; `targets` and `params` are always overwritten. */
+    bool adds_to_items;
+    float *targets; /* [n, dim] the gradients of the attention targets */
+    float *params;  /* gradients of attention_mlp_params(), summed over the examples */
 };
 
 void attention_network_backward(struct attention_network *t, const struct attention_lists *lists,

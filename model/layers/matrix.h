@@ -30,8 +30,9 @@ void matrix_keep_backward(struct matrix *m, struct arena *arena);
 /* Fills this thread's part of the packed copies. */
 void matrix_pack(const struct matrix *m, const float *params, struct share *share);
 
-/* Run g with w, or with w transposed, as its right operand: g's n, k and b are ignored, as
- * is x.b. The other fields of x are for bf16 only. */
+/* matrix_forward() computes the matrix product g with the weights w as its right operand, and matrix_backward() with
+ * w transposed. They supply that operand themselves, and so ignore g.n, g.k, g.b and x.b. The rest of x gives
+ * operands that are stored as bf16, and is ignored in f32. */
 void matrix_forward(const struct matrix *m, const float *params, struct gemm g, struct bf16_operands x);
 void matrix_backward(const struct matrix *m, const float *params, struct gemm g, struct bf16_operands x);
 

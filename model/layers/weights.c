@@ -82,8 +82,8 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
 }
 
 /* Decides which net_blocks store their outputs as bf16. A net_block computes the first layers of several MLPs as one
- * matrix product, so it uses bf16 only if all of them allow it. One in which several tasks' gradients meet stays in
- * f32, which gradient surgery (surgery.h) needs. */
+ * matrix product, so its output is bf16 only if all these layers allow that. The output stays in f32 if it receives
+ * gradients from several tasks, because gradient surgery (surgery.h) needs f32 there. */
 static void choose_narrow_blocks(const struct net *net, struct weights *r)
 {
     for (size_t i = 0; i < net->n_blocks; i++) {

@@ -1,6 +1,6 @@
-/* The weight matrices of a net's blocks, layers and ops (matrix.h), and which of them are in bf16.
- * They are packed once per training step, or once when a model is opened for scoring in bf16.
- * The last layer of each tower stays in f32, as do ops that ask for it, and layer 1 has its own matrices. */
+/* Keeps packed copies (matrix.h) of a network's weight matrices, and knows which of them are multiplied in bf16.
+ * They are packed once per training step, or once when a model is opened for scoring in bf16. The last layer of each
+ * tower stays in f32, as do operations that ask for that. The model's first layer keeps its matrices elsewhere. */
 #ifndef MTPS_MODEL_LAYERS_WEIGHTS_H
 #define MTPS_MODEL_LAYERS_WEIGHTS_H
 

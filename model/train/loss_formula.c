@@ -8,8 +8,9 @@
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 
-/* The number v + rest, and its derivative by the logit. `rest` keeps what sums round away. So a
- * saturated prediction stays below 1, and 1 - prediction is accurate however it is written. */
+/* A dual number for forward differentiation: the value v + rest, and `slope`, its derivative by the logit. `rest`
+ * holds the rounding error of v, for extra precision. So a prediction very near 1 stays below 1, and 1 - prediction
+ * is accurate in whatever form the user's formula computes it. */
 struct dual {
     double v, rest, slope;
 };

@@ -20,7 +20,7 @@ struct steal {
         /* The number of units of work taken from the front of a thread's range, and in the upper 32 bits from its
          * back. */
         _Alignas(64) _Atomic uint64_t taken;
-    } * ranges; /* [n_threads] */
+    } * ranges; /* [n_threads] how much of each thread's work has been taken */
 };
 
 struct steal_job {

@@ -34,8 +34,10 @@ struct staged {
 /* One thread's memory for merging the workers' messages. */
 struct combiner {
     struct join_work work;
-    struct staged *shares;  /* [n_tables, n_subtrees + 1] merged keys: of each subtree's gradients, then of pulls */
-    struct range *keys;     /* [n_tables, n_workers] this thread's part of each worker's pull */
+    /* [n_tables, n_subtrees + 1] The keys that this thread has merged. Each table has one list of gradient keys for
+     * each subtree of lanes, and then one of the pulled keys. */
+    struct staged *shares;
+    struct range *keys;     /* [n_tables, n_workers] the range of each worker's pulled keys that this thread merges */
     struct key_merge merge; /* merges this thread's ranges of the workers' pulled keys */
 };
 
@@ -44,9 +46,9 @@ struct combiner {
 struct subtree {
     struct wire_node node;
     struct join_plan plan;
-    float *dense;           /* [n_dense] */
+    float *dense;           /* [n_dense] the summed gradient of the dense parameters */
     struct wire_run *runs;  /* [n_tables] each table's keys, counts and summed gradients */
-    struct table_sum *sums; /* [n_tables] the arrays that `runs` points to */
+    struct table_sum *sums; /* [n_tables] the memory for each table's keys and summed gradients in `runs` */
 };
 
 enum { MAX_SUBTREES = 2 * 32 }; /* a range of lanes has at most two maximal subtrees on each level */
@@ -57,8 +59,9 @@ struct combine {
     struct subtree subtrees[MAX_SUBTREES];
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
-    struct wire_keys *keys;     /* [n_tables] the distinct keys that the workers pull */
-    struct join_chain *chains;  /* [n_tables] which tables have the same keys in the lanes being summed */
+    struct wire_keys *keys; /* [n_tables] the distinct keys that the workers pull */
+    /* [n_tables] Links the tables whose gradients have the same keys, so these are merged once. */
+    struct join_chain *chains;
     struct combiner *combiners; /* [n_threads] each thread's working memory */
     size_t n_threads;
 
@@ -184,7 +187,8 @@ static struct staged *staged_by(const struct combine *c, size_t thread, size_t t
     return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];
 }
 
-/* Returns the number of a table's keys that the threads before this one have merged. */
+/* Returns where a thread's merged keys of one table begin in the combined list: the number of keys that all lower
+ * threads have. `which` selects the list, as in staged_by(). */
 static size_t keys_before(const struct combine *c, size_t thread, size_t table, size_t which)
 {
     size_t n = 0;

@@ -22,7 +22,7 @@ struct combine_spec {
  * memory. */
 struct combine_pull {
     size_t n;          /* distinct keys */
-    size_t *first;     /* [n_workers + 1] where each worker's indices begin */
+    size_t *first;     /* [n_workers + 1] worker w has indices[first[w]] up to indices[first[w + 1] - 1] */
     uint32_t *indices; /* the index of each worker's keys among the distinct ones */
     struct buffer memory;
 };

@@ -47,7 +47,7 @@ static int owner_in_training(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (!strcmp(e->columns.names[i], name)) return e->columns.owner[i];
-    return COLUMN_OF_COUNTER; /* only the counter of seen items can be unlisted, if an earlier release began the job */
+    return COLUMN_OF_COUNTER; /* a job of an earlier release did not list the counter of seen items as a column */
 }
 
 /* Whether the filter of a request to recommend may read this counter, even if the model does not. That holds for a
@@ -72,7 +72,7 @@ static void choose_counters(struct export *e)
         if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
             c->which[c->n] = i;
             c->v[c->n++] = &data->counters[i];
-        } else if (!e->spec->recounts_early_rows) { /* warns only with --with-counters, not in a default export */
+        } else if (!e->spec->recounts_early_rows) { /* only an export with --with-counters warns */
             warn(e, "the training files had a column ", name,
                  ", so the counter of that name has no states, and requests must send it");
         }
@@ -131,8 +131,9 @@ void export_close_counters(struct export *e)
     mem_free(e->counters.v);
 }
 
-/* Whether the counter's computed value could be misread if it were parsed like a column of a file. That happens if
- * data.decimal is a comma, or if a marker in `missing` may stand for 0. */
+/* Whether a counter's computed value could be misread by the rules for parsing a file's column. With data.decimal:
+ * comma, its point could be taken for a thousands separator. And if the column's `missing` has a marker like 0, a
+ * count of 0 would be read as missing. */
 static bool differs_from_column(const struct export *e, const char *counter)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -277,8 +278,8 @@ struct counted_rows {
     const struct packing_team *team; /* the workers that help to encode the counters' states, or NULL */
 };
 
-/* Chooses the data files that the counters count. Evaluation files that go on from the training files are included,
- * as the newest part of the same log. */
+/* Chooses the files whose rows the bundle's counter states include. Besides the training files, these are the
+ * validation and test files if data.eval_counters says that they continue the same log. */
 static enum status choose_rows(const struct export *e, const struct data_cfg *data, struct counted_rows *r,
                                struct error *err)
 {
@@ -294,9 +295,10 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
-/* Whether to write the counters' states in the packed form (serve/infer/packed_states.h). It follows the earlier
- * model `like` if there is one, and otherwise packs large states. Packing needs the values of each group's `of`, so
- * it is false if the checkpoint has only their hashes. */
+/* Whether to write the counters' states in the packed form (serve/infer/packed_states.h), and not as plain tables.
+ * If `like`, an earlier version, has counters, its form is kept. Otherwise only large states are packed. Packing
+ * needs the values that identify each group, such as user ids, so it is impossible if the checkpoint has only their
+ * hashes. */
 static bool are_packed(const struct export *e, struct text snapshots, const struct mtps_model *like)
 {
     uint64_t bytes = 0;
@@ -365,8 +367,9 @@ static enum status count_rows(const struct export *e, const struct counted_rows 
         r->packs ? count_packed(spec, r->team, &listing, times, err) : finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < r->n; i++) out->until = fmax(out->until, times[i].latest);
-    /* A request without a time reads the counters as of `until`, the end of the counted log. So a stray row with a
-     * time far ahead must not set `until`: all counts would seem to have decayed, and all sessions to have ended. */
+    /* Keeps a stray row with a time far in the future from setting `until`, the end of the counted log. A request
+     * without a time reads the counters as of `until`, and would then find all counts decayed and all sessions
+     * ended. */
     if (!isnan(usual_end)) out->until = fmin(out->until, usual_end);
     warn_of_rows_ahead(e, usual_end);
     return ST_OK;
@@ -402,8 +405,9 @@ static void drop_lost_sources(const struct export *e, struct counted_rows *r)
     r->n_sources = n_kept;
 }
 
-/* Moves the counters that have saved states in `snapshots` from `rows` to `stored`. These need not count the
- * training files again, so `stored` gets all data sources of `rows` but the first. */
+/* Splits the counters to export: those with saved states in `snapshots` move from `rows` to `stored`. Their states
+ * already include the training files, which are the first source of `rows`. So `stored` gets only the remaining
+ * sources to count. */
 static void choose_stored(struct text snapshots, struct counted_rows *rows, struct counted_rows *stored)
 {
     size_t n = rows->n;

@@ -18,7 +18,8 @@ void members_set(struct header_members *h, const char *key, json_t *value);
 /* Returns the list with this key, and adds it if it is absent. The caller gets no reference to it. */
 json_t *members_list(struct header_members *h, const char *key);
 void members_append(struct header_members *h, json_t *list, json_t *item);
-/* Appends to a list that is left out unless it has items. */
+/* Appends `item` to the header's list named `key`. The first item creates the list, so the header never has it
+ * empty. */
 void members_add(struct header_members *h, const char *key, json_t *item);
 
 json_t *members_count(uint64_t n);

@@ -24,7 +24,7 @@ enum {
 
 #define NS_PER_SECOND INT64_C(1000000000)
 
-/* One measure of one feature or task in the sampled requests. */
+/* The running sums of one statistic (enum skew_measure) of one feature or task, over the recently sampled requests. */
 struct recent {
     struct skew_sums sums;
     double squared_weights; /* the sum of the requests' squared weights */
@@ -92,8 +92,8 @@ static struct subject *add_subject(struct skew_watch *w, uint64_t hash)
     return i == SET_NONE ? NULL : &w->subjects[i];
 }
 
-/* Adds the sampled request to the exponentially fading sums of recent requests. A statistic fades only with the
- * requests that have it, so a rare feature keeps its evidence. */
+/* Adds a sampled request to the statistics of recent requests, in which older ones fade exponentially. A feature's
+ * statistic fades only when a request adds to it, so that of a rarely sent feature does not decay to nothing. */
 static void add_request(struct skew_watch *w, const struct skew_sampler *version)
 {
     const double keep = exp2(-1.0 / HALF_LIFE_REQUESTS);
@@ -236,7 +236,8 @@ void skew_watch_request(struct skew_watch *w, struct skew_sampler *version, cons
         add_request(w, version);
         for (int k = 0; k < SKEW_MEASURES; k++) warn_of(w, version, (enum skew_measure)k);
     }
-    /* Keeping and judging the sums of a feature or task costs about as much as parsing two values. */
+    /* Charges the request to the sampling budget, which is counted in parsed values. Updating and checking the
+     * statistics of one feature or task costs about as much as parsing two values. */
     pay(w, version->n_values + 2 * version->request.n, now);
     pthread_mutex_unlock(&w->lock);
 }

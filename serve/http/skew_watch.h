@@ -1,8 +1,8 @@
-/* Compares the recent requests for one model with its training, for /metrics and the log.
+/* Detects skew: compares the recent requests for one model with its training rows, for /metrics and the log.
  *
- * A watch outlives the model's versions. So its evidence goes on when a version is published every
- * second, and each finding is logged once while the server runs. It reads a limited number of
- * values in a second, and no request waits for it. Any thread. */
+ * One *watch* serves all versions of the model. So its statistics accumulate even if a version is published every
+ * second, and each finding is logged only once while the server runs. It samples a limited number of values per
+ * second, and no request waits for it. Any thread may call these functions. */
 #ifndef MTPS_SERVE_HTTP_SKEW_WATCH_H
 #define MTPS_SERVE_HTTP_SKEW_WATCH_H
 

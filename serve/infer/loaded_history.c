@@ -136,8 +136,8 @@ static size_t find_in_any_of(const struct mtps_model *m, const char *name)
     return column;
 }
 
-/* Returns the first entry of `of` in the counters of histories and sessions, which identifies the user. NULL if they
- * differ in it. */
+/* Guesses which column identifies the user. Counters of histories and sessions are normally grouped by user, so it
+ * returns the first entry of their `of`. NULL if there are no such counters, or they disagree. */
 static const char *owner_of_histories(const struct loaded_history *h)
 {
     const char *name = NULL;

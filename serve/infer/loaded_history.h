@@ -23,13 +23,13 @@ struct loaded_counter {
     const struct counter_states *states;
     size_t clock;        /* the index of its time expression in `clocks`; SIZE_MAX for a list without times */
     size_t *of, n_of;    /* the columns that the counter groups rows by (its `of`) */
-    enum column_use use; /* how the columns that it fills are read */
+    enum column_use use; /* the form in which features need the counter's value, such as a number or a text */
     bool takes_events;   /* the events that a request sends update it */
     bool is_feature;     /* the counter is a feature of the model, or the input of one */
     bool reads_event_log;
     double wait; /* the shortest `wait` for late events, among the event logs that the counter reads */
-    /* Whether the counter's value is the same in all requests, provided that a request's time is later than the
-     * latest counted row of the group. That time is the one from the model's first time expression. */
+    /* Whether a group's value of the counter is the same in all requests, so that it can be cached. That holds only
+     * for requests whose time, by the model's first time expression, is later than the group's latest counted row. */
     bool is_steady;
 };
 
@@ -42,8 +42,9 @@ struct loaded_event_log {
 
 /* Describes the events that a request may send to update counters. They are rows with inputs of their own. */
 struct loaded_events {
-    struct mtps_input *inputs; /* [n] */
-    size_t *places;            /* [n] each event input's index in a full row of inputs.n_places values */
+    struct mtps_input *inputs; /* [n] describes each value of an event */
+    /* [n] Where each value of an event goes when the event is parsed as a row of inputs.n_places values. */
+    size_t *places;
     size_t n;
     bool *columns; /* [columns of the schema] whether counters read the column from an event */
     struct loaded_event_log *logs;
@@ -70,8 +71,8 @@ enum status loaded_history_open(struct mtps_model *m, struct error *err) MUST_US
 /* Marks in events.columns what is read of a request's events. This second step of opening comes once the schema has
  * all its columns. */
 enum status loaded_history_choose_columns(struct mtps_model *m, struct error *err) MUST_USE;
-/* Lists the inputs of a request's events. This third step of opening comes once all columns have their indexes in a
- * request's row. */
+/* Lists in m->history.events the values that each event in a request has. This is the last of the three steps of
+ * opening, and needs every column to have its index in a request's row. */
 enum status loaded_history_list_events(struct mtps_model *m, struct error *err) MUST_USE;
 void loaded_history_close(struct loaded_history *h);
 

@@ -137,7 +137,8 @@ static struct text sound_groups_near(const struct packed_family *f, uint64_t key
     return are_sound(f, near, damage) ? near : (struct text){0};
 }
 
-/* Prefetches the next stretch of the section while one is verified, since the kernel's read-ahead is off for it. */
+/* Verifies the encoded states in pieces of 128 KiB. It prefetches the next piece from disk while it verifies one,
+ * because the kernel's read-ahead is turned off for this part of the file. */
 enum status packed_family_check(const struct packed_family *f, struct error *err)
 {
     enum { PART = 128 << 10 };
@@ -170,8 +171,8 @@ struct open_searches {
     struct text rest[FINDER_MOST_KEYS];
 };
 
-/* Searches one file's counter groups for the keys in `open`. A group tells where the next one begins, so all
- * searches take one step in turn, and wait for memory together. */
+/* Looks up the keys in `open` among the counter states of one file. The states have variable lengths, so a search
+ * must step through them one by one. All searches take their steps in turn, so that their cache misses overlap. */
 static void search_layer(const struct packed_family *f, const uint64_t *keys, struct open_searches *open,
                          struct coded_group *out)
 {
@@ -228,7 +229,7 @@ static struct piece_damage find_groups(const struct packed_family *f, const uint
 struct decoded_groups {
     size_t n;
     uint64_t keys[FINDER_MOST_KEYS];
-    struct text *states; /* [n][family.n] */
+    struct text *states; /* [n][family.n] each group's decoded state of each counter */
     uint64_t *words;
     size_t max_states, max_words;
     struct group_decoder decoder;

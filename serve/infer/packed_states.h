@@ -22,12 +22,12 @@
  * Read-only; any thread. */
 struct packed_family {
     struct counter_family family;
-    size_t index; /* the index among the model's sets of counters that are packed together */
+    size_t index; /* this family's index among the model's families of counters */
     struct text groups;
     const uint64_t *directory; /* [2^bits + 1] offsets into `groups`, by the top bits of a key */
     unsigned bits;
     const struct bundle_pieces *unchecked_groups,
-        *unchecked_directory; /* sections whose checksums are verified on use; or both NULL */
+        *unchecked_directory; /* for verifying `groups` and `directory` as they are read; or both NULL */
     const char *path;
     const struct packed_family *base; /* these counters' states in the next older file of the chain, or NULL */
 };

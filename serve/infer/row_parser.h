@@ -15,14 +15,14 @@
 struct row_cell {
     struct field_room room;
     struct datum *items; /* a list's items, and then the ids and weights of its pairs */
-    struct text *texts;  /* a list's items, if they are passed on as separate texts */
+    struct text *texts;  /* the text of each item, if the column holds a list that is read as texts */
     size_t max_items, max_texts;
 };
 
 struct row_parser {
     const struct mtps_model *model;
     size_t width;                    /* the values in a row: inputs.n, or inputs.n_wide with the optional inputs */
-    struct raw_field *fields;        /* [n_columns] */
+    struct raw_field *fields;        /* [n_columns] the last parsed row's value of each column */
     size_t *side;                    /* [data.n_joins] row of each side table; SIZE_MAX: none */
     bool *needs_side;                /* [data.n_joins] the last row was looked up in this side table */
     struct feature_scratch *scratch; /* for computing features; also records warnings and the column of an error */
@@ -30,8 +30,8 @@ struct row_parser {
     struct meter meter; /* counts the work of the scorer's current request */
     size_t *chosen;     /* [n_columns] scratch for the indexes of the columns to parse */
     size_t *unsent;     /* [n_columns] scratch: the columns to fill from side tables and counters */
-    /* The cells that the parsed fields point to. */
-    struct row_cell *cells;      /* [n_columns] */
+    /* The members of this group hold the memory that `fields` point to. */
+    struct row_cell *cells;      /* [n_columns] the buffers of each column's value */
     struct counter_cell *counts; /* [n_columns] holds the value of a counter that a request has sent */
     struct arena row_arena;      /* texts that were composed or escaped */
     struct mtps_value *event;    /* [inputs.n_places] the current event as a row */
@@ -56,10 +56,11 @@ enum status row_parser_read(struct row_parser *s, const struct mtps_value *value
 struct row_part {
     const size_t *columns; /* [n_columns] the indexes of the columns to read */
     size_t n_columns;
-    const bool *features; /* [n_features] the features to parse; the others get no keys */
-    bool features_only;   /* skips what is read after the logits, such as durations */
-    bool keeps_times;     /* the row's time columns equal the previous row's, and are not parsed again */
-    bool is_timeless;     /* the row is an item or a made-up user, so its time is not compared with the counters' age */
+    const bool *features; /* [n_features] marks the features to compute; the others are left without values */
+    bool features_only; /* parse only the features, and not what turns logits into scores, such as a video's duration */
+    bool keeps_times;   /* the row's time columns equal the previous row's, and are not parsed again */
+    /* Do not check whether the counters are stale at the row's time, since the row is an item or a made-up user. */
+    bool is_timeless;
 };
 /* Reads a row like row_parser_read(), but only the columns that `part` lists. */
 enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
@@ -78,8 +79,9 @@ enum status row_parser_set_events(struct row_parser *s, const struct mtps_value 
  * missing, and numbers[n] if its ids have weights. A feature of the kind MTPS_FEATURE_NUMBERS has numbers[width]
  * before transforms, with NaN for a missing one. */
 typedef void row_see(void *arg, size_t feature, const uint64_t *keys, size_t n, const float *numbers);
-/* Parses a row, passes each of its features to `see`, and fills durations[n_tasks]. ST_DATA says what does not fit.
- * The fields of counters that only named scores read are stale afterwards. */
+/* Parses a row, and passes each of its features to the callback `see`. durations[n_tasks] gets each task's duration,
+ * such as a video's length. An invalid value gives ST_DATA. Counters that only named scores read are not computed,
+ * so their entries in s->fields keep old values. */
 enum status row_parser_show(struct row_parser *s, const struct mtps_value *values, row_see *see, void *arg,
                             float *durations, struct error *err) MUST_USE;
 

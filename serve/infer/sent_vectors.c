@@ -28,8 +28,8 @@ enum status sent_vectors_add_columns(struct mtps_model *m, struct error *err)
         if (!reads_key_of_vectors(m, f)) continue;
         column[f] = schema_column_add(s, s->tables[s->features[f].table]->vectors.text, NULL, err);
         if (column[f] == SIZE_MAX) return ST_NOMEM;
-        /* A column that was added only for the vector is read from the request, not from a side table. The bundle's
-         * side table has that column only if another feature reads it. */
+        /* If the vector's column is new to the schema, it is marked as coming from the request (owner -1), and not
+         * from its side table. No feature reads that column directly, so the bundle's copy of the table lacks it. */
         if (column[f] >= n_before) s->plan->columns[column[f]].owner = -1;
     }
     return ST_OK;
@@ -136,9 +136,10 @@ size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature)
     return feature;
 }
 
-/* Reconstructs a raw vector that would convert to the key's stored embedding row. A centred table stores only the
- * direction from its mean, so the original distance is lost, and any distance will do. One above the mean's length
- * is used, so that adding the mean does not round away the direction's digits. */
+/* Reconstructs into v a raw content vector that would convert to the key's stored embedding row. A table with
+ * `center` stores only each vector's direction from the mean vector, so the result is mean + distance * direction,
+ * with any distance. The distance is chosen larger than the mean's length, or the addition would round away digits
+ * of the direction. */
 static enum status restore(const struct mtps_model *m, size_t feature, uint64_t key, float *v, struct error *err)
 {
     const struct table_cfg *cfg = table_of(m, feature);

@@ -31,7 +31,8 @@ bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
  * the same ids. */
 size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature);
 
-/* Returns ST_DATA if a row sends a vector for a feature that mtps_make_keys() and ONNX represent only by its key. */
+/* Returns ST_DATA if a row sends a content vector that mtps_make_keys() cannot pass on. That is so for a feature
+ * which that function and ONNX graphs represent by a key into the stored table, and not by numbers. */
 enum status sent_vectors_check_keys(const struct mtps_model *m, const struct raw_field *fields,
                                     struct error *err) MUST_USE;
 /* Writes numbers[dim] for a vector feature: the vector that the row sends, or else one that converts to the stored

@@ -21,12 +21,12 @@ struct row_chain {
     const struct chain_part *parts; /* [n] newest first */
     size_t n;                       /* at most PARTS_MAX_OF_ROWS */
 };
-/* Reduces a server's lists of all its keys to those whose rows are changed, new or deleted, compared with the
- * published files in `chain`. ST_STOPPED if that is more than half of the keys, since a full version is then better.
- * After any failure the lists are unchanged.
+/* `rows` lists all of a server's keys. This reduces the lists to the keys whose embedding rows are changed, new or
+ * deleted, compared with the published files in `chain`. It returns ST_STOPPED if over half of the keys remain,
+ * since a full version is then better. After any failure the lists are unchanged.
  *
- * It also verifies the checksums of the files whose key range begins in this server's. Other servers verify the
- * rest, so the lists can be trusted only if all servers succeed. */
+ * It also verifies the checksum of each published file whose first hash bucket belongs to this server. The other
+ * servers verify the other files, so the result can be trusted only if all servers succeed. */
 enum status row_slice_subtract(const struct listed_rows *rows, const struct row_chain *chain,
                                struct error *err) MUST_USE;
 

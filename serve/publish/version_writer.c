@@ -25,7 +25,8 @@
 
 enum {
     SLICED_BYTES = 4 << 20, /* fewer bytes of embedding rows are not worth a file for each server */
-    MOST_SLICED_PARTS = 100 /* servers write their own parts only up to so many in a version */
+    /* The servers write a file each only while a version has at most so many files of embedding rows. */
+    MOST_SLICED_PARTS = 100
 };
 _Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
@@ -40,7 +41,8 @@ struct version_writer {
     struct staged_version staged; /* the version that awaits its commit; its folder is empty if there is none */
     struct compactor rows;
     struct part_watch watch;
-    bool has_adopted; /* the row files are the served version's, so any row may differ from them */
+    /* The writer has taken over the served version's files of embedding rows, so it must compare all rows with them. */
+    bool has_adopted;
     /* Whether version_writer_describe() has been called. The members below, up to `own_name`, come from its last
      * call. */
     bool described;
@@ -48,15 +50,18 @@ struct version_writer {
     struct export_spec spec;
     bool packs_states;
     struct export model;
-    const char *own_name; /* the configured name; a served version's name takes precedence */
+    const char *own_name; /* the model's name in the configuration, used unless the served version has one */
     struct side_parts sides;
-    /* The last version, if this writer has published it and has begun no other since. */
+    /* `last` describes the version that this writer has just published. It is zeroed when the next version is
+     * prepared. */
     struct last_version {
-        char extended[BUNDLE_ID]; /* its id, or that of the version to which it only adds side table keys; or "" */
+        /* The version's id. If the version only adds side table keys to an earlier one, it is the id of that one. It
+         * may be "". */
+        char extended[BUNDLE_ID];
         double counted_until;
-    } last, same_model; /* same_model is `last` if the model has not changed since; else zeros */
-    /* A hash of the set of tasks that were hidden from clients when the model card's text in `interface` was
-     * written. */
+    } last, same_model; /* same_model keeps `last` if the next version has the same weights; else zeros */
+    /* A hash of which tasks were hidden from clients when `interface` was written. That text lists the served tasks,
+     * so it is valid only for the same hash. */
     uint64_t withheld;
     struct buffer interface; /* the model card's text on inputs and outputs; empty until it is made */
 };
@@ -225,8 +230,8 @@ static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
     if (st != ST_OK) return;
     bool fits = bundle_whole(node_get(m->bundle->header, EXPORT_ERASURES), &theirs) && theirs == erasures &&
                 m->parts.n_of_rows < PARTS_MAX_OF_ROWS && has_same_tables(&w->rows.shape, m);
-    /* If this writer stores its counter states packed, in each version's own file, it does not reuse parts that hold
-     * unpacked ones. Every later version would carry those along unused. */
+    /* The served version's files are not reused if they hold counter states as plain tables, while this writer packs
+     * the states into each version's own file. Every later version would otherwise carry those tables along, unused. */
     if (w->packs_states && !packed_states_exist(m)) fits = false;
     for (size_t i = fits ? m->parts.n_of_rows : 0; i-- > 0;) {
         const struct shared_part *p = m->parts.v[i];
@@ -298,8 +303,9 @@ struct row_chain version_writer_chain(const struct version_writer *w)
     return (struct row_chain){w->folder, &w->rows.shape, w->rows.chain, w->rows.n};
 }
 
-/* Whether each parameter server may write its embedding rows to a file of its own. That needs several servers and
- * room in the chain of files. It is impossible with publish.project, where a version is a single file. */
+/* Whether each of n_servers parameter servers may write its embedding rows to a file of its own. That needs several
+ * servers. With the n_parts files that the version has already, the total must stay within MOST_SLICED_PARTS. It is
+ * impossible with publish.project, where a version is a single file. */
 static bool may_slice(const struct version_writer *w, size_t n_servers, size_t n_parts)
 {
     return n_servers > 1 && n_parts + n_servers <= MOST_SLICED_PARTS && !w->spec.project;
@@ -329,8 +335,9 @@ static enum status subtract_states(const struct row_shape *shape, struct bundle 
     return ST_OK;
 }
 
-/* Removes from `states` the counter states that the published parts already have. Those parts are not fully verified
- * here, because the servers have done that while comparing their embedding rows. */
+/* Removes from `states` the counter states that are unchanged in the published files, so that only changes are
+ * written. It does not verify the whole of those files, because the parameter servers have done so while comparing
+ * their embedding rows. */
 static enum status subtract_chain(const struct version_writer *w, struct state_lists *states, struct error *err)
 {
     char path[PATH_MAX];
@@ -413,9 +420,9 @@ static enum status write_rows(struct version_writer *w, const struct version_con
     w->has_adopted = false;
     w->rows.too_large = may_slice(w, v->n_servers, 0) ? SLICED_BYTES : 0;
     TRY(add_slices(w, v, err));
-    /* A full version needs a section for every embedding table and counter, even an empty one. The servers' files
-     * have sections for the tables but never for counters. So the leader may have to write its file although it has
-     * no rows. */
+    /* Decides whether the leader must write its own file although it has no rows for it. A full version needs a
+     * section for every embedding table and every counter, even an empty one. The servers' files, if there are any,
+     * provide those of the tables, but never those of the counters. */
     bool lacks_sections = v->has_all && (!v->n_slices || w->rows.shape.n_counters);
     if (!n_rows && !lacks_sections) return ST_OK;
     version_folder_temp(w->folder, temp);
@@ -546,8 +553,9 @@ static enum status write_version(struct version_writer *w, const struct version_
     w->withheld = withheld;
     if (!w->interface.n) {
         TRY(describe_interface(w, path, err));
-        /* The header must list the inputs that the model no longer has, but that `mtps serve` still accepts. They
-         * are known only once the written bundle has been opened, so if there are any, it is written a second time. */
+        /* The bundle's header must list the *retired* inputs: those that the model no longer reads, but that `mtps
+         * serve` still accepts in requests. They are known only after opening the bundle that was just written. So
+         * if there are any, the bundle is written a second time. */
         if (published->retired) version_folder_discard(path);
         if (published->retired) TRY(write_bundle(w, v, path, &file, err));
     }
@@ -630,7 +638,7 @@ const struct served_version *version_writer_served(struct version_writer *w)
     const uint64_t newest = version_writer_newest(w);
     if (!*w->served.id || w->served.number != newest) {
         served_read(w->folder->dir, newest, &w->served);
-        buffer_close(&w->interface); /* made again, since the listed inputs depend on the served version */
+        buffer_close(&w->interface); /* the model card's list of inputs depends on the served version */
     }
     return &w->served;
 }

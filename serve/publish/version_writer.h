@@ -1,12 +1,10 @@
-/* Writes the versions of a running job into a folder (docs/spec/bundle-format.md). A version is a
- * small file with the dense parameters, which names the parts that hold its embedding rows
- * and side tables. Each version adds the rows and the states of counters that changed, as one part
- * or with a slice from each server (row_slice.h). With publish.project, a version is one file that
- * holds everything.
+/* Writes the versions of a running job's model into a folder (docs/spec/bundle-format.md). A version is a small file
+ * with the dense parameters and a list of *parts*. These are shared files with the embedding rows and side tables.
+ * Each version adds only the embedding rows and counter states that have changed, either as one part or as one from
+ * each server (row_slice.h). With publish.project, a version is instead one file that holds everything.
  *
- * For each version call version_writer_describe(), version_writer_prepare(),
- * version_writer_take_catalogue(), version_writer_list_counters() and version_writer_write(), in
- * this order and from one thread at a time. */
+ * For each version call version_writer_describe(), version_writer_prepare(), version_writer_take_catalogue(),
+ * version_writer_list_counters() and version_writer_write(), in this order and from one thread at a time. */
 #ifndef MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 #define MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 
@@ -29,7 +27,8 @@ const struct served_version *version_writer_served(struct version_writer *w);
  * of the last version, the next version cannot be written as just the rows that were updated since. */
 enum status version_writer_describe(struct version_writer *w, const struct settings *settings,
                                     const struct raw_columns *columns, struct error *err) MUST_USE;
-/* ST_USAGE if publish.project is set, but the described model does not allow it. */
+/* Returns ST_USAGE if publish.project is set, but this model's embedding rows cannot be premultiplied by its first
+ * layer. Call version_writer_describe() first. */
 enum status version_writer_check(const struct version_writer *w, const struct model *model, struct error *err) MUST_USE;
 /* Fails as version_writer_describe() and version_writer_check() would, without a writer or a folder. */
 enum status version_writer_try(const struct settings *settings, const struct raw_columns *columns,
@@ -38,17 +37,18 @@ enum status version_writer_try(const struct settings *settings, const struct raw
 /* Which embedding rows and counter states are written for a new version. It shares the others with earlier versions. */
 enum version_rows {
     VERSION_ROWS_CHANGED,   /* those changed since the last version of this writer */
-    VERSION_ROWS_DIFFERENT, /* those that differ from version_writer_chain() */
-    VERSION_ROWS_ALL        /* all, which replace the earlier ones */
+    VERSION_ROWS_DIFFERENT, /* those that differ from the published files, version_writer_chain() */
+    VERSION_ROWS_ALL        /* all of them, so the version shares none with earlier ones */
 };
 /* Copies the ids that have been erased from the model. It comes before version_writer_prepare(). */
 enum status version_writer_take_erased(struct version_writer *w, const struct erased_ids *ids,
                                        struct error *err) MUST_USE;
-/* Stores the side tables, and sets *needs to the embedding rows that must at least be written for the next version.
- * A writer that has no parts yet reuses those of the served version, if they have the same tables and counters.
+/* Writes the side tables of the next version. *needs then says which embedding rows the caller must supply at least.
+ * A writer that has published nothing yet builds on the files of the served version, if that has the same tables and
+ * counters.
  *
- * `erasures` identifies the set of ids erased from the model so far, and is below 2^63 or ERASURES_UNNAMED. Versions
- * share parts only if this number is the same. */
+ * `erasures` is a number that identifies the set of ids erased from the model so far. It is below 2^63, or
+ * ERASURES_UNNAMED. Two versions share files only if they have the same number. */
 enum status version_writer_prepare(struct version_writer *w, const struct side_source *sides, uint64_t erasures,
                                    enum version_rows *needs, struct error *err) MUST_USE;
 /* Returns the published parts with embedding rows, on which the next version builds. They are valid until it is
@@ -65,7 +65,7 @@ enum status version_writer_take_catalogue(struct version_writer *w, const struct
 struct counter_source {
     struct followed_counts *counts;     /* the counters of a followed job, or NULL */
     const struct data_cfg *data;        /* without `counts`, the counters are computed from these files */
-    struct histories *histories;        /* the states of the list counters that have no times */
+    struct histories *histories;        /* the states of list counters without a time, such as a log's seen items */
     const struct packing_team *packers; /* the workers that help to encode the counters' states, or NULL */
 };
 /* With publish.with_counters, copies the counter states for the next version: all of them or only the changed ones,
@@ -84,19 +84,19 @@ struct version_contents {
     char run[SERVED_JOB]; /* the id of the run, for the model card */
     bool is_tried_again;  /* the caller retries a failure, so do not wait long for object storage */
     bool is_staged;       /* the version is written whole, but waits for version_writer_commit() */
-    const bool *withheld; /* [n_tasks] the tasks that are not served; or NULL */
+    const bool *withheld; /* [n_tasks] marks the tasks to hide from clients; NULL: none */
     /* If this is set, the bundle is written only to compare the model with the served version, and gets no version
      * number. */
     const struct served_comparison *comparison;
     struct dense_arrays dense;
     bool has_all;           /* the embedding rows are complete, and not only the changed ones */
-    const uint64_t *counts; /* [n_tables] the rows that `feed` gives */
+    const uint64_t *counts; /* [n_tables] how many embedding rows the callback `feed` supplies */
     row_feed *feed;
     void *arg;
-    /* The temporary folder with the parts that the servers have written. They have the embedding rows that `feed`
-     * does not give. */
+    /* The temporary folder into which the parameter servers have written their embedding rows themselves, one file
+     * each. Any other embedding rows come from the callback `feed`. */
     const char *slice_folder;
-    const struct chain_part *slices; /* [n_slices] */
+    const struct chain_part *slices; /* [n_slices] the servers' files in slice_folder */
     size_t n_slices;
     size_t n_servers;             /* the parameter servers that could write their own parts */
     struct state_lists *counters; /* the counters' states; complete if has_all is set */

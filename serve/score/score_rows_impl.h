@@ -10,7 +10,7 @@
 #include "serve/score/score_columns.h"
 #include "serve/score/score_warnings.h"
 
-/* Consecutive rows of the block, which one thread scores. */
+/* One thread's share of the block of input rows that is being scored: a range of consecutive rows. */
 struct chunk_share {
     struct mtps_scorer *scorer; /* the scorer whose chunk holds these rows */
     size_t first;               /* the index of the first of these rows in the block */
@@ -40,14 +40,19 @@ struct row_scoring {
     size_t *keep, *inputs; /* the index in `names` of each kept column and model input; SIZE_MAX: not read */
     size_t *keep_states; /* [n_keep] if a kept column is a counter from the bundle: its schema column; else SIZE_MAX */
     size_t n_values;     /* the number of input values that the model gets for a row */
-    struct file_vectors *newer; /* [n_values] each input's vectors that are new in the side files, by id */
-    struct error bad_vector;    /* why a column of vectors is joined as text instead */
+    /* [n_values] For each input that is a content vector, the vectors in the side table's current files that the
+     * bundle lacks or stores differently. */
+    struct file_vectors *newer;
+    /* The error from streaming a side table's vectors; they are then joined like any text column. */
+    struct error bad_vector;
     struct raw_followed followed;
     struct raw *raw;
     struct threads *threads;
     struct chunk_share shares[MOST_SHARES];
-    size_t n_shares, filling; /* the number of `shares`, and the one being filled; earlier ones await scoring */
-    /* The scorer that parses the rows of all threads, so that its warnings cover all rows. It is that of shares[0]. */
+    /* The number of `shares`, and the index of the one that gets the next row; those before it await scoring. */
+    size_t n_shares, filling;
+    /* The scorer that parses every row, whichever thread then scores it. With a single parser, its warnings cover
+     * all rows. It is the scorer of shares[0]. */
     struct mtps_scorer *reader;
     struct mtps_value *row;   /* [n_values] the current row's input values */
     struct mtps_value *items; /* room for the items of the row's lists */
@@ -64,8 +69,8 @@ struct row_scoring {
     struct arena *texts; /* owns the texts of the current block */
     uint64_t rows;
     const struct row_slice *slice; /* the rows to score; NULL: all rows of the files */
-    uint64_t n_dealt;              /* rows met so far in the range to score, including other processes' rows */
-    uint64_t n_own, n_own_bad;     /* the rows that this process scores, and its bad ones */
+    uint64_t n_dealt;              /* the rows so far that are divided among the processes, whichever one got them */
+    uint64_t n_own, n_own_bad;     /* the number of rows that fall to this process, and how many of them are bad */
     uint64_t n_read, *n_matched;   /* the number of rows read, and [n_joins] of those with a match in each side table */
     struct score_warnings warnings;
 };

@@ -42,9 +42,9 @@ enum status bucket_join(char out[PATH_MAX], const char *folder, const char *name
 
 struct bucket_version {
     uint64_t number, generation;
-    const char *file;        /* the address of the version's model file */
-    const char *folder;      /* the address of the folder with its parts and its bases */
-    struct remote_info info; /* the size and time of the model file */
+    const char *file;   /* the address of the version's model file */
+    const char *folder; /* the address under which its shared files, and the versions that it builds on, are found */
+    struct remote_info info; /* the size and modification time of the version's model file */
     bool is_onnx;
 };
 /* A hash that changes when the version is replaced. */
@@ -54,7 +54,8 @@ struct bucket_index {
     struct remote_listing objects;
     struct bucket_version *versions; /* newest first; without those that a restarted job has superseded */
     size_t n_versions, capacity;
-    uint64_t generation; /* the latest job's subfolder that has any object, as in struct bucket_name; or 0 */
+    /* The number of the newest subfolder generation-G-R with any object, as G << 32 | R; 0: none. */
+    uint64_t generation;
     uint64_t state;      /* a hash of the listing, without the jobs' lease files, which change all the time; never 0 */
     bool is_one_version; /* the address names a version, not a folder of them */
     struct arena arena;

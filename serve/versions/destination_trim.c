@@ -18,9 +18,10 @@ static bool is_in_local_folder(const struct destination *d, const char *object)
     return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || presence_may_exist(path);
 }
 
-/* Lists the earlier published versions that stay in the object store. A version of the running job stays only if the
- * local folder has it too, because shared files that the folder lacks are deleted from the store. The folder lacks a
- * version whose upload seemed to fail but succeeded. */
+/* Chooses which earlier published versions stay in the object store, so that `keep` remain with the newest. A
+ * version of the running job stays only if the job's local folder has it too. Trimming deletes from the store all
+ * shared files that the local folder lacks, which would break such a version. The store can have a version that the
+ * folder lacks if its upload seemed to fail, but succeeded. */
 static bool list_kept(const struct destination *d, size_t keep, struct kept_versions *out)
 {
     for (size_t i = 0; i < d->index.n_versions && out->numbers.n + 1 < keep; i++) {
@@ -35,8 +36,9 @@ static bool list_kept(const struct destination *d, size_t keep, struct kept_vers
     return true;
 }
 
-/* Whether an object must stay in the store. Versions from different starts of a job (generations) never share parts,
- * so those of an earlier start go with its last version. */
+/* Whether an object must stay in the store when old versions are deleted. Each start of a job writes into its own
+ * subfolder, a generation, whose shared files only its own versions use. So all files of an earlier generation stay
+ * as long as one of its versions does. */
 static bool is_needed(const struct destination *d, const struct kept_versions *kept, const char *object,
                       struct bucket_name name)
 {

@@ -65,7 +65,8 @@ static json_t *result_json(const struct cluster_bench *b, double step_s)
     json_t *doc = json_pack("{s:s, s:I, s:f, s:f, s:I, s:s}", "name", "cluster", "workers",
                             (json_int_t)b->spec->crew->n_workers, "step_ms", 1e3 * step_s, "samples_per_s",
                             batch / step_s, "worker_resident", (json_int_t)memory_use_peak(), "advice", advice);
-    json_object_update_missing_new(doc, wait_times_json(b->waits)); /* "workers" stays a number */
+    /* Adds only missing keys, so that "workers" above is not overwritten. */
+    json_object_update_missing_new(doc, wait_times_json(b->waits));
     return doc;
 }
 

@@ -85,8 +85,9 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     return ST_OK;
 }
 
-/* Scores this worker's share of the last rows of the pass, for the calibration's histograms. It takes as many rows
- * as the longest half-life with which those fade, plus one block, because the last block may be short. */
+/* Scores this worker's share of the pass's last rows, and adds them to the histograms from which the calibration is
+ * fitted. Rows fade from those histograms, so the workers together score only as many as the longest half-life. One
+ * more block of rows is taken, because the pass's last block may be short. */
 static enum status score_last_rows(struct renewal *r, struct error *err)
 {
     size_t n_blocks = scorer_n_blocks(r->scorer.data);

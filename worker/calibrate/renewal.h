@@ -1,17 +1,15 @@
-/* Renews the calibration of a job that follows a log.
+/* Keeps refitting the calibration of a job that follows a log.
  *
- * Before a pass is learnt, it is scored as a served model would score it: without dropout
- * and without features for training only. These rows are held out, so they join the
- * evidence, and the maps are fitted anew. Older evidence fades. Its half-life is 1,000
- * times calibration.min_rows rows, or an eighth of the rows learnt if that is less, because
- * a young model changes fast. Of a longer pass, only that many last rows are scored.
+ * Before a pass is learnt, it is scored as a served model would score it: without dropout and without features for
+ * training only. The model has not seen these rows yet, so their scores and labels are added to histograms, from
+ * which the calibration is fitted anew. Older rows fade from the histograms. The half-life is 1,000 times
+ * calibration.min_rows rows, or an eighth of the rows learnt if that is less, because a young model changes fast. If
+ * a pass is longer than that, only its last rows are scored.
  *
- * Early in a job, one pass changes the model so much that a calibration from the scores
- * before it would do harm. So a pass is scored only once the model has learnt at least
- * four times as many rows as the pass has.
+ * Early in a job, one pass changes the model so much that a calibration from the scores before it would do harm. So
+ * a pass is scored only once the model has learnt at least four times as many rows as the pass has.
  *
- * All of it depends on the passes alone, so a resume, a replay and any layout give the same
- * bits. */
+ * The calibration depends on the passes alone, so a resume, a replay and any layout give the same bits. */
 #ifndef MTPS_WORKER_CALIBRATE_RENEWAL_H
 #define MTPS_WORKER_CALIBRATE_RENEWAL_H
 
@@ -31,7 +29,7 @@ void renewal_close(struct renewal *r);
 enum status renewal_before_pass(struct renewal *r, struct dataset *pass, uint64_t rows_learnt,
                                 struct error *err) MUST_USE;
 
-/* The functions below are for the leader. */
+/* Only the leader may call the functions below. */
 
 /* Returns the last pass's metrics without and with the calibration from before that pass (calibrator_comparison), or
  * NULL. Borrowed. */

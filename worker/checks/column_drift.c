@@ -1,5 +1,6 @@
-/* Compares each item's value in its latest row with its values in its earlier rows. Each item weighs the same, so
- * that the new price of one best seller decides nothing. */
+/* Detects whether a column of the item drifts (column_drift.h), by comparing its value in each item's latest row
+ * with those in the item's earlier rows. Each item has the same weight however many rows it has, so a new price of
+ * one best seller is not taken for drift. */
 #include "worker/checks/column_drift.h"
 
 #include <math.h>
@@ -36,11 +37,11 @@ struct change {
 
 struct comparison {
     struct key_set ids, values;
-    struct sampled_item *items; /* [ids.n] */
+    struct sampled_item *items; /* [ids.n] each distinct item's latest row and number of earlier rows */
     struct level *levels;       /* [values.n] */
     struct change *changes;     /* [n] one for each row that is not its item's latest */
     size_t n;
-    double weight; /* the summed weight of `changes` */
+    double weight; /* the sum of the weights of all entries in `changes` */
     struct arena arena;
 };
 

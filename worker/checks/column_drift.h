@@ -6,7 +6,8 @@
 
 #include "data/prepared/fit/dependence.h"
 
-/* Rows in the order of the log, which decides between equal times. */
+/* A sample of one column's values, with each row's item and time. The rows are in the order of the log, so of two
+ * rows with the same time, the second counts as later. */
 struct drift_sample {
     const uint64_t *items; /* [n] each row's item, 0 if missing; `times` and `values` have n too */
     const double *times;

@@ -6,21 +6,22 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The pass that is being processed. The members up to `aside` are equal on all workers. Each worker has its own
- * `data`, and the other members are set only at the leader. */
+/* The pass that a followed job is processing. The members from `number` to `aside` are equal on all workers. `data`
+ * is each worker's own, and the members after it are set only at the leader. */
 struct follow_pass {
     uint64_t number;
     double time;            /* the time of the pass's journal record, in Unix seconds */
     double modified;        /* when the pass's newest file was written, in Unix seconds */
-    struct backlog backlog; /* the files that wait after it */
+    struct backlog backlog; /* the log's files that were still waiting when this pass was made */
     bool replayed;          /* the pass is repeated from the journal, and not new */
     bool accepted;          /* the pass was set aside or rolled back, and is trained on after all */
     bool aside;
     struct dataset *data;          /* the session's training data; a replayed pass may have no rows */
     struct journal_record *record; /* the pass's journal record, at the leader; free with mem_free() */
     struct buffer bytes;           /* at the leader, the bytes of a new pass's file */
-    /* At the leader, for a replayed pass: the journal's newest records of its comparison with the served version, of
-     * the guard's review and of its version. Each may be NULL. */
+    /* At the leader, for a replayed pass: the journal's newest records about this pass. `contest` is the model's
+     * comparison with the served version, `review` the guard's judgement of the model, and `version` the published
+     * version. Each may be NULL. */
     const struct journal_record *contest, *review, *version;
     size_t first_version; /* the index, among the journal's versions, of the first one after this pass */
 };
@@ -30,7 +31,7 @@ struct order {
     enum order_kind {
         ORDER_WAIT,
         ORDER_PASS,
-        ORDER_CAUGHT_UP, /* the job has reached the journal's end */
+        ORDER_CAUGHT_UP, /* all passes in the journal have been replayed */
         ORDER_CHECKPOINT,
         ORDER_ROLL_BACK,
         /* The remaining kinds end the stage (stage.h) with a checkpoint. */
@@ -47,10 +48,10 @@ struct follow_run {
     const struct settings *settings;
     struct verdicts *verdicts;
     struct renewal *renewal;    /* the state of refitting the calibration during the job; or NULL */
-    struct train_run run;       /* run.state has the step */
-    uint32_t asked;             /* requests (wire_flags) from any rank that are still to be served */
+    struct train_run run;       /* the training run; run.state has the current step */
+    uint32_t asked;             /* requests that any rank has raised and the job has yet to carry out, as wire_flags */
     uint64_t passes;            /* the passes since the last checkpoint */
-    bool first_taken;           /* the stage has had a pass */
+    bool first_taken;           /* a pass has been taken since this stage (stage.h) began */
     struct store_spares spares; /* the last pass's memory, kept for reuse while passes follow without a pause */
 
     /* Only the leader has the members below. */
@@ -60,18 +61,21 @@ struct follow_run {
     struct held_vectors *vectors; /* which side table files the servers' tables of vectors hold; or NULL */
     struct buffer pass_bytes;     /* the current pass's file in memory, which the session borrows; or empty */
     struct versions {
-        uint64_t pass;             /* the last pass trained on since this stage (stage.h) began, or 0 */
-        uint64_t tried;            /* the version that this stage has last tried to publish, or 0 */
-        bool has_failed;           /* the newest version could not be written */
-        bool is_last_try;          /* the job is finishing */
-        double retry_at, retry_s;  /* when to retry a failed version, by clock_seconds(), and the pause before that */
-        bool is_uncontested;       /* the last contest_read() found no need to compare with the served version */
-        bool has_same_model;       /* the next version has the model of the last one */
-        struct table_watch *watch; /* the state of early_tables.c, or NULL */
+        uint64_t pass;    /* the last pass trained on since this stage (stage.h) began, or 0 */
+        uint64_t tried;   /* the version that this stage has last tried to publish, or 0 */
+        bool has_failed;  /* the newest version could not be written */
+        bool is_last_try; /* the job is finishing, so a failure to publish will not be retried */
+        /* When to retry publishing after a failure, by clock_seconds(); and the length of that wait in seconds. */
+        double retry_at, retry_s;
+        /* At the last check (contest_read()), the model needed no comparison with the served version. */
+        bool is_uncontested;
+        bool has_same_model;       /* the version being published changes only side tables, and no weights */
+        struct table_watch *watch; /* watches the side tables' files for changes (early_tables.c); or NULL */
         double look_at;            /* when to check the side tables next, by clock_seconds() */
     } versions;
     bool caught_up, is_idle, has_new_files, retention_due;
-    size_t n_accepts_tried;     /* how many of the set-aside passes that the guard has just accepted were tried */
+    /* A verdict may accept passes that were set aside earlier; this counts those that the job has taken up so far. */
+    size_t n_accepts_tried;
     char granted[NAME_MAX + 1]; /* the user's request that the next journal record answers, or "" */
 };
 

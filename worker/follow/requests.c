@@ -191,9 +191,10 @@ enum status request_accept(const struct schema *schema, uint64_t pass, bool drop
 
 /* ---- rollback ---- */
 
-/* Completes the journal record of a rollback, and refuses one that drops no learnt pass. A change of the
- * configuration is undone too if its first pass is dropped, no later learnt pass remains, and the model had learnt
- * some pass before it. */
+/* Completes the journal record of a rollback. It refuses a rollback whose passes were never learnt.
+ *
+ * The rollback also undoes a change of the configuration if three things hold: it drops the first pass with the new
+ * configuration, no learnt pass after that remains, and the model had learnt some pass before the change. */
 static enum status make_rollback(const struct history *h, struct rollback_record *r, struct error *err)
 {
     bool learnt_before = false, changed = false, learnt_since = false, forgets = false;
@@ -260,10 +261,10 @@ static enum status check_repeatable(const char *run_dir, const struct history *h
     return ST_OK;
 }
 
-/* Completes *r, and refuses it unless the next start can carry it out. The rollback is applied to
- * `h` in memory only, as if it were the journal's last record. Training must then be able to
- * restart, from a checkpoint or from the beginning of a whole journal, and to repeat the passes
- * after that. */
+/* Completes the rollback record *r, and refuses the rollback if the job could not restart after it. To find out, it
+ * applies the rollback to `h`, the journal's history in memory, and writes nothing. A restart needs a checkpoint
+ * that the rollback leaves valid, or else a journal that is complete from its start. It must also be able to repeat
+ * all remaining passes from there. */
 static enum status try_rollback(const char *run_dir, struct history *h, struct rollback_record *r, struct error *err)
 {
     uint64_t restart;

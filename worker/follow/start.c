@@ -31,10 +31,10 @@ static bool is_config_allowed(const struct start_facts *f)
     return f->follows && (f->hot_start || f->config == CONFIG_UNDONE);
 }
 
-/* Whether the job must go on with its earlier configuration although the user's has changed. The new model is built
- * only at the next new pass, which may be far off. So the earlier model stays whenever one is needed now: to answer
- * a user's request, to publish after a rollback, or to learn files that lack the new columns. Without hot_start in
- * the configuration, it stays for good. */
+/* Whether the job must keep its earlier configuration for now, although the user has changed it. A new configuration
+ * gets its model only with the next new pass, which may be far off. So the change waits whenever a model is needed
+ * at once: to answer a user's request, to publish after a rollback, or to learn files that lack the new columns. If
+ * the new configuration has no hot_start, the change never takes effect. */
 static bool must_postpone(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return false;
@@ -64,9 +64,10 @@ static bool is_after_erasure(const struct start_facts *f, size_t event)
     return f->erasure && f->history->events[event].n > f->erasure;
 }
 
-/* Plans a stage that repeats the journal's passes from index `leading` on. It ends before an erasure of ids, or
- * before a pass with another configuration or number of lanes. If it reaches the journal's end and new passes would
- * have the same configuration and lanes, it goes straight on to new files. */
+/* Plans the job's next stage (stage.h) to train again on the journal's passes, from the index `leading` on. A stage
+ * has one configuration and one number of lanes, so it ends before a pass that changes either, and before an erasure
+ * of ids. If it reaches the journal's end instead, it goes on to new files, provided that these need no other
+ * configuration or lanes. */
 static struct start repeat_recorded(const struct start_facts *f, struct start s, size_t leading)
 {
     const struct pass_event *v = f->history->events;

@@ -18,33 +18,36 @@ struct start_facts {
     uint64_t position;
     uint64_t erasure; /* the journal's first erasure of ids that the checkpoint lacks; 0: none */
 
-    /* The user's configuration, compared with the run's newest. */
+    /* How the configuration that the user gives now compares with the newest one that the run has trained with. */
     enum config_change {
         CONFIG_SAME,
         CONFIG_CHANGED,
         CONFIG_UNDONE /* a rollback has undone the change to the user's configuration */
     } config;
-    bool hot_start;   /* a hot start allows a change of the configuration */
-    bool postponed;   /* the changed configuration waits for a file with its columns */
+    bool hot_start;   /* the configuration has `hot_start`, without which a changed one cannot take effect */
+    bool postponed;   /* the changed configuration cannot be used yet, since the log's next file lacks its columns */
     bool rolled_back; /* a rollback has undone a change of configuration since the last start_decide() */
 
-    bool follows;     /* new files are wanted after the journal's end */
-    bool can_replay;  /* another run is replayed, and may have a checkpoint to start from */
-    bool has_request; /* a command such as a rollback is waiting, or the job runs only for those */
+    bool follows;    /* the job goes on to new files after replaying the journal (--follow) */
+    bool can_replay; /* another run is replayed, and may have a checkpoint to start from */
+    /* A user's request, such as a rollback, is waiting, or the job was started only to answer requests. */
+    bool has_request;
 
     size_t lanes, batch_size;
-    bool lanes_auto;  /* `lanes` is only a default: for a new job, or if workers outnumber lanes */
-    size_t n_workers; /* the job's workers; 0 unless its last process stopped in good order */
+    /* The user has not set `lanes`, so it applies only to a new job, or if the workers outnumber the lanes so far. */
+    bool lanes_auto;
+    size_t n_workers; /* the number of workers; given as 0 unless the job's previous start ended in an orderly stop */
 };
 
 /* What a followed job does when it starts, or between two stages. The first outcome whose rule holds is taken. */
 enum start_state {
-    /* Outcomes that ask for a preparation, such as deleting a checkpoint. start_decide() is then called again. */
+    /* Outcomes for which the caller must first do something, such as deleting a checkpoint, and then call
+     * start_decide() again. */
 
     /* A checkpoint has learnt from passes that were rolled back, and must be deleted. */
     START_ROLL_BACK,
-    /* Another run's journal is replayed, but its first records are gone. So the stage must start from a checkpoint
-     * of that run. */
+    /* This job replays another run's journal, whose oldest records have been deleted. So it cannot start from
+     * scratch, and must first take a checkpoint of that run. */
     START_REPLAY,
     /* An erasure of ids comes next in the journal, after all of the checkpoint's passes. The checkpoint must be
      * rewritten without those ids. */
@@ -58,13 +61,13 @@ enum start_state {
     START_REFUSE_GAP,
     /* The configuration has changed, without a hot start or without --follow. */
     START_REFUSE_CHANGE,
-    /* There is no pass to repeat, no model, and no new file is wanted. */
+    /* The job has nothing to do: the run has no checkpoint and no pass to repeat, and it is not to follow new files. */
     START_REFUSE_IDLE,
 
     /* Outcomes that begin to train. */
 
-    /* The journal's next pass was the first with a new configuration. The model is built from that pass again, as it
-     * was then. */
+    /* The journal's next pass was the first with a new configuration. So the model for that configuration is built
+     * again, just as it was when the pass was first learnt. */
     START_REBUILD,
     /* The journal has passes after the checkpoint, and they are learnt again. */
     START_REPEAT,
@@ -83,9 +86,9 @@ enum start_state {
 /* What start_decide() has decided. The members after `state` are set only if training begins. */
 struct start {
     enum start_state state;
-    bool builds_model; /* a new model is built: from scratch, or by a hot start from the checkpoint */
+    bool builds_model; /* the stage builds a new model, from scratch or by a hot start, instead of resuming one */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
-    bool postpones;        /* the user's configuration has to wait */
+    bool postpones;        /* the stage keeps the earlier configuration, although the user's has changed */
     bool precedes_erasure; /* the stage stops at the journal's next erasure of ids */
     size_t lanes;
     size_t first, end; /* the range of the journal's events that the stage goes through */

@@ -94,8 +94,8 @@ void guard_pack(const struct guard *g, struct buffer *out)
         if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
 }
 
-/* Restores g->offered, which marks the named scores that the last model fit for serving had. Their names make up the
- * rest of the guard's stored state. */
+/* Reads the last section of the guard's stored state: the names of the named scores of the last model that was fit
+ * for serving. It marks those that are still configured in g->offered. */
 static void unpack_offered(struct guard *g, struct unpacker *u)
 {
     while (u->left && !u->bad) {
@@ -116,9 +116,10 @@ static struct task_cfg stored_task(const struct guard *g, size_t k, const struct
     return task;
 }
 
-/* Reads one task's record from the guard's stored state, and gives it to the task that had that name. If the task's
- * definition has changed, its history is cleared, but it stays served because clients rely on its name. After a hot
- * start, a task that was fit must be compared with the served version again (TASK_DOUBTED). */
+/* Restores the guard's record of one task's quality from the stored state, matching the task by name. If the task's
+ * definition has changed, its past measurements are cleared, but it stays served, because clients rely on its name.
+ * After a hot start (`then`), a task that was trusted becomes TASK_DOUBTED: it must be compared with the served
+ * version again. */
 static void unpack_record(struct guard *g, struct unpacker *u, const struct settings *then)
 {
     const char *name = unpack_string(u);
@@ -207,7 +208,8 @@ static enum status score_before(struct guard *g, struct error *err)
     return guard_score_sample(g, g->before, err);
 }
 
-/* Fills g->rows with the sample's rows that count for the task, and returns their number. */
+/* Collects in g->rows the label, the weight and the logits of each row in the guard's sample of the pass, for one
+ * task. Rows without a label or with the weight 0 are skipped. Returns the number of rows. */
 size_t guard_collect_rows(struct guard *g, size_t task, const float *before)
 {
     size_t n_batches, n = 0, first_row = 0;
@@ -217,7 +219,8 @@ size_t guard_collect_rows(struct guard *g, size_t task, const float *before)
         const struct batch *b = batches[j];
         assert(first_row + b->n_rows <= SAMPLE_ROWS);
         for (size_t row = 0; row < b->n_rows; row++) {
-            /* `i` indexes this batch's labels, and `at` the logits, which are stored for the whole sample. */
+            /* `i` is the index of this row and task within the batch. `at` is their index within the whole sample of
+             * the pass, by which the logits are stored. */
             size_t i = row * g->n_tasks + task, at = first_row * g->n_tasks + i;
             if (isnan(b->labels[i]) || b->weights[i] == 0) continue;
             double target = target_of_label(g->settings->tasks[task].loss, (double)b->labels[i],
@@ -244,10 +247,10 @@ static void explain_repeat(struct pass_overlap o, struct verdict *v)
                  percent, o.first, o.last);
 }
 
-/* Finds the verdict on a pass. One that certainly repeats learnt rows is set aside at once, without entering the
- * statistics: the same rows again are no evidence that the data has changed for good. Any other pass is judged
- * against the earlier ones. A few repeated or missing rows are only reported, since they do not spoil the other
- * rows. */
+/* Finds the verdict on a pass, usually by comparing its measurements with those of earlier passes. A pass that
+ * certainly repeats learnt rows is set aside at once, and its measurements are not recorded. Otherwise the same
+ * rows, delivered again and again, would look like a lasting change of the data. A few repeated or missing rows are
+ * only reported, since they do not spoil the other rows. */
 static enum status find_verdict(struct guard *g, uint64_t pass, const struct census *census,
                                 const struct pass_origin *from, const struct pass_files *files, enum guard_order order,
                                 struct verdict *v, struct error *err)
@@ -283,9 +286,9 @@ static enum status find_verdict(struct guard *g, uint64_t pass, const struct cen
     return ST_OK;
 }
 
-/* At the leader: measures the pass and finds its verdict. That can set the pass aside only if the guard is
- * enforcing, and `order` does not dictate the outcome. Only a pass that is learnt is added to the record of learnt
- * rows. */
+/* At the leader: measures the pass, and finds its verdict. The pass is set aside for a bad verdict only if
+ * guard.passes is `enforce`. Any `order` other than GUARD_DECIDE, as in a replay, overrides the verdict. Unless the
+ * pass is set aside, its rows are added to the record of learnt rows. */
 static enum status judge_pass(struct guard *g, uint64_t pass, const struct pass_origin *from,
                               const struct pass_files *files, enum guard_order order, struct verdict *v,
                               struct error *err)

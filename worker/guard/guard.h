@@ -44,12 +44,13 @@ struct pass_files {
     enum spelling (*spelling)(void *arg, const char *column);
     void *arg;
     struct text_list new_ids;
-    bool are_learnt; /* the checkpoint of the hot start has learnt these files */
+    bool are_learnt; /* the job was hot-started from a checkpoint that had already learnt these files */
 };
 
-/* Collective. Judges whether a pass is sound. Every worker gets out->aside, and the leader the rest. A pass may have
- * a `why` without being set aside. Only the leader needs `from` and `files`. The data is that of pass_file_open(),
- * and stays borrowed until guard_review(). */
+/* Collective. Judges whether a pass is fit to be learnt. Every worker gets out->aside, which says to set the pass
+ * aside, and only the leader gets the rest of the verdict. out->why may describe a problem even if the pass is
+ * learnt. Only the leader needs `from` and `files`. `data` has the pass's rows, from pass_file_open(), and must stay
+ * valid until guard_review(). */
 enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data, const struct pass_origin *from,
                         const struct pass_files *files, enum guard_order order, struct verdict *out,
                         struct error *err) MUST_USE;
@@ -59,12 +60,14 @@ enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data, co
 void guard_step(struct guard *g, const struct batch *b, const float *logits, uint64_t step, uint64_t n_steps);
 
 struct review {
-    const struct metric_result *metrics; /* [n_tasks] of the rows before they were learnt */
+    /* [n_tasks] The metrics on the pass's rows, each scored before the model learnt it. */
+    const struct metric_result *metrics;
     bool fit;
-    bool sound; /* no served task is unusable; after a rollback, that suffices to publish */
-    /* Either of these two flags asks for a comparison with the served version on the next pass. */
-    bool is_held;               /* a served task has been harmed, and has not recovered */
-    bool is_changed;            /* a hot start has changed the model */
+    /* No served task is outright broken. That is weaker than `fit`, but enough to publish after a rollback. */
+    bool sound;
+    /* If is_held or is_changed is set, the model is compared with the served version on the next pass's rows. */
+    bool is_held;               /* the model is held back: a served task got worse, and has not recovered */
+    bool is_changed;            /* a hot start has changed a served task, which has not been judged since */
     char why[VERDICT_TEXT];     /* why the model is worse than the served one, or "" */
     char waiting[VERDICT_TEXT]; /* why a new task is not served yet, or "" */
     const bool *withheld;       /* [n_tasks] new tasks that are not served yet */

@@ -9,8 +9,9 @@
 
 /* After a gap in the log of so many periods (usually hours), the model counts as out of date. */
 enum { LONG_GAP = 2 };
-/* If the raw files cannot show how a feature's ids are spelt, its unknown ids count as new users or items only if
- * its share of known ids is at least this fraction of the usual one. Ids that a fault has respelt leave less. */
+/* Tells new users or items from ids that a fault has respelt, when the raw files are not there to show the spelling.
+ * Unknown ids count as new users or items only if the feature's share of known ids is still at least this fraction
+ * of its usual share. After a respelling, almost no id is known. */
 static const double LEAST_KNOWN = 0.1;
 /* A feature's ids count as completely replaced if its share of known ids falls below this fraction of the usual
  * share. It is above 0 because newly hashed ids hit some known ones by chance. */
@@ -18,8 +19,8 @@ static const double LEFT_BY_TURNOVER = 0.25;
 /* A feature's ids count as replaced by random ones if two figures fall below this fraction of their usual values:
  * the rows with a known id, and the share of the pairs of rows that have the same id. */
 static const double LEFT_BY_RANDOM = 0.5;
-/* A popular item that fades leaves at least this fraction of the usual share of pairs of rows with the same item. A
- * steeper fall is not taken for a change of popularity. */
+/* A limit on how far the chance that two rows have the same item may fall below its usual value. It stays above this
+ * fraction when popular items merely fade, so a steeper fall is not explained by changed popularity. */
 static const double LEFT_BY_FADING = 0.7;
 /* The usual number of rows of a pass is the largest among so many recent passes, because a single pass may hold only
  * a few late rows. */
@@ -64,8 +65,8 @@ static double fewest_pairs(const struct series *history)
     return all > 0 ? fmin(lowest, all_alike / all) : 0;
 }
 
-/* Whether two rows have the same id of a feature clearly less than `factor` times as often as in
- * any earlier pass. */
+/* Whether a feature's ids repeat unusually rarely in this pass, as random ids would. The measure is the share of
+ * pairs of rows with the same id. It must be significantly below `factor` times its lowest value in earlier passes. */
 static bool is_flat(const struct guard *g, const struct readings *all, size_t feature, double factor)
 {
     for (const struct reading *r = all->v; r < all->v + all->n; r++) {
@@ -85,9 +86,10 @@ static double usual_rows(const struct series *history)
     return rows;
 }
 
-/* Tells whether a feature's usual ids were replaced, and whether by random ids or all at once. They were not if
- * about as many rows as usual still have known ids, however many new ones have joined. After a long gap in the log
- * they never count as replaced, since anything may have changed meanwhile. */
+/* For a feature with unusually many unknown ids, tells whether its usual ids have been replaced: by random ids, or
+ * by a whole new set at once. They have not if about as many rows as usual still have known ids, since the new ids
+ * then only add to the old. After a long gap in the log the answer is always REPLACED_NOT, because any turnover of
+ * ids is plausible then. */
 static enum replacement replacement_of(const struct guard *g, const struct readings *all, const struct reading *r,
                                        double usual)
 {
@@ -107,8 +109,9 @@ struct unknown_ids {
     size_t n, n_explained;
 };
 
-/* Finds the features with unusually many unknown ids, and among them those whose ids are spelt like new users or
- * items. That needs the raw files, which may be gone in a replay, so a replay takes the answer from the journal. */
+/* Finds the features with unusually many unknown ids in this pass. For each it checks whether the unknown ids are
+ * spelt like the known ones, and so are probably new users or items, and not a fault. That check reads the raw
+ * files, which may be gone in a replay, so a replay takes the result from the journal. */
 static struct unknown_ids explain_new_ids(struct guard *g, const struct pass_files *files, struct readings *all)
 {
     struct unknown_ids found = {.look_new = {g->new_ids, 0}};
@@ -153,8 +156,9 @@ struct text_list guard_explain_readings(struct guard *g, const struct pass_files
     const bool is_worse = is_model_worse(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++) r->has_effect = is_worse && r->rule == RULE_KNOWN;
     const struct unknown_ids ids = explain_new_ids(g, files, all);
-    /* Poor scores are excused if the users have moved on to new or other items. That also resets the usual level of
-     * the scores, so it is not done while some feature's unknown ids are unexplained. */
+    /* A drop in the model's quality breaks no rule if the log has ordinary new ids, or other items have become
+     * popular. Excusing the drop also makes the lower quality the new usual level. So nothing is excused while some
+     * feature has unknown ids that may come from a fault. */
     bool has_moved_on = ids.n ? ids.n_explained == ids.n : has_demand_moved(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++)
         if (rule_needs_model(r->rule)) r->is_explained = gap >= LONG_GAP || has_moved_on;

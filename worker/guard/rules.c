@@ -13,11 +13,12 @@
  * level than those on features, because there are few of them, and damaged labels are the hardest to detect. */
 static const double LABEL_CHANCE = 1e-3, OTHER_CHANCE = 1e-5;
 
-/* A measurement may drift further from its last sound value the more periods have been set aside since, but only up
- * to so many periods. Otherwise any damage would in the end be within the allowance. */
+/* Measurements drift with time, so a rule's tolerance grows with the periods since the last sound pass. It grows
+ * only for this many periods, or a lasting fault would in the end fall within it. */
 enum { MOST_DRIFT = 8 };
 
-/* The fewest values that must remain of a measurement's history after its initial rise is dropped. */
+/* A recall rises steeply while the model is new, so its first values are dropped from its history (after_rise()). At
+ * least this many values must remain. */
 enum { LEAST_AFTER_RISE = 3 };
 
 static const struct {
@@ -104,9 +105,9 @@ static int large_change(const struct reading *r, const struct series *history, d
     }
 }
 
-/* Whether a measurement is far enough from the range of its earlier values that it might break its rule. RULE_VARIED
- * and RULE_SCALE need it to be far from all earlier values, and not just from some. Features of time, such as the
- * hour, may be constant within a pass and jump between passes, and would break them otherwise. */
+/* A first test of whether a measurement may break its rule: it must be far from the lowest or the highest of its
+ * earlier values. For RULE_VARIED and RULE_SCALE, it must be far from all earlier values. A feature such as the hour
+ * is constant within a pass and jumps between passes, and would otherwise break these two rules. */
 static bool may_be_broken(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -155,9 +156,9 @@ static struct finding check_level(const struct reading *r, const struct series *
 {
     const struct finding holds = {0};
     if (!may_be_broken(r, history)) return holds;
-    /* The tolerance usually grows with the periods since the last sound pass, because measurements drift. It does
-     * not if all labels are equal, which no drift causes. Nor does it for the model's quality, because the model
-     * does not change while passes are set aside. */
+    /* Limits how many periods of drift the forecast allows for. Usually the tolerance grows with the periods since
+     * the last sound pass. It does not grow if all labels of the pass are equal, since drift never causes that. Nor
+     * does it for rules on the model's quality, since the model does not change while passes are set aside. */
     bool is_of_model = rule_needs_model(r->rule);
     uint32_t most = r->all_equal || is_of_model ? 1 : MOST_DRIFT;
     uint32_t last = history->points[history->n - 1].turn;
@@ -186,10 +187,11 @@ static bool has_rows_of_flood(const struct reading *r, const struct series *hist
     return (double)r->point.value * (double)r->point.rows > 2 * usual_rows;
 }
 
-/* Checks for a flood: one id that has a far larger share of the rows than the most frequent id usually has. The rule
- * is broken if that id's labels are far from expected. With ordinary labels it is merely popular, and is reported as
- * suspect only if its share is also far above all earlier peaks. Those peaks are first lowered by their sampling
- * noise, since chance alone gives some id a large share of a small pass. */
+/* Checks for a flood, as from a bot: one id has a far larger share of the rows than the most frequent id usually
+ * has. The rule is broken if that id's labels are far from expected. If its labels are ordinary, the id may just be
+ * popular. It is then reported as suspect only if its share is also far above the highest share in any earlier pass.
+ * Each earlier share is first reduced by two standard errors, since in a small pass some id gets a large share by
+ * chance. */
 static struct finding check_flood(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -205,22 +207,23 @@ static struct finding check_flood(const struct reading *r, const struct series *
     return f;
 }
 
-/* Checks for a label leak, which removes much of the labels' variance that was left unexplained. The measurement is
- * compared with the older half of its history, which a gradual rise has not reached. A model that is still improving
- * has no such level yet. */
+/* Checks for a label leak: a feature, or the model's scores, now explain much of the labels' variance that they used
+ * to leave unexplained. The measurement is compared with the older half of its history, so that a leak which grows
+ * slowly is found too. The model's scores are not checked while the model is still improving. */
 static struct finding check_leak(const struct reading *r, const struct series *history)
 {
     size_t older = (history->n + 1) / 2, first_alike = 0;
-    /* For a feature with many ids, ignore the first passes if they examined fewer features for leaks (a count kept
-     * in `variance`). They may have been too small to examine this one, which may always have predicted the labels
-     * this well. */
+    /* A feature with many ids is examined for leaks only in large passes. So the first passes of the history are
+     * ignored if they examined fewer features than this pass (`variance` holds that count). They may have skipped
+     * this feature, which may always have predicted the labels so well. */
     while (r->has_many_ids && history->points[first_alike].variance < r->point.variance)
         if (++first_alike == history->n) return (struct finding){0};
     if (older <= first_alike) older = first_alike + 1;
     struct series_range range = series_range(history, 0, older);
     struct finding f = {.usual = range.mean};
     if (r->rule == RULE_TOO_GOOD) {
-        /* The model's quality must have levelled off: its later values have hardly improved on the older ones. */
+        /* A model that is still learning improves without any leak. So this rule applies only if the model's quality
+         * had levelled off by the end of the older half of the history. */
         if (older < 8) return f;
         double early = series_range(history, older / 2, 3 * older / 4).mean;
         double late = series_range(history, 3 * older / 4, older).mean;
@@ -252,8 +255,9 @@ struct finding rule_check(const struct reading *r, const struct series *history,
 
 /* ---- pending changes ---- */
 
-/* Whether the values since a rule was first broken differ clearly from the usual level, so that a return to that
- * level can be seen. They do not if regression labels were replaced by a constant of their usual size. */
+/* Whether `changed`, the measurements since a rule was first broken, differ clearly from the usual level. Only then
+ * can a return to that level show that the fault is over. They do not differ if a fault has replaced regression
+ * labels by a constant of their usual size. */
 static bool has_own_level(const struct reading *r, const struct series *history, const struct series *changed,
                           struct finding f)
 {
@@ -270,8 +274,8 @@ struct finding rule_check_pending(const struct reading *r, const struct series *
     const struct finding holds = {0};
     if (!history->n || !changed->n || r->rule == RULE_SEEN) return holds;
     enum series_kind kind = rules[r->rule].kind;
-    /* Only the forecast's level is needed, which does not depend on the next value. So the last one is passed as a
-     * dummy. */
+    /* forecast_of() asks for the next measurement, but the forecast's level, which is all that is needed here, does
+     * not depend on it. So the latest measurement is passed as a dummy. */
     struct point last = history->points[history->n - 1];
     struct finding f = {direction, forecast_of(r->rule, history, last).level, false};
     if (r->rule == RULE_FLOOD && !has_rows_of_flood(r, history)) return holds;

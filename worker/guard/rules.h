@@ -11,9 +11,9 @@
 /* The rules. Causes come before their effects, because a verdict names the first broken rule. For example, ids in
  * another spelling also find nothing in a side table. */
 enum rule {
-    RULE_SEEN,     /* the share of rows that seem to repeat learnt ones, but not certainly */
+    RULE_SEEN,     /* the share of the rows that are probably, but not certainly, repeats of learnt rows */
     RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
-    RULE_PAIRS,    /* the share of pairs of rows with the same id; only used to judge RULE_KNOWN */
+    RULE_PAIRS,    /* the chance that two rows have the same id of a feature; only helps to judge RULE_KNOWN */
     RULE_FILLED,   /* the share of the rows where a feature has a value */
     RULE_VARIED,   /* the share of a feature's values that differ from its most frequent one */
     RULE_FLOOD,    /* the share of the rows that have a feature's most frequent id */
@@ -51,17 +51,18 @@ struct reading {
     uint64_t subject; /* a hash of the name and definition of the feature or task */
     struct point point;
     double predicted; /* RULE_RATE: the mean score of the model; 0 if it is not known */
-    bool all_equal;   /* RULE_RATE, RULE_SIZE: all of the task's labels in the pass are equal */
-    /* RULE_LEAK: the feature that explains the labels. RULE_FLOOD: a task whose labels for the frequent id are far
-     * from expected, or NULL. */
+    bool all_equal;   /* for RULE_RATE and RULE_SIZE: the task has the same label in all rows of the pass */
+    /* What is to blame, or NULL. For RULE_LEAK, it is the feature that predicts the labels suspiciously well. For
+     * RULE_FLOOD, it is a task whose labels are far from expected in the rows with the most frequent id. */
     const char *culprit;
-    bool has_many_ids;            /* RULE_LEAK: the culprit has so many ids that a small pass would skip it */
+    /* For RULE_LEAK: the feature `culprit` has so many ids that only large passes are checked for its leaks. */
+    bool has_many_ids;
     size_t feature;               /* RULE_KNOWN, RULE_PAIRS: the feature's index */
     double known_rows;            /* RULE_KNOWN: the number of rows with an id that earlier passes had */
     enum replacement replacement; /* RULE_KNOWN: what has become of the feature's usual ids */
     bool has_effect;              /* RULE_KNOWN: the model also predicts worse, so less evidence breaks the rule */
     uint32_t gap;                 /* periods that are missing before the pass, during which any measurement may drift */
-    bool is_explained;            /* an ordinary change of the log explains it, so it breaks no rule */
+    bool is_explained; /* an ordinary change, such as new items, explains an unusual value, so no rule is broken */
 };
 
 struct finding {

@@ -13,8 +13,9 @@ enum spelling {
     SPELLING_CHANGED
 };
 
-/* Compares the spelling of a column's ids in two sets of files. Those of `now` are spelt like those of `earlier` if
- * most have the text with which all of these begin, no other kinds of characters, and about their length. */
+/* Tells whether a column's ids in the files `now` are spelt like those in the files `earlier`. They are if most of
+ * them begin with the common prefix of the earlier ids, use the same kinds of characters, and have about the same
+ * length. */
 enum spelling spelling_compare(const struct data_cfg *data, const char *column, struct file_entries earlier,
                                struct file_entries now);
 

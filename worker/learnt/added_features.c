@@ -5,7 +5,7 @@
 #include "data/prepared/learnt/min_hashes.h"
 #include "worker/hot/plan/hot_changes.h"
 
-enum { MANY_IDS = 500, ENOUGH_ROWS = 30 /* rows for each id of an added feature */ };
+enum { MANY_IDS = 500, ENOUGH_ROWS = 30 /* new rows that each id of an added feature needs */ };
 
 static bool is_trained_id(const struct schema *s, size_t feature)
 {

@@ -46,8 +46,9 @@ static const struct task_cfg *find_task(const struct settings *now, const struct
     return NULL;
 }
 
-/* Whether an unchanged file proves that task k has the labels that the task `old` has learnt. That needs equal label
- * expressions that read only the file's own columns, and an old weight above 0. */
+/* Whether task k gets from any unchanged file the very labels that the checkpoint's task `old` has learnt from it.
+ * Both tasks must have the same `label` and `present`, and these must read only the file's own columns, and no side
+ * table. `old` must also have had a weight above 0, or it has learnt nothing. */
 static bool follows_from_file(const struct schema *s, size_t k, const struct task_cfg *old)
 {
     const struct raw_columns all = schema_columns(s);
@@ -59,7 +60,7 @@ static bool follows_from_file(const struct schema *s, size_t k, const struct tas
 static bool has_finished(const struct learnt *l, const struct settings *then, const struct train_state *progress)
 {
     if (l->plan.new_tasks && then->hot_start.new_task.only_new >= progress->step)
-        return false; /* the old tasks were frozen all the time */
+        return false; /* the run trained only its added tasks, and kept the old ones frozen to its end */
     return progress->step && (then->follow.enabled || progress->epoch >= 1);
 }
 
@@ -97,10 +98,10 @@ static enum status forget_periods(struct session *s, struct error *err)
     return slots_set_tasks(&l->before, s->spec.settings, err);
 }
 
-/* Whether the checksums of the learnt days or files are kept across this change of the model. Incremental training
- * keeps them through any change, because a retraining may end up with the model that it loaded. They must then be
- * recomputed, which with data.one_pass is done only if rows may be skipped. A run without steps drops them: its
- * resume would have to recompute them, but does not know of the change. */
+/* Whether the checksums that identify the learnt days or files are kept when the model changes in this way.
+ * Incremental training keeps them through any change, because a retraining may end up with the model that it loaded.
+ * They must then be recomputed for the changed model, and data.one_pass does that only if rows may be skipped. A run
+ * with `max_steps: 0` drops them, since its resume would not know that they need recomputing. */
 static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
     if (change == CHANGE_NONE) return true;
@@ -170,7 +171,8 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
 
 /* ---- comparing the rows with that ---- */
 
-/* The state for choosing the rows that a hot start learns. It is equal on every worker, except for `files`. */
+/* The state for choosing which training rows a hot start learns, and which it skips as learnt before. All workers
+ * have the same values, except in `files`. */
 struct choice {
     struct session *session;
     struct learnt_plan *plan;
@@ -181,15 +183,20 @@ struct choice {
     bool lacks_learnt_files;
     bool replaces_sums;    /* the model has so changed that the learnt rows' checksums must be recomputed */
     bool has_lost_feature; /* the learnt rows' checksums include a feature that the model no longer has */
-    struct learnt *files;  /* the files that the checkpoint's run has learnt, to recover missing checksums */
+    /* The files that the checkpoint's run has learnt; read only if it has stored no checksums of its rows. */
+    struct learnt *files;
     struct buffer message;
     uint64_t *listed;
     bool may_mask, starts_over;
-    bool was_cut_short;          /* the earlier run took steps, but did not finish an epoch */
-    bool needs_old_rows;         /* an added feature must train on the learnt rows too; stays set with starts_over */
-    struct min_hashes positives; /* the checkpoint's min-hashes of its positive rows */
+    bool was_cut_short; /* the earlier run took steps, but did not finish an epoch */
+    /* An added feature needs the rows that were learnt before, too. This is kept when starts_over resets the other
+     * members. */
+    bool needs_old_rows;
+    /* A MinHash sketch of the rows with a positive label that the checkpoint's run trained on. */
+    struct min_hashes positives;
     struct tally tally;
-    struct learnt_verdict verdict, partial; /* the rows that all tasks can skip, and that a subset of tasks can */
+    /* The rows that can be skipped as learnt: by all tasks, and by the subset of tasks last asked about. */
+    struct learnt_verdict verdict, partial;
 };
 
 static enum status share_record(struct choice *c, struct error *err)
@@ -229,8 +236,9 @@ static enum status judge(const struct choice *c, uint64_t tasks, struct learnt_v
     return team_agree(s->team, st, err);
 }
 
-/* Computes the checksums of the training rows by period (day or file), and compares them with those that the
- * checkpoint has recorded as learnt. Tasks with the weight 0 are ignored, since they learn nothing. */
+/* Finds which training rows were learnt before. It computes a checksum of the rows of each period (day or file), and
+ * compares these with the checksums in the checkpoint. The labels of tasks with the weight 0 are left out, since
+ * such tasks learn nothing. */
 static enum status compare_listed(struct choice *c, struct tally spec, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -308,9 +316,9 @@ static enum status recover_sums(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
     TRY(list_files(c, c->files, err));
-    /* If the log's files are rewritten every day, none of the earlier run's files is left. Its rows can then be
-     * recognised only by its stored sample of row hashes, and only if that covers all rows, which it does not with
-     * data.one_pass. */
+    /* If no file of the earlier run is left, as when the log is rewritten every day, the learnt rows are found by
+     * the sample of row hashes in its checkpoint instead. That is skipped with data.one_pass, where the sample does
+     * not cover all rows. */
     const struct learnt none = {0};
     if (!c->listed && !s->spec.settings->data.one_pass)
         TRY(overlap_list_by_samples(c->files->needs_stamps ? &none : c->files, s->train, &c->listed, err));
@@ -324,9 +332,9 @@ static enum status recover_sums(struct choice *c, struct error *err)
 
 /* ---- telling ---- */
 
-/* Collective. Looks for training rows in the checkpoint's samples of the rows that it has learnt. The samples also
- * find learnt rows that the checksums of whole periods miss. They cannot name every such row, so the result is only
- * a warning, and nothing is skipped. */
+/* Collective. Estimates how many training rows the checkpoint has already learnt, from its stored samples of learnt
+ * rows. Samples also find rows that the checksums of whole days or files miss. But they do not identify every such
+ * row, so the result only serves a warning, and no row is skipped for it. */
 static enum status look_for_repeats(const struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -334,8 +342,8 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
     struct learnt_overlap o;
     TRY(overlap_find(&earlier, s->train, false, &o, err));
     if (team_self(s->team) || !s->learnt) return ST_OK;
-    /* If the earlier run stopped within its first epoch, its sample includes rows that it never trained on, so a
-     * match proves nothing. */
+    /* If the checkpoint's run stopped within its first epoch, its stored sample of rows includes some that it never
+     * trained on. Finding a row in that sample then does not show that it was learnt. */
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
     if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
@@ -350,8 +358,9 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
     return ST_OK;
 }
 
-/* Counts the skipped rows whose labels may have changed unnoticed. An unchanged file proves that its labels are the
- * learnt ones, unless they come from other files. */
+/* Counts the rows that are skipped as learnt although nothing proves that their labels are unchanged. That happens
+ * only if the checksums of learnt rows had to be recomputed. An unchanged file is then the only proof, and it is
+ * none if some task's labels come from other files, such as an event log. */
 static uint64_t count_unchecked(const struct choice *c)
 {
     const struct schema *s = c->session->schema;
@@ -381,8 +390,8 @@ static enum status add_repeats_of_change(const struct choice *c, struct error *e
     return ST_OK;
 }
 
-/* Warns if rows are skipped by an earlier release's record of learnt rows, which cannot prove that they still have
- * the labels that were learnt. */
+/* Warns if rows are skipped as learnt by the word of a checkpoint from an earlier release. Such a checkpoint has no
+ * checksums of labels, so it would go unnoticed if the rows' labels had changed. */
 static void warn_of_trust(const struct choice *c)
 {
     const struct session *s = c->session;
@@ -518,24 +527,24 @@ static enum status find_repeats(struct choice *c, struct error *err)
     TRY(judge(c, ~c->plan->new_tasks, &c->partial, err));
     const bool sums_agree = c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
     c->session->repeats_rows = sums_agree && can_recognise_rows(c);
-    /* When rows are learnt again for one task's new labels, the other tasks may mask the labels that they have
-     * learnt already. That is not done if only added tasks have anything new, since the hot start's plan then
-     * decides whether the old tasks train at all. */
+    /* If a day or file is trained again because one task has new labels in it, the other tasks can mask their labels
+     * there, so as not to learn them twice. No masks are used if the only new labels are those of added tasks,
+     * because the hot start's plan then decides whether the old tasks train at all. */
     c->may_mask = !c->session->spec.settings->data.one_pass && (!sums_agree || c->partial.has_news);
     return ST_OK;
 }
 
-/* Whether some training rows are new. If the data is a subset of the learnt rows, its first and last span of time
- * may be incomplete, so their checksums differ (n_cut). Those rows do not count as new, unless hot_start.relearn is
- * set. */
+/* Whether some training rows have not been learnt before. If the data is a subset of the learnt rows, it may have
+ * only a part of its first and last period, whose checksums then differ from the learnt ones. The v->n_cut rows of
+ * those periods count as new only if hot_start.relearn is set. */
 static bool has_new_rows(const struct settings *s, const struct learnt_verdict *v)
 {
     return v->n_skipped + (s->hot_start.has_relearn ? 0 : v->n_cut) < v->n_rows;
 }
 
-/* Decides from the comparison with the learnt rows whether the run skips rows, continues the model or has nothing to
- * learn. It first decides whether to train on the validation rows too (is_unsplit), because all new rows may lie
- * among them. */
+/* Completes c->plan from the comparison of the training rows with those learnt before. The run may skip the learnt
+ * rows, continue an unchanged model on new rows, or have nothing to learn. It first decides whether the validation
+ * rows are trained on too (is_unsplit), because they may be the only new rows. */
 static enum status decide(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -555,10 +564,12 @@ static enum status decide(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* Notes which tasks stay frozen for the whole run, so that the rows are not recorded as learnt by them. That is
- * known only once the rows are chosen, because a freeze may end within the first epoch. It does not change which
- * rows are skipped. The exception is a task that is frozen because these rows would harm it: they are recorded as
- * learnt, so that no later run trains it on them. */
+/* Keeps the rows from being recorded as learnt by tasks that stay frozen for the whole run. Which tasks do is known
+ * only now that the rows are chosen, because a freeze may end within the first epoch. The choice of rows stays as it
+ * is.
+ *
+ * A task that is frozen because these rows would harm it is an exception. The rows are recorded as learnt by it, so
+ * that no later run trains it on them. */
 static enum status record_frozen(struct choice *c, struct error *err)
 {
     const struct session *s = c->session;
@@ -582,8 +593,9 @@ static uint64_t tasks_tied_to(const struct settings *s, size_t task)
     return learnt_task_bit(task);
 }
 
-/* Only the first MOST_MASKED_TASKS tasks can each mask the labels that they have learnt. This warns if the remaining
- * tasks learn some periods again, which happens when another task has new labels in them. */
+/* Warns if tasks beyond the first MOST_MASKED_TASKS learn some of their labels a second time. A day or file is
+ * trained again if any task has new labels in it. Only the first MOST_MASKED_TASKS tasks can then mask the labels
+ * that they have learnt already. */
 static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -598,9 +610,9 @@ static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* Masks, for each task, its labels in the periods (days or files) that it has already learnt. Such a period is
- * trained again if another task has new labels in it, and this task would overfit on it (tests/bench/studies.md).
- * Tasks that skip the same rows share a mask. */
+/* Keeps each task from learning the same labels twice, which would make it overfit (tests/bench/studies.md). A day
+ * or file is trained again if any task has new labels in it, so the tasks that have learnt it get a mask that hides
+ * their labels there. Tasks with the same rows to hide share one mask. */
 static enum status mask_learnt_labels(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -647,9 +659,9 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
-/* Decides whether a model that has changed but keeps its loaded weights skips the learnt rows, as an unchanged one
- * does. It does if the data has new rows besides the learnt ones, or if the model gains features together with a
- * task, unless an added feature needs the old rows. Otherwise it is trained on all rows. */
+/* Decides whether a model that has changed, but keeps its loaded weights, skips the rows that it has learnt before.
+ * It skips them in two cases: the data also has new rows, or the model gains both features and a task. It never
+ * skips them if an added feature needs the old rows. If it does not skip, it is trained on all rows. */
 static enum status review_change(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
@@ -667,9 +679,9 @@ static enum status review_change(struct choice *c, struct error *err)
     return team_agree(s->team, s->learnt ? forget_periods(s, err) : ST_OK, err);
 }
 
-/* Collective. In a log without times, finds whether the training rows are mostly the checkpoint's learnt rows in
- * another order, which checksums do not recognise. It compares min-hashes of the positive rows, and stores this
- * run's for the next such check. */
+/* Collective. For a log without times, finds whether the training rows are mostly those that the checkpoint has
+ * learnt, in another order. The checksums of learnt rows would miss that. So it compares MinHash sketches of the
+ * rows with a positive label, and stores this run's sketch for the next run's check. */
 static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *out, struct error *err)
 {
     const struct session *s = c->session;
@@ -682,13 +694,13 @@ static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *ou
     if (!*out) return ST_OK;
     TRY(judge(c, 0, &c->partial, err));
     *out = 10 * (c->partial.n_rows - c->partial.n_skipped) >
-           9 * n_trained; /* only if the checksums have recognised under a tenth of the rows */
+           9 * n_trained; /* true if checksums have found under a tenth of the rows as learnt */
     return ST_OK;
 }
 
-/* Collective. Once the rows are selected, chooses which tasks learn and which are frozen. To count the rows that are
- * new to the old tasks, it also uses the samples of learnt rows. These recognise a part of a learnt period or file,
- * which a checksum of the whole does not. */
+/* Collective. Once the rows are selected, chooses which tasks learn and which are frozen. That depends on how many
+ * rows are new to the old tasks. Checksums recognise only whole days or files as learnt, so the checkpoint's samples
+ * of learnt rows are also used, which recognise parts of them. */
 static enum status choose_learners(struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;

@@ -8,14 +8,15 @@
 #include "worker/learnt/repeated_rows.h"
 #include "worker/session/session.h"
 
-/* Leader. The checkpoint records which periods (days or files) it has learnt. This keeps the periods that still
- * count as learnt for the session's model, and notes in the record's `plan` whether the run may skip them. `from` is
- * NULL without a hot start. */
+/* At the leader: prepares the session's record of learnt rows for a hot start from the checkpoint `from`, which is
+ * NULL without a hot start. Of the periods (days or files) that the checkpoint has learnt, it keeps those that still
+ * count as learnt for the session's model. It notes in s->learnt->plan whether the run may skip them. */
 enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err) MUST_USE;
-/* Collective. Makes s->train select the rows that a hot start learns, and records their periods (days or files) as
- * learnt. On entry `plan` says whether learnt rows may be skipped, and on return what the run really does with these
- * rows. A resume selects the same rows again. Only the leader gets `repeats`, the rows that are learnt a second
- * time. */
+/* Collective. Restricts s->train to the rows that a hot start should learn, and records their periods (days or
+ * files) as learnt. A resume selects the same rows again.
+ *
+ * `plan` is input and output: it first says whether rows that were learnt before may be skipped, and afterwards
+ * whether they are. At the leader, *repeats gets the number of rows that are learnt a second time. */
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct repeated_rows *repeats,
                             struct error *err) MUST_USE;
 /* Whether the checkpoint's run is a hot start that gives an unchanged model only new rows. train.continued_epochs

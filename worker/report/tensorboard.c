@@ -268,10 +268,10 @@ struct tensorboard *tensorboard_open(const char *run_dir, double time)
     return tb;
 }
 
-/* message Event { SessionLog session_log = 7; }
- * message SessionLog { SessionStatus status = 1; }, where START is 1
+/* Writes a session START event, at which TensorBoard discards the earlier events from this step on. It is written
+ * twice, because TensorBoard ignores a run's first START, and the earlier files may have none.
  *
- * TensorBoard ignores the first START of a run, and earlier files may have none. So there are two. */
+ * message Event { SessionLog session_log = 7; } message SessionLog { SessionStatus status = 1; }, where START is 1 */
 void tensorboard_start_at(struct tensorboard *tb, uint64_t step, double time)
 {
     if (!tb) return;

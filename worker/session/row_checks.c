@@ -13,7 +13,7 @@
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
 
 struct row_checks {
-    struct column_roles *roles; /* like the other checks, NULL if the model has nothing to check */
+    struct column_roles *roles; /* the check of retrieval's columns; each check is NULL if it does not apply */
     struct list_lengths *lengths;
     struct list_runs *runs;
     struct dominant_ids *ids;

@@ -9,8 +9,9 @@
 
 #include "worker/session/session.h"
 
-/* Collective. Checks the training rows, or the next pass of a followed log. The session has its
- * tables. Small passes add up to one sample. */
+/* Collective. Checks a sample of the training rows, or of the next pass of a followed log, and warns of columns that
+ * do not fit their use. Passes that are too small by themselves are collected into one sample. The session must have
+ * set up its embedding tables. */
 enum status row_checks_run(struct session *s, const struct dataset *rows, struct error *err) MUST_USE;
 void row_checks_destroy(struct row_checks *c);
 

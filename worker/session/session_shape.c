@@ -51,9 +51,9 @@ static struct shape_facts facts_of_rows(const struct session *s)
                                 .continues_model = s->continues_model};
 }
 
-/* Chooses a smaller batch for a small data set, to get enough steps. A trained network needs fewer steps than a new
- * one, and the noise of small batches raises its log loss. So a hot start of an unchanged model goes no lower than
- * half the usual base batch, nor lower than its checkpoint's. */
+/* Chooses a smaller batch for a small data set, so that training gets enough steps. A hot start of an unchanged
+ * model has a lower limit: half the usual base batch, or the checkpoint's base batch if that is larger. Its trained
+ * network needs fewer steps than a new one, and the noise of small batches would raise its log loss. */
 enum status session_small_batch(const struct session *s, const struct settings *settings, size_t workers,
                                 struct run_shape shape, struct small_batch *out, struct error *err)
 {
@@ -63,8 +63,8 @@ enum status session_small_batch(const struct session *s, const struct settings *
         TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, err));
     size_t least = is_unchanged ? SHAPE_BASE_BATCH / 2 : 0;
     if (then && then->train.base_batch_size > least) least = then->train.base_batch_size;
-    /* A run without new rows counts as having one, so it gets the smallest allowed batch. A larger one would become
-     * the lower limit for the next hot start. */
+    /* A run without new rows is treated as having one row, so that it gets the smallest allowed batch. Its batch
+     * size is the lower limit for the next hot start, which a larger one would raise needlessly. */
     const uint64_t rows = s->is_idle ? 1 : facts_of_rows(s).rows;
     settings_destroy(then);
     *out = small_batch_choose(settings, rows, least, workers, shape);

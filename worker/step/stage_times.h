@@ -3,7 +3,7 @@
 #ifndef MTPS_WORKER_STEP_STAGE_TIMES_H
 #define MTPS_WORKER_STEP_STAGE_TIMES_H
 
-/* Seconds, of the worker's busiest thread. */
+/* The seconds that the worker's busiest thread has spent in each stage of the training steps. */
 struct stage_times {
     double read;  /* waiting for examples from the prepared file */
     double keys;  /* building batches, finding distinct keys, summing lanes' gradients */

@@ -6,9 +6,10 @@
  *   groups.c            forgetting, visiting and erasing the committed groups
  *   stored.c            saving and loading
  *
- * The groups' states lie in three *layers*, and a lookup takes the highest one that has the group. The lowest
- * has what is committed, the next the deliveries that have been read since, and the top one the delivery that is
- * being read. A delivery is counted by the same steps in any layer. */
+ * The counter states of the groups, such as users, lie in three *layers*, so that uncommitted changes can be dropped.
+ * The lowest layer has the committed states, the next the changes from the deliveries that have been read since, and
+ * the top one those from the delivery that is being read. A lookup takes the highest layer that has the group. The
+ * same code counts a delivery into any layer. */
 #ifndef MTPS_DATA_COUNTERS_FOLLOWED_PARTS_H
 #define MTPS_DATA_COUNTERS_FOLLOWED_PARTS_H
 

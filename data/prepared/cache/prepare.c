@@ -1,12 +1,13 @@
-/* Finds or makes the segment of every range, in three rounds:
+/* Parses the data files into the cache. The files are divided into byte *ranges*, and the parsed rows of each
+ * range are cached as a *segment*. The workers find or make all segments in three rounds:
  *
  *   1. each worker looks up its share of all ranges in the cache; the leader steps in for one
  *      that cannot read its share
  *   2. each worker parses its share of those that are missing
  *   3. the leader parses those that another worker could not read
  *
- * After each round the workers exchange the reports of their segments, never rows. So all
- * know the same, and make the same decisions.
+ * After each round the workers exchange reports on their ranges, such as the numbers of rows, but never the
+ * rows themselves. So all have the same facts, and make the same decisions.
  *
  * Counters depend on all rows. Before they parse, the workers therefore read all ranges and
  * count together. If one of them cannot, the leader counts and parses alone. */

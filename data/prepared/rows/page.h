@@ -115,7 +115,7 @@ struct text_column {
 struct page_writer {
     const struct layout *layout;
     size_t n_rows, capacity, n_keys, n_words;
-    uint64_t *keys;            /* [capacity, n_keys] each row's keys of the features with a single id */
+    uint64_t *keys;            /* [capacity, n_keys] each row's 8-byte cells, such as the keys of its ids */
     uint32_t *words;           /* [capacity, n_words] each row's 4-byte cells, such as its numbers */
     struct item_column *lists; /* [M] */
     struct text_column *texts; /* [n_kept] the raw columns that are kept as text */

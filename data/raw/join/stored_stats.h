@@ -1,8 +1,8 @@
-/* List statistics (list_stats.h) as checkpoints and bundles store them, in a sequence
- * of zero-terminated strings:
+/* *List statistics* are a side table that is computed from lists, such as each item's click rate in lists of shown
+ * items (list_stats.h). Checkpoints and bundles store them as a sequence of zero-terminated strings:
  *
  *   the number of files
- *   for each file   its path; "BYTES HASH HASH" of its exploded rows
+ *   for each file   its path; "BYTES HASH HASH" of its rows, expanded to one per list item
  *   the names       of the key and of all columns
  *   for each key    the key and its cells
  *

@@ -39,8 +39,8 @@ static enum status make_key(struct list_columns *c, const char *prefix, const ch
 
 /* ---- the model's columns ---- */
 
-/* Whether a side table or a counter gives this input in training. A request sends such a column as a plain input if
- * the bundle lacks the table or the states. */
+/* Whether training has taken this model input from a side table or a counter, and not from the log. It may still be
+ * an ordinary input of requests, if the bundle was exported without that table or the counter's states. */
 static bool is_derived(const struct mtps_model *m, size_t input)
 {
     const struct data_cfg *data = &m->settings->data;
@@ -149,7 +149,7 @@ static enum status add_time(struct list_columns *c, const struct text_cfg *time,
     if (!strpbrk(time->text, "(*/+`")) return add_time_column(c, time->text, ticks_by_name(time->text), err);
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st == ST_NOMEM) return st;
-    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* a column name, like "time (UTC)" */
+    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* no expression, so a name like "time (UTC)" */
     if (expr_n_columns(e) == 1) st = find_ticks(e, &ticks, err);
     if (ticks)
         st = add_time_column(c, expr_column(e, 0), ticks, err);

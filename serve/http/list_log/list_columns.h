@@ -18,7 +18,7 @@
 struct list_column {
     struct text key;
     struct logged_form form;
-    bool is_derived; /* a side table or a counter fills it; it is logged only if it is sent */
+    bool is_derived; /* training gets it from a side table or a counter, so it is logged only if a request sends it */
     bool is_cell;    /* its value comes from the recommended item's row in the catalogue */
     int64_t ticks;   /* units per second, if it holds the row's time; otherwise 0 */
 };
@@ -27,11 +27,13 @@ struct list_columns {
     /* The logged columns. The model's inputs come first, in the order of a request's row with its optional inputs.
      * The catalogue's columns and the times follow, unless they are inputs too. */
     struct list_column *v;
-    struct text_set names;          /* the columns' names, numbered like v */
-    struct text own[N_OWN_COLUMNS]; /* JSON keys of the columns that the server adds; empty for a served_at in v */
-    size_t *cells;                  /* [catalogue.cells.n_cells] the index in v of each catalogue column */
-    struct logged_form text;        /* how to log a value that belongs to no column of v: as a string */
-    struct text *scores;            /* [names_n_outputs()] the JSON key of each score */
+    struct text_set names; /* the columns' names, numbered like v */
+    /* The JSON keys of the columns that the server adds. That of served_at is empty if the model reads that column,
+     * which is then in v. */
+    struct text own[N_OWN_COLUMNS];
+    size_t *cells;           /* [catalogue.cells.n_cells] the index in v of each catalogue column */
+    struct logged_form text; /* the format for a value that belongs to none of these columns: a string */
+    struct text *scores;     /* [names_n_outputs()] the JSON key of each score */
     /* The next two members name problems to warn of. Each is NULL if there is none. */
     const char *clash;         /* a column that the server adds, renamed because the model uses its name */
     const char *unfilled_time; /* a time expression whose columns the server cannot fill in by itself */

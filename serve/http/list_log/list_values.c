@@ -52,7 +52,8 @@ static bool may_respell(const struct loaded_column *c)
     return values_normalized(c->read.values);
 }
 
-/* Returns the `missing` setting of a list feature that skips such items of this column, or NULL. */
+/* Returns the texts that mark missing items, such as padding, in the lists of this column. They are the `missing`
+ * setting of the first feature that reads the column and drops such items. NULL if no feature does. */
 static const struct list_cfg *skipped_markers(const struct schema *s, size_t column)
 {
     for (size_t f = 0; f < s->n_features; f++) {
@@ -287,8 +288,9 @@ static void put_elements(struct buffer *out, const struct logged_form *form, con
     }
 }
 
-/* Appends a list or a vector as a JSON array. If the model takes values as they are written, a text stays one
- * element, which training splits as the model has done. */
+/* Appends a list or a vector as a JSON array. A list that was sent as one delimited text is split into its items
+ * only if the model normalizes values. Otherwise the text becomes the array's only element, and training later
+ * splits it exactly as the model did. */
 static void put_array(struct buffer *out, const struct logged_form *form, const struct mtps_value *v)
 {
     buffer_puts(out, "[");

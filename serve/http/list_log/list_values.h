@@ -24,7 +24,7 @@ struct logged_form {
     enum logged_type type;
     const struct values_cfg *values;
     const char *split, *pair;       /* a list's separators between items, and before a weight; or NULL */
-    const struct list_cfg *markers; /* the items that the list skips, or NULL */
+    const struct list_cfg *markers; /* list items that mean "missing" and are left out, such as padding; or NULL */
     int64_t ticks;                  /* of a time: its units per second */
 };
 

@@ -21,8 +21,10 @@ struct fresh_item {
 
 struct ranker {
     struct arena arena;
-    struct roles roles; /* how the last request's features divide into user, item and pair; .split is NULL if unset */
-    struct item_reader *reader; /* reads the features of many items at once, for `roles`; or NULL */
+    /* Which features depend on the user, the item or both, for the inputs of the last request. roles.split is NULL
+     * before that is known. */
+    struct roles roles;
+    struct item_reader *reader; /* parses the item features in `roles` for many items at once; or NULL */
     struct item_groups groups;  /* the items' cached counter keys; valid only for the current `roles` */
     /* The items' partial results of the forward pass. They do not depend on which other inputs vary between
      * candidates, so the cache is kept when `roles` changes, as long as the same input has the item's id. */
@@ -32,15 +34,18 @@ struct ranker {
     struct mtps_value *row;   /* [n_wide] the row that is parsed next */
     struct chunk_list *lists; /* [n_lists] the user's lists, by the index of the id feature */
     size_t n_lists;
-    float *user, *fresh; /* partial results of the forward pass: the user's, and those of a chunk's uncached items */
+    /* Precomputed parts of the forward pass: the one that depends only on the user, and those of the current chunk's
+     * items that were not in the cache. */
+    float *user, *fresh;
     size_t max_user, max_fresh;
     struct infer_partials partials[CHUNK_ROWS];
     struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] the uncached items, whose partial results are in `fresh` */
-    struct valid_times spans[CHUNK_ROWS]; /* the times at which the uncached items' results hold */
+    /* For each uncached item, the range of request times for which its result in `fresh` is valid. */
+    struct valid_times spans[CHUNK_ROWS];
     size_t n_missed;
 };
 
-/* One request. */
+/* The state of scoring the candidates of one request. */
 struct job {
     struct mtps_scorer *s;
     struct ranker *r;
@@ -205,7 +210,8 @@ static enum status add_candidate(struct job *j, size_t candidate, enum infer_rol
     return add_row(j, role);
 }
 
-/* Does the request leave this candidate's item as the bundle describes it? */
+/* Whether the candidate's item features follow from its id alone, so that the cache of items applies. They do not if
+ * the request sends its own value for one of the item's inputs, such as a price. */
 static bool is_usual_item(const struct job *j, size_t candidate)
 {
     const struct roles *roles = &j->r->roles;
@@ -247,8 +253,9 @@ static enum status blame(struct job *j, const struct row_part *part, enum status
     return error_wrap(j->err, ST_DATA, "user");
 }
 
-/* Fills cached[j->n], which is all NULL at first, with the items' cached partial results. A scorer without a cache
- * of its own does not use the model's shared one either. */
+/* Looks up the current candidates in the caches of items: the scorer's own, and the read-only one that the model's
+ * scorers share. cached[j->n] must be all NULL, and each hit gets the item's precomputed part of the forward pass.
+ * If the scorer's cache is turned off, the shared one is skipped too. */
 static void find_cached(const struct job *j, const float **cached)
 {
     struct warm_items *warm = j->s->model->warm;
@@ -275,9 +282,9 @@ static bool read_missed(const struct job *j)
     return item_reader_fill(r->reader, &j->s->parser, &ids, &j->s->chunk, r->spans);
 }
 
-/* Adds an uncached item to the chunk, and counts its work against the request's limit. An item that the cache may
- * keep (is_usual) is not counted here: it was charged a flat rate, so that whether a request is refused does not
- * depend on what is cached. */
+/* Parses an item that was not in the cache, and adds it to the chunk. The parsing counts against the request's limit
+ * on work, unless the item is cacheable (is_usual). A cacheable item is charged a flat rate elsewhere, cached or
+ * not, so that the state of the cache never decides whether a request is refused. */
 static enum status add_item(struct job *j, struct fresh_item item)
 {
     struct meter *meter = &j->s->parser.meter;
@@ -364,7 +371,9 @@ static enum status add_pair(struct job *j, size_t i)
     enum status st = deferred ? deferred_features_add(deferred, &s->parser, j->r->row, parts, &s->chunk, j->err)
                               : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* so blame() looks all counters up anew */
+    /* If blame() parses the row again after an error, it must look up the counters itself, and not use the states
+     * found for the chunk. */
+    if (deferred) s->parser.history.batch_row = SIZE_MAX;
     st = blame(j, deferred ? deferred_features_whole_part(deferred) : &j->r->roles.parts[ROLE_PAIR], st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;

@@ -19,7 +19,7 @@ void rank_work_close(struct rank_work *w);
 /* One score of all candidates before it is rounded, to sort them by. */
 struct ranker_keys {
     size_t by; /* the index of the score to rank by */
-    double *v; /* [n_candidates] */
+    double *v; /* [n_candidates] gets each candidate's unrounded score */
 };
 
 /* Fills scores[n_candidates, mtps_n_scores] of a request whose pointers and inputs are valid.

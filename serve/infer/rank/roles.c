@@ -33,7 +33,7 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
 struct sources {
     const struct roles *roles;
     bool any_varies;
-    size_t first; /* the first such input found, apart from optional ones; SIZE_MAX: none */
+    size_t first; /* the first input found that is not optional; SIZE_MAX: none */
     bool several;
     bool reads_time;
     bool is_unsteady; /* some counter changes with the time or with a request's events */
@@ -209,9 +209,9 @@ static void choose_last_steps(const struct roles *r, const struct mtps_model *m,
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
 }
 
-/* Decides whether the named scores can be computed for all candidates at once, and if so lists their counters in
- * r->score_counters. The scores must read only counters, all candidates must have the same time, and the request
- * must not send its own value for any of these counters. */
+/* Decides whether the named scores can be computed for all candidates at once, and if so lists the counters that
+ * they read in r->score_counters. There are three conditions. The scores read no column but counters. All candidates
+ * have the same time. And the request does not send a value of its own for any of those counters. */
 static void choose_score_counters(struct roles *r, const struct mtps_model *m, struct choice *groups)
 {
     size_t n = m->named.ranking->n_columns;
@@ -225,8 +225,9 @@ static void choose_score_counters(struct roles *r, const struct mtps_model *m, s
     }
 }
 
-/* Lists in *out the features and columns to parse for the user, the item or the pair, from the flags in `c`. A time
- * that all candidates have is read once, with the user's features. */
+/* Builds in *out the list of features and columns to parse for one role (user, item or pair), from the flags in `c`.
+ * If all candidates share one time, the time's columns are parsed only with the user. Otherwise they are added to
+ * every role. */
 static enum status make_part(struct roles *r, const struct mtps_model *m, enum infer_role role, struct choice c,
                              struct row_part *out, struct error *err)
 {
@@ -302,8 +303,9 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m, const
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies || !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
-    /* This must precede make_part(), which adds the time's columns to those of the item. Otherwise a request that
-     * sends a time would seem to override its items' features, and they would not be cached. */
+    /* Finds the inputs by which a request can override an item's stored values. This must precede make_part(), which
+     * adds the columns of the row's time to the item's. Otherwise sending a time would count as such an override,
+     * and the items would never be cached. */
     find_overrides(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));

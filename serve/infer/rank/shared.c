@@ -92,7 +92,9 @@ enum status shared_forward(struct mtps_scorer *s, const struct chunk_batch *b, s
             is_new[row] ? (struct infer_partials){.user = s->shared.users + row * width} : partials[row - 1];
         if (!is_new[row]) in.first = row + 1;
         if (!is_new[row] || is_new[row + 1]) continue;
-        /* Compute the users' partial results. Rows [in.first, row] each begin a new user, so one call does them all. */
+        /* Computes the user's part of the forward pass for the rows in.first to `row`. Each of these consecutive
+         * rows has another user than the row before it, so they all need that part, and one call computes it for
+         * them. */
         in.n = row + 1 - in.first;
         infer_split_partials(split, ROLE_USER, &in, s->work, s->shared.users + in.first * width);
     }

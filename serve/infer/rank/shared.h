@@ -10,7 +10,8 @@
  * set, and it is known whether its embedding rows are premultiplied by the first layer. */
 enum status shared_open(struct mtps_model *m, struct error *err) MUST_USE;
 
-/* The part of a scorer that a --shared bundle uses. A zeroed one is ready. */
+/* A scorer's scratch memory for a bundle exported with --shared, whose rows of one user share the user's part of the
+ * forward pass. A zeroed struct is ready. */
 struct shared_work {
     float *users; /* the partial results of the forward pass for a chunk's users */
     size_t max_users;

@@ -20,7 +20,7 @@ struct small_table {
 /* The embedding tables of a model that have so few rows that these are multiplied by the first layer in advance.
  * Read-only once the model is open. A zeroed struct has no table. */
 struct small_tables {
-    struct small_table *v; /* [n] a table for each feature */
+    struct small_table *v; /* [n] indexed by feature; `projected` is NULL unless its table is small */
     size_t n, width;
 };
 

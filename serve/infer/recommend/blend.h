@@ -28,10 +28,10 @@ struct blend_round {
     struct item_source *vectors;
     const struct asking_user *user;
     const double *params;         /* the named scores' parameters, or NULL */
-    struct candidate *candidates; /* [n] */
+    struct candidate *candidates; /* [n] the retrieved items to score */
     size_t n;
     size_t by;     /* the score that goes into each candidate's `key`, for sorting; SIZE_MAX: none */
-    float *scores; /* [n, mtps_n_scores] */
+    float *scores; /* [n, mtps_n_scores] gets each candidate's scores */
 };
 
 /* Scores the candidates in `round` from their vectors and counters alone, and sets their sort keys. If the model or

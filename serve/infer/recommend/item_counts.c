@@ -27,7 +27,7 @@ struct counted_column {
     const struct loaded_counter *counter;
     uint64_t seed;
     struct key_part **parts; /* [of.n] the expressions of the counter's `of` */
-    size_t total;            /* the counter's index among an item's cached totals; SIZE_MAX: not cached */
+    size_t total;            /* the index of this counter's total in an item's cache slot; SIZE_MAX: it is not cached */
     struct fading_total totals[CHUNK_ROWS]; /* the counter's totals for the current items */
 };
 
@@ -42,7 +42,7 @@ struct item_counts {
     struct mtps_value *item_row; /* [n_wide] the inputs of the item that is being parsed */
     /* The cache of the items' key values and counter totals. An item's slot is its catalogue index modulo
      * MOST_SLOTS. */
-    uint32_t *owners;            /* [n_slots] 1 + the item; 0: the slot is empty */
+    uint32_t *owners;            /* [n_slots] 1 + the catalogue index of the item in each slot; 0: empty */
     struct fading_total *totals; /* [n_slots, n_totals] each cached item's totals of decaying counters */
     size_t n_slots, n_totals;
 };
@@ -55,13 +55,16 @@ struct planner {
     struct item_counts *x;
     const struct mtps_model *model;
     struct arena *arena;
-    bool *of_user, *of_item, *chosen; /* [columns of the schema] sets: the user's, the item's, not yet assigned */
-    bool *is_read;                    /* [n_places] the model's inputs that the `chosen` columns come from */
+    /* [columns of the schema] The columns to parse for the user, those for an item, and those that assign_chosen()
+     * has yet to put into one of the two. */
+    bool *of_user, *of_item, *chosen;
+    bool *is_read; /* [n_places] scratch: marks the request inputs that the columns in `chosen` depend on */
     bool is_possible;
 };
 
-/* Moves the columns in p->chosen to p->of_item if they depend only on the item, and else to p->of_user. Returns
- * whose inputs they read, as READS_ITEM and READS_USER. */
+/* Decides whether the columns marked in p->chosen are parsed for each item or once for the user. They move to
+ * p->of_item if all their inputs are the item's, and otherwise to p->of_user. Returns the flags READS_ITEM and
+ * READS_USER, for the kinds of inputs that they depend on. */
 static unsigned assign_chosen(struct planner *p)
 {
     const struct mtps_model *m = p->model;
@@ -173,8 +176,8 @@ ALWAYS_INLINE uint64_t add_part(uint64_t key, size_t k, uint64_t part)
     return (key || !k) && part ? longer : 0;
 }
 
-/* Fills keys[n] with the key of a counter's group for the user and each of n items, from item `first` of the current
- * call on. */
+/* Computes keys[n], by which one counter's states are looked up for the current user with each of n items. These are
+ * the items [first, first + n) of those passed to item_counts_fill(). */
 static void make_keys(const struct counted_column *column, size_t first, size_t n, uint64_t *keys)
 {
     size_t k = 0, n_parts = column->counter->cfg->of.n;
@@ -201,7 +204,8 @@ enum status item_counts_read_user(struct item_counts *x, const struct mtps_value
 
 /* ---- the cache ---- */
 
-/* Computes what the cache keeps of items[index], its values of `of` and its counters' totals, into its slot. */
+/* Parses items[index], and stores in its cache slot what counters need of it: the item's values by which they are
+ * grouped, and the totals of the decaying counters that are grouped by the item alone. */
 static enum status fill_slot(struct item_counts *x, const uint32_t *items, size_t index, struct error *err)
 {
     struct row_parser *parser = x->parser;
@@ -237,8 +241,9 @@ static enum status cache_item(struct item_counts *x, const uint32_t *items, size
     return st;
 }
 
-/* Copies the cached key values and totals of items[first, end) into the arrays for the current items. It does not
- * check that a slot really holds the item; the caller redoes those that do not. */
+/* Copies from the cache slots of items[first, end) to the working arrays: each item's values by which counters are
+ * grouped, and its counters' totals. A slot may hold another item. That is not checked here, and the caller
+ * recomputes such items afterwards. */
 static void copy_slots(struct item_counts *x, const uint32_t *items, size_t first, size_t end)
 {
     for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)

@@ -20,8 +20,8 @@ struct item_counts;
 enum status item_counts_create(struct mtps_scorer *s, const struct item_index *items, struct arena *arena,
                                struct item_counts **out, struct error *err) MUST_USE;
 
-/* Parses the user's row[n_wide], for the user's values in the counters' keys. The row's times stay in the parser,
- * and item_counts_fill() reads the counters at those times. */
+/* Parses the user's row[n_wide], and keeps the user's values by which counters are grouped, such as the user id. The
+ * parser also remembers the row's times, at which item_counts_fill() then reads the counters. */
 enum status item_counts_read_user(struct item_counts *x, const struct mtps_value *row, struct error *err) MUST_USE;
 
 /* Computes the counters that named scores read, for the user of the last item_counts_read_user() and n <= CHUNK_ROWS

@@ -60,7 +60,8 @@ static struct expr_list_form form_of_column(const struct item_index *items, size
     return (struct expr_list_form){has_brackets(items, column) ? "," : NULL, NULL};
 }
 
-/* The names that a filter may read: the item's columns, and then its counters. */
+/* The names that a request's filter expression may use: first the catalogue's columns, and then the counters that
+ * are grouped by the item alone. */
 struct readable {
     const char **names;
     struct expr_list_form *forms;
@@ -111,8 +112,9 @@ static enum status hint_readable(const struct readable *r, struct error *err)
                       all);
 }
 
-/* Gives a hint if the refused filter reads a counter of the user. That is no misspelt column, so the parser's guess
- * would mislead. */
+/* Improves the error for a filter that was refused, if it reads a counter that is not grouped by the item alone,
+ * such as one of the user. The expression parser would take that name for a misspelt column, so its hint is
+ * replaced. */
 static enum status explain_refusal(const struct mtps_model *m, const struct text_cfg *text, const struct readable *r,
                                    struct error *err)
 {

@@ -24,7 +24,7 @@ struct item_filter {
     const struct item_index *items;
     struct expr *expr;
     struct expr_scratch *scratch;
-    struct filter_input *inputs; /* [expr_n_columns] */
+    struct filter_input *inputs; /* [expr_n_columns] the column or counter behind each name in `expr` */
     struct value *values;        /* [expr_n_columns] the current item's inputs */
     struct raw_field *fields;    /* [columns of the schema] the fields that counters read */
     uint8_t *results;            /* [items->n] the filter's result for each item; NULL if none are remembered */

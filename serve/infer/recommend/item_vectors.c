@@ -30,20 +30,20 @@ struct pass {
     struct scan_index *index; /* gets each item's vector too; or NULL */
 };
 
-/* The memory of one thread. */
+/* One thread's state for computing item vectors with the item tower. */
 struct embedder {
     struct item_index *items;
     const struct item_index *earlier; /* a previous version's items, if its item tower has the same weights; or NULL */
     struct pass pass;
     const struct row_part *part;
     struct mtps_scorer *scorer;
-    struct mtps_value *row;        /* [n_wide] */
-    float *vectors;                /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] */
+    struct mtps_value *row;        /* [n_wide] the input values of the item being parsed */
+    float *vectors;                /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] the item tower's output */
     uint32_t in_chunk[CHUNK_ROWS]; /* the item that each row of the current chunk belongs to */
     uint32_t wanted[BLOCK_ITEMS];  /* the items whose vectors are to be computed */
     size_t n_wanted, n_kept;
     size_t first_unfit; /* the first item that has an invalid value; SIZE_MAX: none */
-    struct error unfit; /* the error of the item first_unfit */
+    struct error unfit; /* says which value of the item first_unfit is invalid */
 };
 
 /* ---- hashes ---- */
@@ -76,7 +76,8 @@ static uint64_t hash_ids(const struct embeddings *e, size_t request, size_t row,
     return hash;
 }
 
-/* Hashes what the network reads of a row of the chunk, whose embedding rows have been looked up. */
+/* Hashes the item tower's inputs for one row of the chunk: its embedding rows, one-hot values and numbers. The
+ * embedding rows must have been looked up. */
 static uint64_t hash_inputs(const struct embedder *e, size_t row)
 {
     const struct chunk *c = &e->scorer->chunk;
@@ -140,7 +141,8 @@ static void set_vector(const struct embedder *e, size_t item, const float *vecto
     if (e->pass.index) scan_index_put(e->pass.index, item, vector);
 }
 
-/* Copies the item's vector from the previous version if the hash of its inputs is the same. */
+/* Reuses an item's vector from the previous version, if `inputs`, the hash of the item tower's inputs for it, is the
+ * same there. Returns whether it has done so. */
 static bool keep_vector(struct embedder *e, size_t item, uint64_t inputs)
 {
     const struct item_index *earlier = e->earlier;
@@ -213,9 +215,9 @@ static enum status embed_block(void *embedders, size_t thread, size_t block, str
 
 /* ---- the whole ---- */
 
-/* Decides whether to store the items' vectors. They are stored if they take little memory, or if the item tower
- * reads no vectors from side tables. Otherwise they must be at most a quarter as wide as those input vectors, so
- * that they and their search index add less than a third to that memory. */
+/* Decides whether the item tower's output vectors are kept in memory. They are if they take little memory, or if the
+ * tower reads no content vectors from side tables. Otherwise they are kept only if they are at most a quarter as
+ * wide as the content vectors. With their search index, they then add less than a third to the memory of those. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width)
 {
     size_t content = 0;
@@ -251,8 +253,9 @@ static enum status make_room(struct item_index *items, const struct items_work *
     if (keeps && !own->vectors) return mem_error(err, "the vectors of items", items->n * d * sizeof(float));
     ARENA_ARRAY(&items->arena, items->biases, sides_n_tasks(m) * items->n);
     items->vectors = (struct scan_items){items->n, d, own->vectors, .biases = items->biases};
-    /* Prepare the hashes by which the next version can reuse these vectors. That is pointless with publish.project,
-     * since the next version then shares no files with this one, and computes all vectors anew. */
+    /* Keeps hashes of the item tower and of each item's inputs, so that the next version can reuse unchanged
+     * vectors. They are not needed with publish.project, where versions share no files and each computes all its
+     * vectors. */
     if (work->has_successors && !m->tables.projected_width) {
         ARENA_ARRAY(&items->arena, items->inputs, items->n + 1);
         ARENA_ARRAY(&items->arena, items->lacks_row, items->n + 1);
@@ -274,8 +277,9 @@ static bool has_changed(const struct item_index *items, const struct item_index 
     return items->inputs[i] != earlier->inputs[i] || !isnan(items->biases[i]) != !isnan(earlier->biases[i]);
 }
 
-/* Reuses the previous version's vectors of the items from the training catalogue. If none of these items has
- * changed, both versions share the array. Otherwise the vectors of the unchanged items are copied. */
+/* Takes over the previous version's vectors for the items of the training catalogue, as opposed to those that a side
+ * table has added. If none of them has changed, both versions share one array. Otherwise the vectors of the
+ * unchanged ones are copied. */
 static void carry_vectors(struct item_index *items, const struct item_extension *x)
 {
     const struct item_index *earlier = x->earlier;
@@ -360,9 +364,10 @@ static enum status begin_index(struct item_index *items, const struct items_work
 
 /* Computes the items' vectors, and adds them to the search index.
  *
- * If the version only adds side table keys to the previous one, it first checks whether any item of the training
- * catalogue has changed. If none has, both versions share the index of those items. The check also reads the items
- * with invalid values again, so that the warning about them is repeated. */
+ * A version may differ from the previous one (x->earlier) only by new keys in side tables. The items of the training
+ * catalogue that these may affect are then computed first. If none has changed, both versions share the index of the
+ * training catalogue. That step also parses the items with invalid values again, so the new version repeats the
+ * warning about them. */
 static enum status compute_index(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct arena *arena, struct error *err)
 {

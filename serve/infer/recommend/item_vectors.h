@@ -1,13 +1,12 @@
-/* Computes the vectors and biases of a model's items (items.h).
+/* Computes the retrieval vectors and biases of a model's items (items.h).
  *
- * A vector depends only on the network of the item's side and on what that network reads of the
- * item: its embedding rows, levels and numbers. Both are hashed. So a new version takes a vector
- * from the version before it if both hashes are the same. Once the dense parameters of that side
- * have changed, all vectors are computed again.
+ * An item's vector depends only on the weights of the item tower, and on the tower's inputs for that item: embedding
+ * rows, one-hot values and numbers. Both are hashed, and a new version copies a vector from the previous version if
+ * both hashes are unchanged. So any change of the tower's weights recomputes all vectors.
  *
- * Vectors that would be a second copy of a large table of vectors are not kept. They only go into the index,
- * and a request computes the few that it needs (item_source.h). A new version then shares the whole index of
- * the trained items, or nothing. */
+ * If the tower reads a large table of vectors, its f32 outputs would take about as much memory again, and are not
+ * kept. They only go into the int8 search index, and a request recomputes the few that it needs (item_source.h). A
+ * new version then reuses the index of the trained items only if none of them has changed. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_ITEM_VECTORS_H
 #define MTPS_SERVE_INFER_RECOMMEND_ITEM_VECTORS_H
 

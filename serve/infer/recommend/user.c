@@ -61,7 +61,9 @@ static bool has_learnt_id(struct asking_user *u, const struct mtps_model *m, siz
     return false;
 }
 
-/* Whether the model knows the user, whose row is the only one in the chunk. */
+/* Whether training has learnt an embedding for an id in one of the user tower's personal features
+ * (data/feature/list_rules.h). It is also true if the tower has no such feature. The chunk holds just the user's
+ * row. */
 static bool is_known(struct asking_user *u, const struct mtps_model *m, const struct chunk *chunk)
 {
     bool has_personal = false;

@@ -8,7 +8,7 @@
 
 /* The user of a request for a list. A zeroed struct is ready. */
 struct asking_user {
-    /* The next members describe the user of the last request. */
+    /* `row` and the other public members below describe the user that user_read() has read last. */
     struct mtps_value *row; /* [n_wide] the user's value for each input, optional ones included */
     float *vector;          /* the user's vector for each retrieval task, mtps_vector_width() floats each */
     /* Whether the model knows the user, as data/feature/list_rules.h defines it. */
@@ -29,7 +29,8 @@ struct asking_user {
 };
 void user_close(struct asking_user *u);
 
-/* For the functions below, the scorer's parser must be set to wide rows, which include the model's optional inputs. */
+/* The functions below need the scorer's parser set to rows of inputs.n_wide values, which are the model's required
+ * inputs and its optional ones. */
 
 /* Reads the user from values[n_values], which may be NULL. ST_DATA says what does not fit. */
 enum status user_read(struct asking_user *u, struct mtps_scorer *s, const struct mtps_value *values, size_t n_values,

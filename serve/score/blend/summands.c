@@ -42,8 +42,8 @@ static bool parses(const struct text_cfg *text)
     return st == ST_OK;
 }
 
-/* Takes one term of a sum off the text. It ends at the first plus before which it is a whole expression, so not
- * within brackets or quotes. */
+/* Parses the next term of a weighted sum, and advances *text past it. The term ends at the first + at which the text
+ * so far is a valid expression. So a + inside brackets or quotes does not end it. */
 static enum status take_term(struct summands *s, const char **text, struct error *err)
 {
     struct ranking_cfg *r = &s->ranking;

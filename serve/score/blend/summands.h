@@ -8,8 +8,8 @@
 #include "serve/score/blend/cautious.h"
 
 struct summands {
-    /* The configured named scores, and then one for each term of the weighted sum. A model that is opened with them
-     * gives each candidate's terms. */
+    /* The configuration's named scores, followed by one more for each term of the weighted sum. A model that is
+     * opened with these settings so outputs the value of each term for each candidate. */
     struct ranking_cfg ranking;
     size_t score, first_term; /* indices in `ranking` of the weighted sum and of its first term */
     size_t n;

@@ -82,7 +82,8 @@ static void pack_arrays(const struct calibration *c, struct buffer *out)
     }
 }
 
-/* Points the packed array of this name at its data, which follow it. */
+/* Finds the array of this name in a buffer that holds a name, a struct named_array and the data for each array. It
+ * sets the struct's pointers to the name and the data in the buffer. Returns NULL if there is no such array. */
 static const struct named_array *find_packed(void *buffer, const char *name)
 {
     for (struct unpacker u = unpacker_of(buffer); u.left;) {
@@ -117,8 +118,9 @@ uint64_t session_segment(const struct session *s, size_t by, const struct batch 
     if (by == SIZE_MAX) return 0;
     const struct schema_feature *f = &s->schema->features[by];
     if (f->kind == FEATURE_ONE_HOT) return calibration_level_key(s->fit, f->place, b->one_hot[f->place][row]);
-    /* For an id feature, the calibration segment is the id's embedding key. The batch lists that key under the
-     * feature's embedding table, or under its wide table if only the wide part reads the feature. */
+    /* With calibration by an id feature, a row's segment is the key of its id. The batch lists its keys by table. So
+     * the key is taken from the feature's embedding table, or from its table of linear weights if only the wide part
+     * reads the feature. */
     const struct model_tables *t = s->tables;
     const struct batch_id *id = &b->ids[f->place];
     size_t table = t->deep[by] ? t->deep_table[f->table] : t->wide_table[f->table];

@@ -64,7 +64,7 @@ static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *
         if (buckets || c->then->features[j].cfg->bucketize) continue;
         if (declared || is_new || !schema_other_source(c->now, feature, c->then, j)) return true;
     }
-    return !known; /* true if no old feature read the table, which means that it was imported */
+    return !known; /* a table that no feature of the checkpoint read holds imported rows, which are accepted */
 }
 
 /* Whether the embedding rows that the table `t` would load from the checkpoint are still valid for a feature that
@@ -76,8 +76,9 @@ static bool rows_apply(const struct planning *pl, const struct hot_target *t, si
     const char *source = model_tables_source(t->source + strlen("table/"));
     bool read_it_before = f->old != SIZE_MAX && reads(c->then, f->old, source);
     if (!read_it_before || f->other_ids) return has_ids_of(c, feature, source, declared);
-    /* Embedding rows stay valid if only the feature's pooling has changed. Rows that hold one linear weight for each
-     * task do not: they act as the feature's weights, and restart when those do. */
+    /* If only the feature's pooling has changed (other_input), its embedding rows stay valid, and only the weights
+     * that read it are reinitialised. But a table with one linear weight per id and task holds exactly such weights,
+     * so it is reinitialised too. */
     return !f->other_input || !hot_is_by_task(&pl->now, t->name);
 }
 
@@ -119,8 +120,8 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     if (hot_is_own(t->name)) declared |= is_renamed(pl, hot_text(pl, "table/%s", table));
     for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX; i = pl->next_reader[i]) {
         bool own = rows_apply(pl, t, i, declared);
-        /* A feature's change is not reported for this table if the feature only restarts its dense weights. Its
-         * embedding rows are still loaded, so it loses nothing here. */
+        /* Reports the feature's change, unless this table is unaffected by it. That is so if the feature's embedding
+         * rows are still loaded, and only the dense weights that read it are reinitialised. */
         if (!own || !c->features[i].other_input) note_feature(pl, &c->features[i]);
         applies |= own;
     }
@@ -153,9 +154,9 @@ static void change_feature(struct planning *pl, struct hot_target *t, struct tex
         t->inputs = f->inputs;
 }
 
-/* Applies the changes of features to a dense tensor that reads them. If the tensor does not record which features
- * its rows and columns stand for, its name tells. With F and G for features, the rows stand for F in w/F, w/F/G and
- * v/F. In cross layers, the columns stand for F in w/G/F, u/F and b/F. */
+/* Reinitialises a dense tensor, or remaps its rows or columns, if these belong to a feature that has changed. Some
+ * tensors record which features those are. For the others, the end of the name tells, with F and G for features: the
+ * rows of w/F, w/F/G and v/F belong to F. In cross layers, the columns of w/G/F, u/F and b/F belong to F. */
 static void change_features(struct planning *pl, struct hot_target *t)
 {
     const struct model_axis *rows = &t->tensor->of_rows, *cols = &t->tensor->of_cols;

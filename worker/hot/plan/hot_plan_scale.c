@@ -1,5 +1,6 @@
-/* Brings imported vectors to the size at which a table learns well. The optimiser's first step would overwrite
- * small ones, and could not move large ones. The network is fresh, so nothing depends on their unit. */
+/* Rescales the pretrained embeddings that a hot start imports, to a magnitude that suits the table's learning rate.
+ * The optimiser's first step would overwrite much smaller values, and training could hardly move much larger ones.
+ * The dense layers are new, so no weight depends on the original scale. */
 #include <math.h>
 #include <string.h>
 

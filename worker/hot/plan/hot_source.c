@@ -56,8 +56,9 @@ enum status hot_source_forget_plans(const char *run_dir, struct error *err)
 
 /* ---- whether the source has changed ---- */
 
-/* Tells whether a manifest is that of the checkpoint from which the hot start began, as `plan` (RUN/hot_start.json)
- * records it. If that record has no SHA-256, the step alone decides. */
+/* Compares a checkpoint, given by its manifest, with the one from which the run's hot start began. `plan`
+ * (RUN/hot_start.json) records the step and the hashes of that one. If it has no SHA-256, an equal step is enough
+ * for SAME_MODEL. */
 static enum likeness compare_manifest(const json_t *plan, const struct manifest *m)
 {
     char digest[33];
@@ -132,8 +133,9 @@ static bool has_changed(const json_t *plan, const char *run_dir, const char *fro
     mem_free(path);
     if (is_same) return false;
     if (likeness == SAME_IF_ERASED) {
-        /* Confirming an erasure needs the checkpoint's state, which may be a large download. So for a remote
-         * checkpoint, a run id that matches the plan's is taken as enough. */
+        /* The checkpoint's hashes differ from the recorded ones, which `mtps forget` could explain. Confirming that
+         * means reading the checkpoint's state, a large download if it is in object storage. So such a checkpoint
+         * counts as unchanged if its run id is the recorded one. */
         if (address_is(from) && json_object_get(plan, "run_uuid")) return false;
         if (!lacks_erasure(from)) return false;
     }
