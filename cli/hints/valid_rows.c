@@ -15,9 +15,9 @@
 #include "data/raw/raw.h"
 #include "worker/session/session.h"
 
-/* Appends the options that validate on a random tenth of the training rows. The split keeps the rows of one
- * data.group together. It does not if the group is the user, since validation would then have only users whom
- * training never saw. */
+/* Appends the command-line options that make a random tenth of the training rows the validation rows. Rows with the
+ * same data.group, such as a request, stay on one side of the split. The exception is a group that is the user,
+ * since validation would then have only users whom training never saw. */
 static void put_random_tenth(struct buffer *b, const struct settings *s)
 {
     const char *group = s->data.group.text, *user = s->data.user.text;

@@ -11,8 +11,9 @@
  * model has not learnt. */
 bool valid_rows_can_be_held_out(const struct settings *s);
 
-/* Hints at an `mtps compare` command that has validation rows. `typed` is from shell_put_typed(). `is_held_out` says
- * whether valid_rows_can_be_held_out() holds for all variants. */
+/* Adds a hint to *err that shows how to repeat the user's `mtps compare` command with validation rows. `typed` is
+ * that command, as shell_put_typed() writes it. `is_held_out` says whether every variant can split validation rows
+ * off its training rows (valid_rows_can_be_held_out()). If not, the hint asks for separate files. */
 enum status valid_rows_hint_comparison(const char *typed, const struct settings *s, bool is_held_out,
                                        struct error *err);
 
@@ -23,9 +24,10 @@ struct model_command {
     const char *model; /* the path on the command line */
 };
 
-/* Hints at a command that first trains a copy of the run with validation rows, because the model at `checkpoint` has
- * learnt all training rows. *err must already have a hint on how to name other rows. Nothing is added if the run
- * cannot be repeated, or if the old model of its hot start has learnt the rows. */
+/* The model at `checkpoint` has learnt all its training rows, so none can validate it. This suggests, in the hint of
+ * *err, a command that trains the run again with validation rows left out. *err must already have a hint on how to
+ * name other rows. Nothing is added if the run cannot be repeated, or if it was hot-started from a model that has
+ * learnt those rows too. */
 enum status valid_rows_hint_training(const struct model_command *c, const char *checkpoint, const struct settings *s,
                                      struct error *err);
 

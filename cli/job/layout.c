@@ -52,8 +52,9 @@ bool layout_host_cores(const struct job *j, cpu_set_t *out)
     return add_cores(j, t->worker_rank, t->n_workers, out) && add_cores(j, t->server_rank, t->n_servers, out);
 }
 
-/* Returns how many cores the job has on this host that CPU binding denies to all workers. It counts those of the
- * job's servers and of mpirun's daemon, but not those of Slurm's daemon, which has other jobs' too. */
+/* Returns how many of the job's cores on this host no worker may use, because of CPU binding. The job's cores are
+ * those to which its workers, its servers or mpirun's daemon are bound. The cores of Slurm's daemon do not count,
+ * because they include those of other jobs. */
 static size_t withheld_cores(const struct job *j)
 {
     const struct topology *t = &j->topology;
@@ -210,7 +211,7 @@ static void log_hosts(const struct job *j)
                      "the job with %s",
                      transport_host(j->net, r), j->resources[r].withheld,
                      launcher_kind() == LAUNCHER_SRUN ? "srun --cpu-bind=none" : "mpirun --bind-to none");
-        else if (busy + (busy > 1) < j->resources[r].cores) /* one core left over is no fault */
+        else if (busy + (busy > 1) < j->resources[r].cores) /* one idle core is tolerated, unless only one is busy */
             log_line(LOG_WARN, "job", "%s: %u of %u cores are idle; start a worker and a server on each host",
                      transport_host(j->net, r), j->resources[r].cores - busy, j->resources[r].cores);
     }
@@ -244,7 +245,8 @@ void layout_log(const struct job *j, const struct session_spec *spec)
     char ranks[160];
     if (!j->leader || !j->threads) return; /* a job without threads only makes decisions, and does not train */
     if (!trains) log_ranks(j);
-    if (trains && is_run && !j->settings->split_by) /* data.holdout's first training is announced elsewhere */
+    /* The first training of data.holdout, which has split_by set, logs no such line here. */
+    if (trains && is_run && !j->settings->split_by)
         log_line(LOG_BRIEF, "job", "training %s: %s", j->settings->run_dir, describe_ranks(j, ranks, sizeof ranks));
     if (j->net) log_hosts(j);
     if (trains && spec->columns) layout_log_lanes(j);

@@ -27,7 +27,8 @@ void named_files_take_keys(const struct settings *trained, struct settings *now)
     values->dates = then->dates;
 }
 
-/* The number of the source's files that are also those of `other`. Reading reports a file that is not there. */
+/* Returns how many files `source` and `other` have in common. An error, such as a missing file, gives 0 here, and is
+ * reported later when the files are read. */
 static size_t count_common(const struct source_cfg *source, const struct source_cfg *other)
 {
     size_t n = 0;
@@ -60,8 +61,8 @@ void named_files_describe(const struct settings *s, struct source_cfg *source)
     const size_t n_trained = count_common(source, &d->train), n_tested = count_common(source, &d->eval);
     const size_t n_own = n_trained > n_tested ? n_trained : n_tested;
     source->named = (struct named_files){.decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
-    /* If all these files are among the model's training or test files, their numbers and dates are parsed as in
-     * training, unless the command line says otherwise. */
+    /* If all files on the command line are among the model's training or test files, their numbers and dates are
+     * parsed as in training, unless the command line sets data.decimal or data.dates. */
     source->named.given = d->eval.named.given || !n_own || n_own < count_common(source, source);
     source->named.doubts_decimal =
         !n_own && !is_set_by_command(s, "data.decimal") && suggests_other_decimal(d, source->delimiter);

@@ -62,7 +62,8 @@ static enum status write_marker(const char *folder, int rank, struct error *err)
     return file_cause(err, error_set(err, ST_CANTCREATE, "%s", strerror(why)), why);
 }
 
-/* Another host waits for the leader's marker and then writes its own. */
+/* Tests a shared folder from a host other than the leader's. The host's first rank waits for the marker file that
+ * the leader has written there, and then writes a marker file for the leader to find. */
 static enum status check_on_host(struct job *j, const char *folder, const char *dir, const char *what,
                                  struct error *err)
 {

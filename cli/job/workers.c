@@ -46,7 +46,7 @@ static enum status check_sources(const struct data_cfg *data, struct error *err)
     return check_source(&data->valid.source, err);
 }
 
-/* What the configuration says about the servers. */
+/* The configuration's parameter servers: how many there are, and whether it names hosts for them. */
 struct servers {
     size_t n; /* the number of servers; at least 1 */
     bool names_hosts;

@@ -13,7 +13,9 @@
 enum { TAIL_BYTES = 1 << 20 };
 
 struct reading {
-    struct job_pace *pace; /* NULL if the log's lines may be from before the job's last restart */
+    /* Gets the figures from metrics.jsonl. NULL if they are ignored, since they may date from before the job's last
+     * restart. */
+    struct job_pace *pace;
     double save_s;
 };
 
@@ -62,7 +64,7 @@ static bool read_training(const char *dir, const json_t *status, uint64_t until,
 
 bool job_pace_read(const char *run_dir, uint64_t until, struct job_pace *pace)
 {
-    /* The trainings that come before the run's own have these folders. */
+    /* The subfolders of a run directory for the trainings that may precede the main one. */
     static const char *const earlier[] = {"pretrain", "holdout"};
     json_t *own = load_status(run_dir);
     bool trains = read_training(run_dir, own, until, pace);

@@ -6,9 +6,10 @@
 
 #include "cli/launch/join_policy.h"
 
-/* Replaces the estimates in *pace by what the job has reported, where it has, and adds the time of saving and
- * loading to restart_s. Returns false unless the job is training, or waiting for the files of a followed log.
- * `until` is the value of --until, or 0. */
+/* Updates *pace, the caller's estimates of a running job's speed and remaining time, with the figures that the job
+ * has written to its run directory. The time to save and load a checkpoint is added to pace->restart_s. Returns
+ * false unless the job is training, or waiting for the files of a followed log. `until` is the value of --until, or
+ * 0. */
 bool job_pace_read(const char *run_dir, uint64_t until, struct job_pace *pace);
 
 #endif

@@ -65,7 +65,9 @@ static void add_table(struct estimate *e, const char *name, size_t dim, struct t
     sums->trained += smaller(rows.trained, most) * row;
 }
 
-/* Adds the tables of added tasks that only the resumed checkpoint knows, as when the hot start's source is gone. */
+/* Adds to the estimate the embedding tables that belong to a single task, and that the checkpoint being resumed has
+ * but the estimate lacks. That happens to the tables of tasks added by a hot start whose old model has since been
+ * deleted. */
 static void add_tables_of_tasks(struct estimate *e, const struct ckpt *resumed, struct learnt_sums *sums)
 {
     for (size_t i = 0; i < ckpt_n_tables(resumed); i++) {
@@ -213,8 +215,7 @@ void estimate_print(const struct estimate *e, const struct peak_memory *peak, si
     printf("dense parameters  %zu\n", e->n_params);
     printf("steps             %llu of %zu rows, %zu lane%s\n", (unsigned long long)session_total_steps(s),
            s->spec.settings->train.batch_size, lanes, lanes == 1 ? "" : "s");
-    const char *of_one =
-        terminal_is_watched(STDOUT_FILENO) ? "" : "s"; /* "s" always, unless a person reads: programs expect one form */
+    const char *of_one = terminal_is_watched(STDOUT_FILENO) ? "" : "s"; /* scripts expect the plural even for 1 */
     printf("layout            %zu server%s, %zu worker%s\n", servers, servers == 1 ? of_one : "s", workers,
            workers == 1 ? of_one : "s");
     peak_memory_print(peak, e);

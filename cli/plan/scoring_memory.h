@@ -9,7 +9,9 @@
 struct scoring_memory {
     uint64_t sample; /* bytes for the sample that the leader scores before each checkpoint */
     uint64_t valid, test;
-    uint64_t baseline, served_lists; /* bytes for the leader's tests of a baseline, and of served recommendations */
+    /* The bytes that the leader needs to measure two things on the test rows: the baseline that scores each item by
+     * its recent rate of positives, and the recommendations that `mtps serve` would give. */
+    uint64_t baseline, served_lists;
 };
 
 enum status scoring_memory(const struct session *s, const struct table_ids *ids, const struct memory_facts *facts,

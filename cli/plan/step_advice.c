@@ -54,8 +54,8 @@ static enum status consider(const struct step_advice_spec *spec, enum step_chang
     return ST_OK;
 }
 
-/* Adds the speed on some number of hosts to the advice, and returns whether they keep enough of each host's speed.
- * If not, more hosts do not either. */
+/* Records the job's speed on some number of hosts in the advice. Returns false if the speedup per host is below
+ * MIN_EFFICIENCY. It would be even lower with more hosts, so the caller need not try those. */
 static bool add_hosts(struct step_advice *a, struct step_speed speed)
 {
     assert(a->n_by_hosts < sizeof a->by_hosts / sizeof *a->by_hosts);

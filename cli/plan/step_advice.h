@@ -9,8 +9,8 @@
 #include "cli/plan/step_model.h"
 #include "common/base/status.h"
 
-/* The fewest steps for which staleness is advised, since a shorter run loses too much quality. Nor is it advised
- * with a raised batch. */
+/* Staleness is advised only for runs of at least this many steps, because it costs a shorter run too much quality.
+ * It is also not advised if the batch is larger than the base batch. */
 enum { STEP_ADVICE_MIN_STALE_STEPS = 1000 };
 
 /* The changes of settings that may speed a job up, in the order in which they are tried. `train.batch_size: auto`
@@ -52,7 +52,8 @@ struct step_speed {
 enum { STEP_ADVICE_MOST_DOUBLINGS = 10 };
 
 struct step_advice {
-    /* The job as configured, followed by cumulative changes that each make it at least 10 % faster. */
+    /* The speed of the job as configured, and then its speed after each advised change of a setting. Each entry
+     * includes the changes before it, and is at least 10 % faster than the previous entry. */
     struct step_speed options[STEP_CHANGES];
     size_t n;
     bool takes[STEP_CHANGES];
@@ -60,8 +61,9 @@ struct step_advice {
      * that were asked for. */
     struct step_speed by_hosts[STEP_ADVICE_MOST_DOUBLINGS + 2];
     size_t n_by_hosts;
-    /* The entry of `by_hosts` with the most hosts that are worth using: they are at least 10 % faster than the best
-     * smaller number, and their speedup is at least half their number. */
+    /* The entry of `by_hosts` with the largest number of hosts that is worth using. N hosts are worth using if they
+     * are at least 10 % faster than the last smaller number that was, and at least N / 2 times as fast as one
+     * process. */
     struct step_speed pays;
 };
 

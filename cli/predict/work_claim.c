@@ -48,8 +48,8 @@ bool work_claim_has_own_input(void)
 {
     struct stat in;
     if (fstat(STDIN_FILENO, &in) != 0) return false;
-    /* On rank 0, any pipe may come from mpirun. The test below cannot tell, since mpirun may already have closed its
-     * end. */
+    /* mpirun forwards its standard input to rank 0, so there any pipe is assumed to come from mpirun. Looking for
+     * the pipe among mpirun's open files, as below, could miss it, since mpirun may already have closed its end. */
     if (launcher_rank() == 0 && S_ISFIFO(in.st_mode)) return false;
     return !is_file("/dev/null", &in) && !has_open(launcher_ancestors().daemon, "*", &in);
 }
@@ -75,8 +75,9 @@ static bool has_key(const char *text, const char *key)
     return false;
 }
 
-/* Whether the argument may make a data source read from a command, which may choose its rows by the rank. The
- * settings would tell, but only after every rank had loaded the bundle. */
+/* Whether a command-line argument might set a data source's `command`, a program that produces the rows and could
+ * give each rank different ones. This guesses from the text of the argument and of a YAML file that it names,
+ * because the parsed settings would be known only after every rank had loaded the bundle. */
 static bool may_give_command(const char *word)
 {
     enum { MOST_BYTES = 1 << 20 };

@@ -235,7 +235,8 @@ static void print_result(const struct args *a, const struct list_counts *c)
 
 static void warn_of_partial_lists(const struct mtps_model *m)
 {
-    if (!m->catalogue.n_lists) return; /* without the users' histories, the query itself is refused */
+    /* A model without any user history needs no warning, because --drop-seen is then refused with an error. */
+    if (!m->catalogue.n_lists) return;
     if (!m->history.n_counters)
         log_line(LOG_WARN, "recommend",
                  "--drop-seen: the bundle lacks the users' histories, so it leaves out only the items "

@@ -16,7 +16,8 @@
 #include "common/upgrade/stored_counters.h"
 #include "worker/hot/plan/hot_source.h"
 
-/* Returns the run from which --hot has started the run with these settings, or NULL. */
+/* Returns the path of the model from which `mtps retrain --hot` started the run with the settings `then`. NULL if
+ * that run had no hot start, or only the one that the configuration file itself asks for. */
 static const char *source_of(const struct settings *then, const struct retrain_config *c)
 {
     const char *from = then->hot_start.from, *written = c->written->hot_start.from;
@@ -25,7 +26,7 @@ static const char *source_of(const struct settings *then, const struct retrain_c
 
 struct differences {
     size_t in_outcome;
-    size_t in_path_text; /* differences, including paths that are only spelt differently */
+    size_t in_path_text; /* the settings that differ, counting also two spellings of the same path */
 };
 
 static bool is_respelt(const char *had, const char *wanted)
@@ -49,16 +50,17 @@ static enum status count_other_paths(const struct settings *then, const struct s
     return ST_OK;
 }
 
-/* Whether another value of publish.with_counters is a change. It is none without counters, or if the file leaves the
- * key out and only its default has changed. */
+/* Whether it counts as a change of settings if publish.with_counters differs between the old run and today. It does
+ * not if the model has no counters, or if the configuration file leaves the key out and only the default has changed
+ * between the releases. */
 static bool may_change_counters(const struct settings *now, const struct ckpt_meta *then)
 {
     return now->data.n_counters &&
            (config_given(now, "publish.with_counters") || !stored_counters_were_opt_in(then->build));
 }
 
-/* Counts the differences between the run's settings and today's. What the file leaves open is taken from the run, as
- * in a resume. */
+/* Counts the settings that differ between the old run and today's configuration file. Settings that the file leaves
+ * for a run to choose, such as the batch size, are taken from the old run, as in a resume. */
 static enum status count_differences(const char *run_dir, const struct ckpt_meta *meta, struct retrain_config *c,
                                      struct differences *out, struct error *err)
 {

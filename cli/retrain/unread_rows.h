@@ -1,5 +1,6 @@
-/* Synthetic rows for the files that a run with counters leaves unread, so that the checks of a retraining see the
- * whole log. They have the times, and the shares of labelled and positive rows, that the record of learnt rows has. */
+/* A retraining with counters need not read the files that earlier runs have learnt, but its checks of the data
+ * should cover the whole log. This module makes up rows in place of those files. Their times, and their shares of
+ * labelled and positive rows, follow the summary of learnt rows in the checkpoint. */
 #ifndef MTPS_CLI_RETRAIN_UNREAD_ROWS_H
 #define MTPS_CLI_RETRAIN_UNREAD_ROWS_H
 
@@ -9,9 +10,11 @@
  * struct has no rows. */
 struct unread_rows {
     const struct learnt_slots *record;
-    const double *sizes; /* by task: the value of a positive label, which `record` lacks */
+    const double *sizes; /* [n_tasks] the label that a positive row gets; `record` only counts such rows */
     uint64_t n;
-    uint64_t n_given, slot, row; /* rows given so far; the current time span or file of `record`; the row in it */
+    /* The iterator's position: the number of rows returned so far, the index of the current time span or file in
+     * `record`, and the index of the row within that span or file. */
+    uint64_t n_given, slot, row;
 };
 
 /* Returns an iterator over synthetic rows for the learnt rows that `record` summarises. It borrows both arguments,

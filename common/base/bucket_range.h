@@ -22,8 +22,9 @@ ALWAYS_INLINE void bucket_prefetch(const uint64_t *keys, size_t n, struct range 
     for (size_t i = first; i < n && i <= end && i < first + 8 * LINE_KEYS; i += LINE_KEYS) PREFETCH_FAR(keys + i);
 }
 
-/* Returns the index at which a hash bucket begins, like partition_lower(), but by a walk from bucket_estimate().
- * That reads one or two cache lines of a list that another core wrote, where bisection reads log n. */
+/* Returns the index of the first of the sorted keys that lies in this hash bucket or a later one, like
+ * partition_lower(). It scans from the guess of bucket_estimate(), which reads one or two cache lines, where a
+ * binary search reads log n. That matters because another core wrote the keys, so each line is a cache miss. */
 static inline size_t bucket_start(const uint64_t *keys, size_t n, struct range all, size_t bucket)
 {
     if (!bucket || !n) return 0;

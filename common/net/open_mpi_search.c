@@ -64,7 +64,7 @@ bool open_mpi_search_mpirun(bool (*accept)(const char *mpirun, void *context), v
             if (find_in(folder, names[i], path) && accept(path, context)) return true;
     if (!find_site_packages(folder)) return false;
     if (find_in(folder, "bin/mpirun", path) && accept(path, context))
-        return true;  /* the layout of pip install --target */
+        return true;  /* `pip install --target` puts mpirun in bin/ beside the packages */
     go_up(folder, 3); /* leaves lib/python3.N/site-packages */
     return find_in(folder, "bin/mpirun", path) && accept(path, context);
 }

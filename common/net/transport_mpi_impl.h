@@ -26,9 +26,10 @@ enum {
     HEAD_WORDS = 8,    /* the 64-bit words of struct mpi_head, before the segment sizes or the payload */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
     BIG_PIECE = 32 * 1024, /* parts of a message from this size on are sent in place, without a copy */
-    /* The size of a message's segment that MPI sends eagerly. Open MPI hands up to 64 KiB to TCP at once, and the
-     * kernel sends them as one large packet while both ranks compute. Longer writes save little, and under BBR they
-     * cost a timer for each packet. */
+    /* The size of the segments into which a message is cut so that MPI sends them eagerly, without waiting for the
+     * receiver. Open MPI hands up to 64 KiB to TCP at once, and the kernel sends that as one large packet while both
+     * ranks compute. Larger segments would save little, and with TCP's BBR congestion control they cost a timer for
+     * each packet. */
     EAGER_SEGMENT = 63 * 1024,
     EAGER_MESSAGE = 16 << 20, /* the largest message that is cut into segments of EAGER_SEGMENT */
 };
@@ -38,7 +39,7 @@ enum {
 /* The first words of the head with which every message begins. */
 struct mpi_head {
     uint64_t magic, bytes, n_segments;
-    struct shared_note note; /* locates the body if n_segments is IN_SHARED_MEMORY */
+    struct shared_note note; /* where the payload lies in shared memory, if n_segments is IN_SHARED_MEMORY */
 };
 
 _Static_assert(sizeof(struct mpi_head) <= HEAD_WORDS * 8, "a head has its place");
@@ -77,12 +78,14 @@ struct mpi_lane {
 struct mpi_transport {
     struct transport base; /* must come first, for mpi_of() */
     MPI_Comm comm;
-    struct mpi_lane *lanes; /* [size * CHANNEL_ALL] */
+    struct mpi_lane *lanes; /* [size * CHANNEL_ALL] the state of sending and receiving, for each peer and channel */
     MPI_Request *heads;     /* [size * CHANNEL_ALL] receives of message heads, null where none is posted */
     int *done;              /* [size * CHANNEL_ALL + 1] the indices of completed requests, from MPI_Testsome() */
     MPI_Status *statuses;   /* the statuses of those requests; as long as `done` */
     MPI_Request *tested;    /* the requests that a poll passes to MPI; as long as `done` */
-    int *polled;            /* the indices of `lanes` in use, so that sleeping ranks do not slow a poll down */
+    /* The indices of the entries of `lanes` that are polled for messages. Those of sleeping ranks are left out,
+     * which keeps polling fast. */
+    int *polled;
     int n_polled;
     int *bodies; /* the indices in `lanes` where the rest of a large message is still arriving */
     int n_bodies;
@@ -91,8 +94,10 @@ struct mpi_transport {
     struct wake wake;
     int *wake_of;       /* [size] the pipe that wakes each rank, for wake_up(); -1: none */
     uint64_t far_bytes; /* bytes received from ranks that share no memory with this one, as on other hosts */
-    size_t far_step;    /* the bytes of the largest step message or reply from a rank without shared memory */
-    bool woken;         /* remote messages come over sockets, and not RDMA, so each one wakes this rank */
+    /* The size in bytes of the largest message on CHANNEL_STEP, the channel of training steps, from a rank that
+     * shares no memory with this one. */
+    size_t far_step;
+    bool woken; /* remote messages come over sockets, and not RDMA, so each one wakes this rank */
     double next_watch;
 };
 

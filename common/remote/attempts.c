@@ -19,7 +19,8 @@
 
 static const double DEFAULT_PATIENCE = 60, FIRST_PAUSE = 0.05, LONGEST_PAUSE = 4;
 static const double NOTICE_AFTER = 5; /* seconds without an answer before the user is told */
-/* Access keys that rclone has read so recently are not read again after a refusal, since some refusals are usual. */
+/* When the store refuses a request, rclone is made to reload its access keys, unless it has loaded them within this
+ * many seconds. Some refusals are routine, and should not each cause a reload. */
 static const double FRESH_KEYS_SECONDS = 1;
 
 static _Thread_local struct remote_patience patience;
@@ -34,8 +35,8 @@ static struct {
 
 static struct {
     pthread_mutex_t lock;
-    double since;     /* the time of the first failure after the last answer, or 0 */
-    size_t n_overdue; /* calls that have been failing for NOTICE_AFTER */
+    double since;     /* when the store began to fail, after its last answer to any request; 0: it is not failing */
+    size_t n_overdue; /* calls of remote_attempt() that have been failing for at least NOTICE_AFTER seconds */
 } outage = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 /* One call of remote_attempt(). */

@@ -16,7 +16,7 @@
  * rclone does not log its requests. */
 struct upload_reach {
     uint64_t n_answers; /* requests that the store has accepted, mostly parts of a multipart upload */
-    uint64_t percent;   /* how much of the file is sent, until a request fails */
+    uint64_t percent;   /* the percentage of the file that is sent; it stops rising once a request has failed */
 };
 
 /* A running upload. Callers may read the first two members. */

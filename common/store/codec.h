@@ -84,8 +84,9 @@ struct codec_variant {
  * value. */
 #define FIELD_MAP(S, m, codec, p) {.key = #m, .type = FIELD_TYPE_MAP, .presence = p, \
     .offset = offsetof(S, m.v), .second = offsetof(S, m.n), .of = &(codec)}
-/* Describes an enum that is written as the name of a variant. The members of that variant lie in the union that has
- * the member `u`, and their keys stand beside the other keys of S. */
+/* Describes a tagged union in the struct S. The enum `m` is the tag, and is written as the name of its variant in
+ * `table`. `u` is any member of the union. The variant's fields are written into the same JSON object as the other
+ * fields of S. */
 #define FIELD_CHOICE(S, m, u, table) {.key = #m, .type = FIELD_TYPE_CHOICE, \
     .offset = offsetof(S, m), .second = offsetof(S, u), .variants = (table)}
 // clang-format on

@@ -67,9 +67,9 @@ static bool share_a_feature(const struct settings *now, const struct feature_cfg
     return false;
 }
 
-/* Whether the entry `f` of `features` had `keep_missing_items` in the earlier run `then`. If `then` has an entry
- * with exactly the same names, that one decides, so an unchanged configuration keeps its values. Otherwise it is
- * enough that any entry with one of the same features had it. */
+/* Whether the entry `f` of today's `features` list had `keep_missing_items` set in `then`, the settings of an
+ * earlier run. If `then` has an entry for exactly the same feature names, that entry gives the answer. Otherwise the
+ * answer is yes if the key was set in any old entry that shares a feature with `f`. */
 static bool had_cell_rule(const struct settings *now, const struct feature_cfg *f, const struct settings *then)
 {
     bool had = false;

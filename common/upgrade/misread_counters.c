@@ -68,9 +68,9 @@ static bool same_files(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* Whether the old release stored the counter's value as text with its prepared training rows. It did if a condition
- * on the counter split the test or validation rows off the training files, or if a named score read the counter and
- * was measured within data.group. */
+/* Whether releases up to 0.13.0 stored this counter's value as text in their prepared training rows. They did in two
+ * cases: a condition on the counter split test or validation rows off the training files, or a named score read the
+ * counter while data.group was set. */
 static bool was_kept(const struct settings *trained, const char *counter)
 {
     const struct data_cfg *d = &trained->data;
@@ -93,8 +93,8 @@ static void add_reader(struct readers *r, enum column_use use)
     r->use = r->n++ ? feature_uses_merge(r->use, use) : use;
 }
 
-/* Adds an expression to a counter's readers if it reads that counter, and notes whether it needs it as a number or
- * as text. If the expression is nothing but the counter's name, `bare` gives that form. */
+/* If the expression `text` reads the counter, records in `r` whether it needs the counter's value as a number or as
+ * text. If the expression is just the counter's name, the form `bare` is recorded. */
 static void add_if_it_reads(struct readers *r, const struct text_cfg *text, enum column_use bare, const char *counter)
 {
     struct expr *e;
@@ -105,8 +105,9 @@ static void add_if_it_reads(struct readers *r, const struct text_cfg *text, enum
     expr_destroy(e);
 }
 
-/* Finds how the tasks read a counter. The settings decide, because a schema for scoring lacks the expressions that
- * only training reads. */
+/* Finds how many of the tasks' expressions, such as labels and row weights, read a counter, and whether as a number
+ * or as text. They are taken from the settings, because a schema that was built for scoring lacks the expressions
+ * that only training needs. */
 static struct readers readers_among_tasks(const struct settings *trained, const char *counter)
 {
     struct readers r = {0};

@@ -32,21 +32,22 @@ struct joined {
     const char **names; /* [n] the columns that are read from this join */
     const struct list_cfg **missing;
     size_t n;
-    struct text *texts; /* [n] their values for the current row */
+    struct text *texts; /* [n] the current row's value in each of the columns in `names` */
     struct raw_field *fields;
     struct side_ahead ahead;
 };
 
 /* A reader's state for the counters that it adds to each row. */
 struct counted {
-    size_t *which;         /* [n] their indices in data->counters */
+    size_t *which;         /* [n] the index in data->counters of each counter that is added */
     enum column_use *uses; /* [n] the form in which each counter's value is wanted */
     size_t n;
     struct finished_counts_row row; /* the counter values of the current row */
     /* For a fixed set of files, the counter values are precomputed. Each row finds its own here by its line number. */
     struct finished_counts *table;
     struct finished_counts_cursor place;
-    /* For a followed log, a row finds its counter values by its groups and times, which are read from these columns. */
+    /* For a followed log: the columns from which each row's group keys and times are read, in order to look up the
+     * row's counter values. */
     const char *const *columns;
     size_t n_columns;
     struct counter_reader *reader;
@@ -65,8 +66,12 @@ struct raw {
     struct counted counted;
     struct name_index known, wanted; /* find the available and the wanted columns by name, while planning */
     struct owned_column *columns;
-    size_t n, n_asked; /* all columns; the caller's n_asked come first, then those for `moments` and `counted` */
-    bool *absent;      /* [n_asked] raw_open_uncounted() notes missing columns here; else NULL */
+    /* The number of `columns`. The first n_asked are those that the caller wants. The others are read only to look
+     * up events (`moments`) and counter values (`counted`). */
+    size_t n, n_asked;
+    /* [n_asked] gets whether each wanted column is missing from the data. It is NULL unless the reader comes from
+     * raw_open_uncounted(). */
+    bool *absent;
     const struct raw_followed *followed; /* or NULL */
     struct moments moments;              /* how rows give their keys and times for event logs; borrowed if `shared` */
     struct moment_scratch scratch;
@@ -78,7 +83,7 @@ struct raw {
     struct raw_row row;
     uint64_t join_bytes;
     enum column_use *uses; /* [n_main] the form in which each column is wanted, or NULL */
-    bool plain;            /* fields are parsed only on demand (raw_allow_plain()) */
+    bool plain;            /* a row's fields are parsed only when the caller asks for them (raw_allow_plain()) */
     bool direct;           /* the main files give all columns in order, so no field is copied */
     bool rejected;         /* a row was rejected since the limit of bad rows was last checked */
     bool is_check;         /* only checking (raw_check()): joins are opened, but not read */

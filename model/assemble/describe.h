@@ -1,5 +1,6 @@
-/* What a configuration says about a model's graph, at each stage of knowledge: from the file
- * alone, with the data's columns, and with the statistics of the training rows. */
+/* Builds and checks a model's graph of blocks from its configuration. That is possible at three stages, with growing
+ * detail: from the configuration file alone, once the data's columns are known, and once the statistics of the
+ * training rows are. */
 #ifndef MTPS_MODEL_ASSEMBLE_DESCRIBE_H
 #define MTPS_MODEL_ASSEMBLE_DESCRIBE_H
 

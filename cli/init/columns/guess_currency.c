@@ -57,7 +57,8 @@ bool guess_has_currency(struct text t)
     if (first == end) return false;
     struct text before = {t.s, first};
     const struct text after = from(t, end + (end < t.n && t.s[end] == '.'));
-    /* A capital right before a whole number is not taken for a currency, since ids look like that: AUD001, SAR-7. */
+    /* Capital letters right before a whole number are not taken for a currency code, because ids such as AUD001 and
+     * SAR-7 have that form. */
     const char last = first ? t.s[first - 1 - (first > 1 && t.s[first - 1] == '-')] : ' ';
     if (last >= 'A' && last <= 'Z' && !memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n)) return false;
     /* Skips a sign or a point between the symbol and the digits, as in $-5 and $.50. */
@@ -76,7 +77,8 @@ static const char *find_example(const struct guess_profile *p)
 const char *guess_currency_warning(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
-    /* If only a few values have a currency sign, the column is numeric, and their rows are reported as bad. */
+    /* No warning is needed if only a few values have a currency sign. The column is then read as numbers, and the
+     * rows with a sign are reported as bad rows. */
     if (c->said || c->kind == GUESS_NUMBER || guess_few(p->signed_numbers, p->values) ||
         2 * (p->signed_numbers + p->numbers) <= p->values - p->tokens)
         return NULL;

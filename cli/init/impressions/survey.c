@@ -80,7 +80,8 @@ enum status survey_log(struct log_reading *l, struct error *err)
     struct guess *g = l->g;
     const struct event_table *t = &l->table;
     struct guess_retrieval measured = {.is_real_time = true};
-    /* Without a user column, the time serves as the user, so rows with one time count as one visitor's. */
+    /* If the log has no user column, the time column is used in its place: rows with equal times are taken to come
+     * from one user. */
     if (!g->impressions->user) l->user = l->time;
     LOG_COLUMNS (c, l) c->is_idle = c->column->kind != GUESS_ID && c != l->time.c;
     TRY(log_read_usable(l, &measured, err));

@@ -15,12 +15,13 @@ struct log_survey {
     double lifetime; /* the median age in seconds of the items in newer rows; INFINITY if items last */
     bool is_short_lived;
     double span;                     /* the seconds that the log covers; above 0 */
-    double item_rows;                /* the rows of a typical row's item, in the whole log */
+    double item_rows;                /* how many rows a typical item has in the whole log (survey_typical_rows()) */
     double repeats;                  /* the share of the rows whose user has an earlier row with the item */
     struct surveyed_column *columns; /* [g->n_columns] the findings for each column */
 };
 
-/* How many rows have the value of a typical row: the geometric mean over the rows. */
+/* Returns how often a typical value of the column occurs. Each row counts the rows that have its value, and the
+ * result is the geometric mean of these counts, so frequent values weigh more. */
 double survey_typical_rows(const struct event_column *c);
 /* Reads the training files and sets g->survey, unless all rows have one time. The log must have an item and a real
  * time. */

@@ -22,13 +22,15 @@ struct event_value {
 
 struct event_column {
     struct guess_column *column;
-    bool is_clock;                 /* the values can be read as real times, though they may be ids */
-    bool is_idle;                  /* later passes over the files do not load this column */
-    bool is_position, is_numbered; /* the column counts 1, 2, 3 within another's groups; it is that other column */
-    uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
-    struct event_value *values;    /* [keys.n] */
-    struct key_set keys;           /* hashes of the values */
-    size_t present;                /* rows with a value */
+    bool is_clock; /* the values can be read as real times, though they may be ids */
+    bool is_idle;  /* the column is not loaded when the files are read again */
+    /* is_position: this column counts 1, 2, 3 among the rows that share a value of another column, such as the steps
+     * of a session. is_numbered is set in that other column. */
+    bool is_position, is_numbered;
+    uint32_t *codes;            /* [n_rows] index in `values`, or NO_VALUE */
+    struct event_value *values; /* [keys.n] */
+    struct key_set keys;        /* hashes of the values */
+    size_t present;             /* rows with a value */
     /* The texts of the column's first distinct values, and whether some id has a second spelling, as 4 has in 4.0.
      * event_table_skip() needs both to remove rows without reading the files again. */
     const char **first_texts;
@@ -50,7 +52,7 @@ enum { UNSAMPLED_USERS = 1024, LONGEST_USER = 128 };
  * most frequent one by Boyer and Moore's majority vote. */
 struct unsampled_user {
     uint64_t key, lead;
-    uint64_t rows; /* the user's rows since the user has taken this slot */
+    uint64_t rows; /* the rows of this user that were read since the user replaced the slot's previous one */
     char text[LONGEST_USER];
 };
 

@@ -1,8 +1,9 @@
-/* Finds the columns that mark an event as a dislike or a failure, whatever its kind: a lowest
- * rating, a negative quantity, a status such as "cancelled", a flag such as is_returned.
+/* Finds the columns of an interaction log that mark an event as a dislike or a failure: a lowest rating, a negative
+ * quantity, a status such as "cancelled", a flag such as is_returned.
  *
- * Each mark_ function sets is_against for such values, and returns a test for the other rows. An
- * empty cell passes the test, so the events of a request need not have these columns. */
+ * Each mark_ function sets is_against for such values, and returns the text of a filter expression that selects the
+ * remaining rows. An empty cell passes that filter, so the events that a serving request sends need not have these
+ * columns. */
 #include <string.h>
 
 #include "cli/init/guess_impl.h"

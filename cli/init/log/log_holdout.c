@@ -1,4 +1,5 @@
-/* Chooses the rows of a log that a draft evaluates on, so that no training row knows them. */
+/* Chooses how a draft splits an interaction log into training and test rows, so that no training row leaks
+ * information about a test row. */
 #include <math.h>
 
 #include "cli/init/guess_impl.h"
@@ -27,9 +28,10 @@ static size_t rows_for_figures(const struct log_reading *l, const struct guess_r
     return (size_t)((double)l->n_times * fmin(0.1, plenty / r->log.rows));
 }
 
-/* Returns how many of the newest rows to hold out: `most`, or fewer if they would span so long a time that the items
- * known to the model expire. The time up to the middle test row must be within half an item's `lifetime`. The last
- * row is not used, because a few events may come very late. */
+/* Returns how many of the newest rows to hold out for testing: `most`, or fewer if items are so short-lived that
+ * those known to the model would be gone during the test. The time from the first to the middle test row must be
+ * within half an item's `lifetime`. It is not measured to the last test row, because a few events may come very
+ * late. */
 static size_t rows_in_lifetime(const struct log_reading *l, size_t most, double lifetime)
 {
     enum { ENOUGH_ROWS = 500 };
@@ -85,7 +87,8 @@ static void hold_out_tenth(struct guess *g, const char *of, const char *note)
     hold_out(g, guess_print(g, "hash(%s) %% 10 != 0", of), guess_print(g, "hash(%s) %% 10 == 0", of), note);
 }
 
-/* Chooses the rows to hold out, and returns how many of l->times stay in training. */
+/* Sets the draft's split into training and test rows. If the newest rows become the test rows, returns how many of
+ * the rows' times (l->times) lie before the cutoff, and otherwise the number of all times. */
 static size_t choose_rows(struct log_reading *l, const struct guess_retrieval *r)
 {
     struct guess *g = l->g;

@@ -25,7 +25,8 @@ struct regression {
 
 /* ---- the items ---- */
 
-/* Counts each item's positive training rows, and lists the items by their first rows. */
+/* Counts each item's positive training rows into rows[]. codes[] gets the items that have any, in the order in which
+ * they first appear. Returns the number of those items. */
 static size_t count_rows(const struct log_reading *l, const struct guess_log *log, uint32_t *rows, uint32_t *codes)
 {
     size_t n = 0;

@@ -1,6 +1,6 @@
-/* Finds date columns that write a placeholder such as 1970-01-01 for "never", and that the draft still reads as a
- * real date. times_prepare() turns placeholders into missing values only in the log's own columns, and only if they
- * are a minority there. */
+/* Finds date columns in which a value such as 1970-01-01 stands for "never", but which the draft would still read as
+ * a real date. An earlier step of `mtps init`, times_prepare(), turns such values into missing ones, but not in side
+ * tables, and only if they are a minority of their column. */
 #include <math.h>
 
 #include "cli/init/columns/guess_vocabulary.h"
@@ -35,7 +35,8 @@ const char *times_open_placeholder(const struct guess *g, const struct guess_col
     const struct guess_profile *p = c->profile;
     const uint64_t values = p->values - p->tokens;
     uint64_t times = p->dates_unclear + p->times[TIME_DATE] + p->times[TIME_TEXT];
-    /* Numbers of ten digits may be ids. */
+    /* A number that looks like a Unix time may be an id, so it counts as a time only if the column's name suggests
+     * one. */
     if (guess_hints(c->name) & (HINT_TIME | HINT_DAY) || name_tells_origin(c->name))
         times += p->times[TIME_SECONDS] + p->times[TIME_MILLIS];
     for (size_t i = 0; times && i < p->tally.n; i++) {
@@ -45,8 +46,9 @@ const char *times_open_placeholder(const struct guess *g, const struct guess_col
         if (text && guess_token(raw_text_of(text)) != SIZE_MAX) continue;
         /* Skips values that are rarer than the average of the others, since a placeholder is frequent. */
         if (n * (p->tally.n - 1) < values - n) continue;
-        /* The column's statistics keep the texts of only its first distinct values. A value whose text is unknown is
-         * taken for the placeholder if it accounts for most of the cells that could not be read as times. */
+        /* The column's statistics keep the texts of only its first few distinct values, so a later value cannot be
+         * parsed here. It is taken for the "never" value if it fills most of the cells that could not be read as
+         * times. */
         if (!text && times + n <= values && times + 2 * n > values) return "";
         if (text && p->tally.n > 3 && stands_apart(g, p, i)) return text;
     }

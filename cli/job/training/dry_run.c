@@ -21,11 +21,11 @@
 struct trial {
     const struct training_options *options;
     const char *run_dir; /* the directory of the whole run */
-    struct job job;      /* the command's ranks, with this training's settings and session */
+    struct job job;      /* a copy of the command's job, with the settings and session of this one training */
     struct run_start start;
     bool is_skipped;
     struct memory_facts facts;   /* measured memory, at the leader of a dry run */
-    struct session *pretraining; /* the pretraining whose ids the run will load, or NULL */
+    struct session *pretraining; /* the session of the pretraining whose embeddings the run will load, or NULL */
 };
 
 static struct trial trial_of(const struct training_options *a, const struct job *j, struct settings *s)
@@ -63,7 +63,8 @@ static enum status find_origin(struct trial *t, enum status found, struct error 
     return job_tell(j, &t->start.resume, err);
 }
 
-/* Checks that the filters of a hot start leave some embedding row, which shows only when they are counted. */
+/* Checks that a hot start would load at least one embedding row after its filters are applied. That is known only
+ * once the old model's rows have been counted, so this counts them. */
 static enum status check_loaded_rows(const struct trial *t, struct error *err)
 {
     const struct hot_start *hot = &t->start.hot;
@@ -86,8 +87,9 @@ static enum status decide(struct trial *t, struct error *err)
     return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
 }
 
-/* Makes the decisions for the first training of data.holdout, which leaves out the test rows. *is_decided is false
- * if that training would not run, as when a resumed run has already begun it with the same test rows. */
+/* With data.holdout, a first training leaves out the test rows. This works out the settings that it would choose for
+ * itself, such as its batch size. *is_decided is false if there is nothing to choose, as when a resumed run has
+ * already begun that training with the same test rows. */
 static enum status decide_first(struct trial *run, bool *is_decided, struct error *err)
 {
     const struct settings *s = run->job.settings;
@@ -113,7 +115,8 @@ static bool shares_host(const struct job *j, int a, int b)
     return !strcmp(transport_host(j->net, a), transport_host(j->net, b));
 }
 
-/* Counts the ranks[n] that are on the host of rank `first`, and raises *threads to theirs. */
+/* Returns how many of ranks[n] are on the same host as rank `first`. *threads is raised to the largest number of
+ * threads that any of those ranks has. */
 static size_t count_on_host(const struct job *j, int first, const int *ranks, size_t n, size_t *threads)
 {
     size_t found = 0;

@@ -9,8 +9,9 @@
 /* `mtps train --dry-run`: prints the job's needs and its decisions. */
 enum status dry_run_print(const struct training_options *a, struct job *j, struct error *err) MUST_USE;
 
-/* Gives in advance the error that training would give, for a command that would first move aside or discard stored
- * work. It logs nothing, and leaves the job and its settings as they were. */
+/* Checks without training whether the training could start, and returns the error that it would give. A command
+ * calls it before it moves aside or deletes the results of an earlier run. It logs nothing, and leaves the job and
+ * its settings as they were. */
 enum status dry_run_check(const struct training_options *a, struct job *j, struct error *err) MUST_USE;
 
 #endif

@@ -151,8 +151,9 @@ bool vector_start_is(const char *from)
     return is;
 }
 
-/* Finds the checkpoint of a hot start whose source is no folder of vectors. If it has no checkpoint either, but
- * files such as TABLE.txt, the error says that vectors cannot be read from those. */
+/* Finds the checkpoint that hot_start.from names, when that is not a folder of importable vector files. If the
+ * folder has no checkpoint, but has files named after embedding tables, such as TABLE.txt, the error explains that
+ * vectors cannot be read from that format. */
 static enum status find_checkpoint(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)
 {
     const enum status st = hot_start_find(s, hashes, h, err);
@@ -245,7 +246,9 @@ static enum status take_dims(struct settings *s, const struct schema *schema, st
                              struct table_dim *dims, struct error *err)
 {
     size_t n = 0;
-    size_t others = schema->n_tables; /* dims[others..] lists the tables without vectors that may need a new dim too */
+    /* The end of `dims`, from this index on, lists the tables that have no imported vectors, but must change their
+     * dim too if the model needs equal dims. */
+    size_t others = schema->n_tables;
     for (size_t t = 0; t < schema->n_tables; t++) {
         const struct table_dim d = {schema->table_names[t], wanted_dim(s, schema, source, t)};
         if (d.dim)

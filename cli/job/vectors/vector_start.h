@@ -21,7 +21,8 @@ const char *vector_start_as_run(const char *from, char folder[PATH_MAX]);
  * configuration sets a dim for that very table, or resizes. If the model needs equal dims, the other tables follow. */
 enum status vector_start_take_dims(struct settings *s, struct ckpt *source, struct error *err) MUST_USE;
 
-/* Whether `from` is a folder that has other vectors than those which the run began from. */
+/* Whether `from` is a folder of embedding vectors that differ from those with which the run in run_dir was
+ * hot-started. */
 bool vector_start_has_changed(const char *run_dir, const char *from);
 
 #endif

@@ -93,7 +93,7 @@ void address_redact(char *text)
         if (!first.n) continue;
         char *secret = rest + (first.s - rest);
         n -= hide(secret, first.n);
-        /* A query may follow a password. */
+        /* An address with a password may also have a secret query (?NAME=...) after the host, which is hidden too. */
         char *host = memchr(secret, '@', n - (size_t)(secret - rest));
         if (!host) continue;
         host++;

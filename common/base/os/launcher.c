@@ -93,8 +93,9 @@ const struct launcher_start *launcher_start(void)
     if (is_decided) return &start;
     struct launcher_facts facts = {(const char *const *)environ, find_slurm_place(), false};
     start = launcher_table_decide(&facts);
-    /* Checks whether a wrapper script has unset the variable with the number of ranks. That reads the environments
-     * of the parent processes, so it is done only if a launcher seems to have started several unconnected processes. */
+    /* Checks whether a wrapper script has unset the launcher's environment variable with the number of ranks. The
+     * check reads the environments of the parent processes, so it is made only if this process seems to be one of
+     * several that a launcher has started without connecting them. */
     facts.size_was_removed = start.role == LAUNCHER_COPY && size_was_removed();
     if (facts.size_was_removed) start = launcher_table_decide(&facts);
     is_decided = true;
@@ -128,7 +129,9 @@ enum status launcher_refuse_once(enum status st)
     if (start->role == LAUNCHER_COPY && start->kind == LAUNCHER_NONE && start->size) return st;
     /* If the launcher does not tell the number of ranks, rank 0 believes itself alone, so rank 1 reports the error. */
     if (start->rank <= (start->size > 1 ? 0 : 1)) return st;
-    sleep(1); /* lets the message be printed first, since one failed process ends them all */
+    /* Waits until the reporting rank has printed the error, since the launcher kills all processes once one has
+     * failed. */
+    sleep(1);
     _exit(status_exit_code(st));
 }
 
@@ -229,8 +232,8 @@ bool launcher_bound_unasked(void)
         getenv("PRTE_MCA_rmaps_default_mapping_policy"))
         return false;
     if (launcher_kind() != LAUNCHER_OPEN_MPI_5) return getenv("OMPI_MCA_orte_bound_at_launch") != NULL;
-    /* Guesses for Open MPI 5, which does not tell ranks its options: only ranks on mpirun's host can read them from
-     * its command line. The guess finds only the most harmful default, by which each rank of a job of up to two
-     * ranks is bound to one core. */
+    /* Open MPI 5 does not pass its binding options on to the ranks, and only those on mpirun's host can read them
+     * from its command line. So this guesses, and detects only the most harmful default: in a job of one or two
+     * ranks, Open MPI binds each rank to a single core. */
     return launcher_size() <= 2 && !parent_places_ranks();
 }

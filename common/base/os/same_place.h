@@ -8,8 +8,9 @@
  * links are followed, and s3a:// is s3://. NULL and "" equal only themselves. It makes no request to a store. */
 bool same_place(const char *a, const char *b);
 
-/* Like same_place(), for the paths or wildcard patterns of a `files` key. Two patterns must begin in one folder, and
- * go on with equal text. */
+/* Whether two entries of a `files` key name the same files. Plain paths are compared by same_place(). Two wildcard
+ * patterns are equal if their folders before the first wildcard are the same place, and the rest of their texts is
+ * identical. */
 bool same_place_pattern(const char *a, const char *b);
 
 /* Whether two paths end with the same name, as /scratch/1/run and run/ do. */

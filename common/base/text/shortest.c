@@ -19,7 +19,7 @@ static double round_to_width(double x, size_t width)
     return ldexp(rint(ldexp(x, 10 - exponent)), exponent - 10);
 }
 
-/* The power of ten at which the first digit of x is, or one less. */
+/* Estimates floor(log10 |x|) from the binary exponent of x. The result is exact, or too low by one. */
 static int magnitude_of(double x)
 {
     return (int)floor(ilogb(x) * 0.30102999566398120);

@@ -26,7 +26,8 @@ static const struct node *scalar_of(const struct node *map, const char *key)
     return value && value->kind == NODE_SCALAR ? value : NULL;
 }
 
-/* Records a `dim` that is written for a table. *loses is set if a recorded one of higher precedence has another
+/* Records one value that the configuration gives for a table's embedding width. *loses is set if this value is
+ * overridden, because a source of higher precedence, such as --set over a file, has been recorded with another
  * value. */
 static enum status enter(struct dims *d, const char *table, const struct node *dim, bool *loses)
 {
@@ -55,9 +56,10 @@ static enum status enter_tables(struct dims *d, struct node *tables)
     return ST_OK;
 }
 
-/* Records the `dim` that the entry features[*at] gives to its tables. The entry may name several features. If the
- * dim of one of them is overridden elsewhere, as by --set, that feature is split off into an entry of its own. *at
- * is then the index of that entry, and the next entry has the remaining names. */
+/* Records the embedding width (`dim`) that the configuration's entry features[*at] sets for the tables of its
+ * features. An entry may name several features. If the dim of one of them is overridden elsewhere, as by --set, the
+ * entry is split so that this feature stands alone. *at is then the index of that feature's entry, and the next
+ * entry has the remaining names. */
 static enum status enter_feature(struct dims *d, struct node *features, size_t *at)
 {
     const struct node *element = features->items[*at];

@@ -21,9 +21,9 @@ enum status dims_write(struct settings *s, const struct table_dim *dims, size_t 
 /* ---- inside common/config ---- */
 
 struct node;
-/* Keeps the dims that a hot start has adopted, when its run is opened again: each table without a dim in the user's
- * tree `root` gets the one in `earlier`, the run's stored configuration. It does nothing if the run was no hot
- * start. */
+/* A hot start may have taken the embedding widths (`dim`) of imported vectors, which the user's file does not state.
+ * This restores them when the run is opened again: each table without a dim in `root`, the user's parsed
+ * configuration, gets the dim from `earlier`, the run's stored one. It does nothing if the run was no hot start. */
 enum status dims_keep(struct arena *a, struct node *root, const struct node *earlier, struct error *err) MUST_USE;
 
 #endif

@@ -39,8 +39,9 @@ struct popularity_cfg {
     struct list_cfg of;
     double weight; /* the weight of the predicted popularity in the score */
 };
-/* The Euclidean length to which the input of the regression that predicts an item's popularity is scaled. With so
- * long an input, the regression needs only small weights, which Adam's usual rate reaches in a few hundred steps. */
+/* A regression predicts each item's popularity from its content vector, which is first scaled to this Euclidean
+ * length. So long a vector needs only small weights, which Adam reaches in a few hundred steps at its usual learning
+ * rate. */
 enum { POPULARITY_INPUT_LENGTH = 12 };
 #define POPULARITY_BLOCK "retrieve/popularity"
 
@@ -74,16 +75,20 @@ struct task_cfg {
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta, tweedie_power;
-    bool standardize;         /* standardise the labels of mse and huber, if they are very large or small */
-    bool standardize_is_auto; /* `standardize: auto`: `weight` may be meant for the unscaled loss */
-    double list_weight;       /* the weight of the listwise loss over the rows of one data.group; 0: none */
+    bool standardize; /* standardise the labels of mse and huber, if they are very large or small */
+    /* Set for `standardize: auto`. It differs from `true` only if the task has a `weight` other than 1, which the
+     * user may have chosen for the unscaled loss. */
+    bool standardize_is_auto;
+    double list_weight;     /* the weight of the listwise loss over the rows of one data.group; 0: none */
     struct list_cfg output; /* the blocks whose sum is the logit; loading fills in the model's if the task names none */
     struct mlp_cfg tower;   /* filled in: the task's own tower, or the model's */
     struct mlp_cfg gate;
-    size_t own;           /* filled in: the task's own experts (cgc, ple) */
-    bool has_own;         /* the configuration gives the number of own experts, even if it is 0 */
-    size_t own_dim;       /* the width of the task's own embeddings; 0: it has none */
-    bool own_dim_is_auto; /* `own_dim: auto`: the width depends on the checkpoint (load/own_dim.h) */
+    size_t own;     /* filled in: the task's own experts (cgc, ple) */
+    bool has_own;   /* the configuration gives the number of own experts, even if it is 0 */
+    size_t own_dim; /* the width of the task's own embeddings; 0: it has none */
+    /* Set for `own_dim: auto`. The width is then 0 in a run from scratch, and otherwise follows from the checkpoint
+     * that the run continues (load/own_dim.h). */
+    bool own_dim_is_auto;
     struct retrieve_cfg retrieve;
     struct origin at;
 };
@@ -120,8 +125,8 @@ struct balance_cfg {
     double temperature; /* dwa: the temperature of the softmax over the tasks */
 };
 
-/* struct open_cfg holds a key that the option table does not define, such as a block's kind, with its unparsed YAML
- * value. */
+/* A node of the parsed YAML. struct open_cfg below uses it for the value of a key that the general configuration
+ * parser does not interpret, such as a block's kind with its options. */
 struct node;
 struct open_cfg {
     const char *key;
@@ -178,7 +183,9 @@ enum { SCORE_OF_TASK = -1 };
 struct score_cfg {
     const char *name;
     size_t task;
-    ptrdiff_t given; /* in a score such as "buy|click", the task after the bar; else SCORE_OF_TASK */
+    /* For a conditional score such as "buy|click", the index of the task that is taken as given (click).
+     * SCORE_OF_TASK for a task's plain score. */
+    ptrdiff_t given;
 };
 
 #endif

@@ -84,9 +84,9 @@ void key_search(const char *where, const char *word, struct key_search *out)
     if (out->n > 1 && is_below(out->path[0], "train") && is_below(out->path[out->n - 1], "pretrain")) out->n--;
 }
 
-/* Synonyms for suggestions: each row has one of our keys, and the names that other tools use for it. A key without a
- * dot is suggested in any mapping that has it. A full path is suggested for a word at the top level or directly in a
- * section. The first row that fits is taken. */
+/* Synonyms by which a key is suggested in place of an unknown one: each row has a key of mtps, and the names that
+ * other tools use for it. A key without a dot is suggested wherever it is valid. A key with a full path is suggested
+ * only if the unknown word stands at the top of the configuration, or one level below. The first matching row wins. */
 static const struct {
     const char *key, *words;
 } other_words[] = {

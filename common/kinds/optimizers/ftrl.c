@@ -1,12 +1,12 @@
-/* FTRL-Proximal (McMahan et al. 2013, algorithm 1), on k g:
+/* FTRL-Proximal (McMahan et al. 2013, algorithm 1). In a step of k base batches, g is k times the mean gradient:
  *
  *   n += g^2
  *   z += lr g - (sqrt(n) - sqrt(n before)) w
  *   w = -sign(z) max(|z| - lr l1, 0) / (beta + sqrt(n) + lr l2)
  *
- * z is the paper's times lr, which lets a schedule change lr, and makes it adagrad when
- * l1 = l2 = 0. A weight that has had no gradient (n = z = 0) is taken to stand where it is:
- * z = -beta w (docs/internals/reasons.md). */
+ * This z is the paper's z times lr. So a schedule may change lr, and with l1 = l2 = 0 the rule is Adagrad. A weight
+ * that has had no gradient yet (n = z = 0) starts from z = -beta w, so that its initial value is not lost
+ * (docs/internals/reasons.md). */
 #include <math.h>
 
 #include "common/kinds/optimizer_parts.h"

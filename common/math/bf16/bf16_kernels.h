@@ -126,7 +126,8 @@ struct bf16_kernels {
     void (*begin)(void);
     void (*end)(void);
     void (*multiply)(const struct bf16_strip *t);
-    /* Computes a product, skipping the zeros of the left matrix, or returns false if that does not pay. May be NULL. */
+    /* Computes a matrix product by skipping the zeros of the left matrix. Returns false, without a result, if that
+     * would be no faster than the ordinary kernel. The pointer may be NULL. */
     bool (*skip_zeros)(const struct bf16_product *p);
     const struct bf16_passes *passes; /* loops that convert and pack; NULL: these kernels have none */
 };

@@ -24,7 +24,9 @@ enum { TAIL_LISTS, TAIL_REST_CHECK, TAIL_LENGTH, TAIL_MAGIC, TAIL_WORDS };
  * stored in HDF5 chunks, and checksummed in pieces of PIECE_ROWS rows. No piece lies in two chunks. */
 struct row_list {
     size_t rows, n_columns, chunk_rows, n_pieces;
-    size_t first_piece;      /* the file-wide number of this list's first piece of PIECE_ROWS rows */
+    /* The rows are checksummed in pieces of PIECE_ROWS, which are numbered through the whole file. This is the
+     * number of this list's first piece. */
+    size_t first_piece;
     const uint64_t *widths;  /* [n_columns] bytes of a row */
     const uint64_t *offsets; /* [chunks, n_columns] the file offset of each column in each HDF5 chunk */
     const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] every PIECE_ROWS rows' first key and checksums */
@@ -54,8 +56,8 @@ enum status sparse_index_rest(const struct sparse_index *index, struct extent **
 
 /* Returns the range of rows in a range of pieces, which have PIECE_ROWS rows each. */
 struct range row_list_rows(const struct row_list *l, struct range pieces);
-/* Returns where in the file a column has the first of these rows, and those of them that follow in the same HDF5
- * chunk. */
+/* Returns the byte range of the file that holds one column of `rows`. If the rows span several HDF5 chunks, it
+ * covers only those in the first of these chunks. */
 struct extent row_list_extent(const struct row_list *l, size_t column, struct range rows);
 /* Returns the pieces, of PIECE_ROWS rows each, that may have keys of these hash buckets. */
 struct range row_list_pieces(const struct row_list *l, struct range buckets);

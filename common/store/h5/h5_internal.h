@@ -35,7 +35,7 @@ struct h5 {
     struct {               /* the property lists of the last new dataset, reused if the next is alike */
         hid_t creation, access;
         uint64_t chunk[2];
-        int rank; /* 0: no dataset has been made */
+        int rank; /* that dataset's number of dimensions; 0: there are no property lists to reuse */
     } made;
     uint64_t bytes; /* the size of the file when it was opened */
     int fd;         /* the library's descriptor of a file that was opened */

@@ -29,7 +29,8 @@ static void library_setup(void)
 {
     /* The library's exit handler crashes after a failed write (disk full). */
     H5dont_atexit();
-    unsetenv("HDF5_USE_FILE_LOCKING"); /* the variable would overrule access_list() */
+    /* This variable could turn on HDF5's file locks, which access_list() turns off. */
+    unsetenv("HDF5_USE_FILE_LOCKING");
     H5open();
     H5PLset_loading_state(0);
     types =

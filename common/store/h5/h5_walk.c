@@ -82,7 +82,8 @@ static enum status walk_link(const struct h5_walk *w, const char *name, const H5
     struct h5_links links = {.group = name};
     h5_enter();
     enum status st = h5_leave(open_link(w->file, name, link, &data, &links, err));
-    /* A name without a slash is the walk's starting point. If that is a dataset instead of a group, it is skipped. */
+    /* Only datasets inside the group that is being walked are passed to the callback. A name without a slash is that
+     * group's own, so a dataset of that name is skipped. */
     if (data && strchr(name, '/')) st = w->take(w->arg, name, data->type, data, err);
     h5_data_close(data);
     for (size_t i = 0; i < links.n; i++) {

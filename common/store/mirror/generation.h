@@ -26,7 +26,8 @@ bool generation_is_older(struct generation a, struct generation b);
 /* Returns a new name for a job's claim to a mirror, which sorts above `last`. */
 struct generation generation_after(struct generation last);
 
-/* Finds the newest claim that a job has made to the mirror at this address. */
+/* Each start of a job claims its mirror under a new name, its *generation*. Finds the newest generation of the
+ * mirror at this address. */
 enum status generation_newest(const char *address, struct generation *out, struct error *err) MUST_USE;
 /* Claims the mirror at this address under the name `own`, and checks that no later job has claimed it. `job` is the
  * id of the Slurm job, or NULL. */

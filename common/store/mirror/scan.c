@@ -52,9 +52,10 @@ static const char *known_hash(const struct scan *s, const struct mirror_file *f)
     return known && known->stamp == f->stamp ? known->sha256 : NULL;
 }
 
-/* If a file of counters' states is a hard link to one in another checkpoint that is mirrored already, returns that
- * one's object, so that it need not be uploaded again; otherwise NULL. Clean-ups keep such an object while s->known
- * lists it. Consecutive checkpoints never link the same file, so one damaged object cannot spoil both. */
+/* Avoids uploading a file of counters' states twice. If `f` is a hard link to a file of another checkpoint that is
+ * already in the mirror, returns the name of that file's object there, and otherwise NULL. The mirror's clean-up
+ * keeps the object while s->known lists it. Consecutive checkpoints never link the same file, so one damaged object
+ * cannot spoil both. */
 static const char *object_of_link(const struct scan *s, const struct mirror_file *f)
 {
     if (!mirror_file_has_counters(f)) return NULL;
@@ -183,8 +184,8 @@ static enum status add_pieces(struct scan *s, const char *name, struct error *er
 
 /* ---- checkpoints ---- */
 
-/* Whether the list has the checkpoint that an incremental one builds on. That is listed earlier, so it is there
- * unless it is damaged. */
+/* Whether the files listed so far include the base of an incremental checkpoint; true for a full one. Checkpoints
+ * are listed oldest first, so a base is missing only if it is damaged. */
 static bool has_base(const struct scan *s, const struct manifest *m)
 {
     if (!m->meta.base) return true;
@@ -204,8 +205,8 @@ static enum status add_listed(struct scan *s, const char *folder, const struct m
     return add_file(s, name, NULL, err);
 }
 
-/* For a checkpoint whose local files were damaged after it was uploaded, lists the files that the mirror has of it.
- * So that sound copy stays in the mirror until the job deletes the checkpoint. */
+/* Handles a checkpoint whose local files were damaged after their upload, by listing the files that the mirror
+ * already has of it. The mirror thus keeps its undamaged copy until the job deletes the checkpoint. */
 static enum status keep_copy(struct scan *s, const char *step, struct error *err)
 {
     const struct mirror_files *known = s->known;

@@ -8,8 +8,8 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
 
-/* A page holds one row fewer than a power of two. A buffer adds a final zero, which would otherwise double its
- * allocation. */
+/* A page of line numbers holds one entry fewer than a power of two. Its buffer appends a zero byte, so a full power
+ * of two would double the buffer's allocation. */
 enum { PAGE_ROWS = 4095, OTHER_FAULT = BAD_ROWS_SHOWN + 1 };
 
 struct stored_line {

@@ -44,8 +44,9 @@ static double earliest_time(struct text set)
     return time;
 }
 
-/* Returns the smallest fingerprint, or hash of a row's columns, among the rows in `set` that have this time.
- * snapshot_times.first_row identifies a stored state's first row in the same way. */
+/* Returns the smallest fingerprint (a hash of a row's columns) among the rows in `set` that have this time. That
+ * singles out one row, whatever their order. A stored counter state identifies the first row that it has counted by
+ * the same rule (snapshot_times.first_row). */
 static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, double time)
 {
     uint64_t row = UINT64_MAX;
@@ -89,9 +90,9 @@ static uint64_t key_of(const struct sorted_group *group)
 
 KEY_SORT_DEFINE(sort_by_key, struct sorted_group, key_of)
 
-/* Lists the groups in the newest stored states, sorted by key. The order in which they are inserted decides which
- * are forgotten first when memory is full, so it must be the same in a replay. The counter's prior is listed like a
- * group, with the index SIZE_MAX. */
+/* Lists a counter's groups, such as its users, in the newest states that earlier runs have stored, sorted by key.
+ * They are inserted in this order, which decides which groups are evicted first when memory is full, and so must be
+ * the same in a replay. The state for the counter's prior is listed like a group, with the index SIZE_MAX. */
 static struct sorted_group *list_by_key(const struct overlap *o, size_t *n)
 {
     const struct group_table *t = o->tables;
@@ -130,8 +131,9 @@ static enum status put_states(struct counting x, const struct overlap *o, double
     return st;
 }
 
-/* Returns the names of the columns that are hashed into these rows' fingerprints. It is empty if any row with an
- * event has no fingerprint, as when the files lack one of those columns. */
+/* Returns the names of the columns that are hashed into the fingerprints by which the rows in `set` can be
+ * recognised later. The result is empty if a row that the counter counts has no fingerprint, as when the files lack
+ * one of those columns. */
 static struct text columns_of(const struct followed_counts *c, struct counting x, struct text set)
 {
     for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
@@ -149,8 +151,9 @@ static void warn_if_inexact(const struct overlap *o, struct text set)
         log_line(LOG_WARN, "hot", "hot start: counter/%s keeps its states, but %s", o->cfg->name, why);
 }
 
-/* Warns if a counter whose expressions have changed gets many rows from a time that it has counted already. Such a
- * counter usually reads another log now, so rows that both logs have cannot be recognised, and would count twice. */
+/* Warns if a counter's expressions have changed, and many of its new rows date from a period that it has already
+ * counted. Such a counter usually reads a different log now. A row that is in both logs cannot be recognised as the
+ * same, and so would be counted twice. */
 static void warn_of_overlap(struct followed_counts *c, struct counting x, struct text set)
 {
     size_t n_rows = 0, n_older = 0;
@@ -204,9 +207,9 @@ static enum status find_verdict(struct dividing *d, struct text set, struct erro
     return ST_OK;
 }
 
-/* Adds a row to the set for its era, the period between two stored states (data/counters/overlap.h). If that is not
- * the group's last era, its first such row also gives the group a separate state for that era, copied from the
- * stored one. */
+/* Adds a row to the rows to be counted in one *era*, the period between two counter states that earlier runs have
+ * stored (data/counters/overlap.h). A row of a past era must not see later events. So the first such row of a group,
+ * such as a user, also gives that group a separate state for the era, which starts as a copy of the stored one. */
 static enum status add_to_era(void *dividing, size_t era, const struct counter_row *row, uint64_t tag,
                               struct error *err)
 {
@@ -222,8 +225,10 @@ static enum status add_to_era(void *dividing, size_t era, const struct counter_r
     return counting_put(d->x, row->key, role, d->group->states[era], err);
 }
 
-/* Assigns a row to the era, or period between stored states (data/counters/overlap.h), that gives its value, and to
- * the one that takes its event. If the row repeats an event that the stored state has already, it adds none. */
+/* Assigns a row to *eras*, the periods between the counter states that earlier runs have stored
+ * (data/counters/overlap.h). The row reads its counter value from the state of one era, and its event, such as a
+ * click, is added to that of the same or another era. The event is not added if the stored state already includes
+ * it. */
 static enum status divide_row(struct dividing *d, const struct counter_record *r, struct error *err)
 {
     const struct counter_row row = row_of(d, r);
@@ -237,9 +242,9 @@ static enum status divide_row(struct dividing *d, const struct counter_record *r
     return overlap_divide(eras, &row, r->tag, add_to_era, d, err);
 }
 
-/* Divides a set of rows among the eras, the periods between the stored states of earlier runs
- * (data/counters/overlap.h). A counter without stored states is given an empty one and goes the same way, because
- * the rows of erased ids must still be skipped. */
+/* Divides a counter's new rows among *eras*, the periods between the counter states that earlier runs have stored
+ * (data/counters/overlap.h). A counter without stored states is given an empty one, so that its rows also pass
+ * through this code, which leaves out the events of erased ids. */
 static enum status divide_set(const struct followed_counts *c, struct dividing *d, struct text set, struct error *err)
 {
     struct counter_times *times = &d->x.layer->times[d->x.counter];
@@ -247,8 +252,8 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     bool is_first = isnan(times->folded);
     *found = counter_past_find(d->past->snapshots, d->x.cfg);
     if (is_first) times->era = (uint32_t)found->n;
-    /* Of the states that earlier runs have stored, use only the oldest times->era. Before a resume, the job may have
-     * discarded the newer ones, because it read their rows again. */
+    /* Uses only the oldest of the counter states that earlier runs have stored; times->era says how many. The job
+     * may have discarded the newer ones before it was resumed, because it has read the rows behind them again. */
     if (times->era < found->n) found->n = times->era;
     if (!found->n) found->v[found->n++] = counter_snapshot_empty();
     TRY(load_past(&c->pasts[d->x.counter], d->past->files, &d->overlap, err));
@@ -260,8 +265,8 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     return ST_OK;
 }
 
-/* Keeps rows of ids that `mtps forget` has erased from adding events, if the rows date from before the erasure. Such
- * rows may arrive at any later time. */
+/* Keeps a counter from counting the rows of ids that `mtps forget` has erased, if those rows date from before the
+ * erasure. This is checked for every delivery, because such a row may arrive at any later time. */
 static enum status skip_erased(const struct followed_counts *c, struct counting x, struct divided_set *out,
                                struct error *err)
 {

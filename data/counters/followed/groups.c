@@ -36,8 +36,8 @@ static const struct group_record *next_group(const struct group_log *l, uint64_t
     return r;
 }
 
-/* Stores a copy of the counter state in record `r` as the own state of the group `key`. That group then counts as
- * the most recently seen. */
+/* Makes a copy of the counter state in `r` the current state of the counter's group, such as a user, that has this
+ * key. That group then counts as the most recently seen. */
 static enum status put_copy(struct followed_counts *c, const struct group_record *r, uint64_t key, struct error *err)
 {
     char *copy = mem_array(r->size, 1);
@@ -62,9 +62,10 @@ static bool has_expired(const struct followed_counts *c, const struct group_reco
     return expiry + fmax(cfg->gap, cfg->window) < times->present;
 }
 
-/* Restores a group's state that was kept aside when the log jumped back in time (wrong_times.c), if the log has
- * reached that state's time again. Training would restore it anyway at the group's next row. It is done without
- * waiting for one, so that published versions have the state that training would use. */
+/* When the log's times jump backwards, a counter state that is now too new is put aside (wrong_times.c). This
+ * restores the state in `r` once the log has reached its time again. Training would do that at the next row of the
+ * state's group, such as a user. It is done here without waiting for such a row, so that published versions have the
+ * state that training would use. */
 static enum status unpark_if_due(struct followed_counts *c, const struct group_record *r, struct error *err)
 {
     const struct group_record parked = *r;
@@ -169,7 +170,8 @@ struct erasure {
     const char *column;
     const uint64_t *sorted_parts;
     size_t n;
-    struct key_set keys; /* the keys of the groups whose only `of` is one of the erased ids */
+    /* The keys of the groups to erase, for the counters that are grouped by `column` alone. */
+    struct key_set keys;
 };
 
 static enum status list_keys(const struct data_cfg *data, struct erasure *e, struct error *err)

@@ -17,7 +17,8 @@ struct expr_numbers {
 /* Stores v as the number of a row. Returns false if a double would not hold it exactly, or if it is a string. */
 static inline bool expr_numbers_set(struct expr_numbers *to, size_t row, const struct value *v)
 {
-    /* Integers and floats may alternate at random, so no branch tells them apart. */
+    /* The value is converted by a table lookup and not by a branch, which would be mispredicted when integers and
+     * floats alternate at random. */
     const uint64_t exact = UINT64_C(1) << 53;
     const bool is_whole = v->kind == VALUE_INT;
     const double as[] = {[VALUE_MISSING] = __builtin_nan(""), [VALUE_INT] = (double)v->i, [VALUE_FLOAT] = v->f};

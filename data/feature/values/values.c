@@ -163,7 +163,8 @@ struct text values_operand(const struct values_cfg *cfg, struct text t, char *bu
     if (reads_commas(cfg)) {
         const struct text id = comma_id(t, room);
         if (id.s == room && !memchr(id.s, '.', id.n)) return (struct text){memcpy(buf, id.s, id.n), id.n};
-        if (spelling_of_number(t) == FORM_POINT_OPEN) return t; /* 1.000 is not 1 */
+        /* With a decimal comma, 1.000 may mean a thousand, so it must not be shortened to the id 1. */
+        if (spelling_of_number(t) == FORM_POINT_OPEN) return t;
     }
     struct text id = values_id(t, buf);
     if (id.s == t.s && !cfg->matches_spelling) return ungapped_id(t, buf);

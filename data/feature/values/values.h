@@ -109,16 +109,16 @@ static inline bool values_may_compose(struct text t)
  * which has VALUES_ID bytes. */
 enum { VALUES_ID = 48 };
 struct text values_id(struct text t, char *buf);
-/* A quick test that values_id_by() leaves a text unchanged: one of its first eight bytes is
- * a letter that no number has. This is true of most hashes. */
+/* A quick test for a text that is certainly no number, and that values_id_by() therefore leaves unchanged. It is
+ * true if one of the first eight bytes is a letter other than the e of an exponent, as in most hashed ids. */
 static inline bool values_is_word(struct text t)
 {
     const uint64_t each = UINT64_C(0x0101010101010101);
     uint64_t bytes;
     if (t.n < sizeof bytes) return false;
     memcpy(&bytes, t.s, sizeof bytes);
-    /* ASCII letters have the bit 0x40. The sum sets that bit in each byte unless its low bits are those of the
-     * letter e, which a number may have. */
+    /* Tests eight bytes at once for a letter other than e or E. ASCII letters have the bit 0x40. The XOR and the
+     * mask leave 0 in a byte that is an e. Adding 0x3f then sets the bit 0x40 in every byte that is not 0. */
     uint64_t not_e = ((bytes ^ 'e' * each) & 0x1f * each) + 0x3f * each;
     return bytes & not_e & 0x40 * each;
 }
@@ -139,7 +139,8 @@ bool values_is_hex_number(struct text t);
  * data.typed_values it is the text that the same number has in a request: 3.10 is 3.1, and
  * 12e4 is 120000. Its point never separates thousands. buf has VALUES_ID bytes. */
 struct text values_typed_number(const struct values_cfg *cfg, struct text t, char *buf);
-/* Gives a printed number the decimal sign of data.decimal. The result is t, or is in buf[VALUES_ID], where t may be. */
+/* Rewrites a number that was printed with a decimal point to use the decimal sign of data.decimal: 0.5 may become
+ * 0,5. The result is t itself, or lies in buf[VALUES_ID]. t may already lie in buf. */
 struct text values_with_decimal_sign(const struct values_cfg *cfg, struct text t, char *buf);
 /* Keeps the point of a printed number from being read as a separator of thousands: with
  * data.decimal: comma, 54.781 becomes 54.7810. The result is t, or is in buf[VALUES_ID], where t may be. */
@@ -202,9 +203,9 @@ const char *values_why(enum values_result result, bool time);
 struct values_items {
     struct text rest;
     const char *split; /* separates items; NULL: spaces */
-    const char *pair;  /* for a mapping: joins key and value in an item */
+    const char *pair;  /* for a list written as a mapping: the text put between key and value, as ":" in a:2 */
     bool quotes;       /* the list is in brackets, so items may be quoted */
-    bool nested;       /* each pair has its own brackets */
+    bool nested;       /* the list consists of pairs in brackets, as in [["a", 2], ["b", 0.5]] */
     size_t used;       /* bytes of the buffer that hold items */
 };
 struct values_items values_items(struct text t, const char *split);

@@ -82,9 +82,10 @@ void catalog_add(struct dataset *d)
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
-    /* If the file that lists the data set's segments exists and is complete, only its time of last use is updated.
-     * It is not rewritten, because another job may hold its lock. A file that is shorter than the new list is
-     * checked by reading it, since it may merely name the raw files by a shorter path. */
+    /* If the cache already has a complete file that lists the data set's segments, only that file's modification
+     * time is updated, to record this use. It is not rewritten, because another job may hold a lock on it. A file
+     * shorter than today's list may be truncated, or may just name the raw files by shorter paths, so it is read to
+     * find out. */
     struct stat info;
     struct buffer stored = {0};
     if (!shared_file_stat(d->path, &info) && ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
@@ -208,7 +209,8 @@ static bool is_in_use(const struct catalog *c, const char *name)
 {
     char path[PATH_MAX];
     path_of(c, name, path);
-    /* NFS gives an exclusive lock only to a writer, but the file may be another user's. */
+    /* On NFS an exclusive lock needs a file that is open for writing. If the file is another user's and cannot be
+     * opened so, the lock is tried on a read-only descriptor. */
     int fd = lock_file(path, O_RDWR, FILE_LOCK_EXCLUSIVE);
     if (fd < 0 && errno == EACCES) fd = lock_file(path, O_RDONLY, FILE_LOCK_EXCLUSIVE);
     if (fd >= 0) close(fd);
@@ -301,7 +303,8 @@ static bool is_still_useful(const struct cached_file *f, bool busy)
     return !strcmp(suffix, ".contents") || (busy && (!strcmp(suffix, ".rows") || !strcmp(suffix, ".states")));
 }
 
-/* Deletes the files that no data set uses first, and then the data sets, as far as the limits ask. */
+/* Trims the cache to its limits of size and age. It first deletes files that belong to no data set, and then whole
+ * data sets, the least recently used first. Data sets that a job is using stay. */
 static void trim_catalog(struct trimming *t)
 {
     struct catalog *c = t->catalog;

@@ -17,7 +17,7 @@ enum status catalog_enter(const char *folder, int *lock, struct error *err) MUST
 void catalog_add(struct dataset *d);
 
 struct catalog_set {
-    const char *name;       /* of the cache's file that lists the data set's segments */
+    const char *name; /* the name of the file in the cache that lists the data set's segments (files of parsed rows) */
     const char *first_file; /* the data set's first raw file */
     uint64_t n_files, raw_bytes, rows;
     uint64_t bytes; /* of the data set's segments, which other data sets may share */

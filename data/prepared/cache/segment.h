@@ -68,7 +68,7 @@ struct segment_reader {
  * so that the next job makes it again. */
 enum status segment_reader_open(struct segment_reader *r, const char *path, struct text memory,
                                 struct error *err) MUST_USE;
-/* Makes p a view of page i, valid until the next call. */
+/* Reads page i of the segment's parsed rows. *p points into memory that stays valid until the reader's next call. */
 enum status segment_reader_page(struct segment_reader *r, size_t i, struct page *p, struct error *err) MUST_USE;
 void segment_reader_close(struct segment_reader *r);
 

@@ -10,8 +10,9 @@
 enum {
     LEAST_EVIDENCE = 50, /* a column is judged only if it differs in at least so many pairs of rows */
     MOST_STEPS = 64,     /* the most rows that are tried when looking for one to pair a row with */
-    /* Each row's number is compared with that of a row of the same item, and of another item. The column depends on
-     * the item if the same item's is the nearer one so many times as often as the other's. */
+    /* Used to tell whether a numeric column is a property of the item. Each row's value is compared with that of
+     * another row of the same item, and with that of a row of a different item. The first must be the closer one
+     * more than this many times as often as the second. */
     TELLING_RATIO = 3
 };
 static const double USER_SHARE = 0.1;

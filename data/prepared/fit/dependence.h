@@ -42,8 +42,9 @@ struct dependence {
  * values[] has an entry for each row of the sample. */
 struct dependence dependence_measure(struct row_pairs pairs, const struct sampled_value *values);
 
-/* Whether the id decides the column: rows with the same id differ in it at most `share` times as often as rows with
- * different ids, and the sample is large enough to say so. */
+/* Whether an id, such as the item's, determines the column's value. Two rows with the same id must differ in the
+ * column at most `share` times as often as two rows with different ids, and the sample must be large enough to show
+ * that. */
 bool dependence_decides(const struct dependence *d, double share);
 /* Whether a column is not a property of the item, as the user's age or the hour are not, so that no value of it
  * could be stored with an item. A price that changes now and then still counts as the item's, even in a log that is

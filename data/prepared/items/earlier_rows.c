@@ -23,9 +23,9 @@ void earlier_rows_close(struct earlier_rows *e)
     e->learnt = NULL;
 }
 
-/* Whether the earlier run has counted this positive row. Its catalogue lists only the latest rows one by one, which
- * are looked up. An older row is taken for a repeat, unless it is later than the last row that the catalogue has of
- * its item. */
+/* Whether the run that the hot start began from has already counted this positive row in its catalogue. The
+ * catalogue stores only its latest rows individually, so only a row from that period can be looked up. An older row
+ * is assumed to be counted, unless it is later than the item's last row in the catalogue. */
 static bool is_repeated(const struct earlier_rows *e, const struct positive_row *row, uint32_t place)
 {
     const struct latest_rows *latest = catalogue_latest(e->catalogue);
@@ -51,7 +51,8 @@ static void add_own(void *earlier_rows, void *total)
         for (size_t k = 0; k <= N_RESTS; k++) sums[i].in[k] += e->repeated[i].in[k];
 }
 
-/* Subtracts min(n, *most) both from an item's count and from *most. */
+/* Lowers an item's count in the catalogue by n, but by no more than *most, the amount that may still be subtracted.
+ * *most is lowered by as much. */
 static void subtract(struct catalogue *from, struct text id, uint64_t n, uint64_t *most)
 {
     uint32_t place = from ? catalogue_find(from, id) : SET_NONE;

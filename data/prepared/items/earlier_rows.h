@@ -12,16 +12,18 @@
  * the first four members, and zero the rest. */
 struct earlier_rows {
     struct catalogue *catalogue; /* the earlier run's catalogue; borrowed, like `seen` */
-    /* The earlier run's seen items, or NULL. If they are given, a row without a time counts as a repeat when that
-     * run has learnt a row of the same user and item. The next two members are other ways to tell. */
+    /* The items that each user has seen in the earlier run, or NULL. With them, a row without a time counts as
+     * already counted if the earlier run has learnt a row with the same user and item. `learnt` and `repeats_all`
+     * below are other ways to recognise such rows. */
     const struct counter_histories *seen;
     uint64_t *learnt; /* owned: a bit for each training row, set if it was learnt; or NULL */
-    bool repeats_all; /* if nothing better is known, a row without a time counts as a repeat */
+    /* Whether a row without a time is assumed to have been counted by the earlier run, when `seen` is NULL. */
+    bool repeats_all;
     struct repeated_rows {
-        uint64_t in[N_RESTS + 1]; /* indexed by the catalogue that the rows count in (positive_row.part) */
-    } * repeated;                 /* for each item of `catalogue`: how many of this worker's rows repeat earlier ones */
+        uint64_t in[N_RESTS + 1]; /* the repeated rows, by the set that they belong to (positive_row.part) */
+    } * repeated; /* for each item of `catalogue`: this worker's rows that the earlier run has counted too */
 };
-/* Gets `e` ready for counting. Close it also after a failure. */
+/* Prepares `e` to count the rows of a hot start that the earlier run has counted too. Close it also after a failure. */
 enum status earlier_rows_open(struct earlier_rows *e, struct error *err) MUST_USE;
 void earlier_rows_close(struct earlier_rows *e);
 
@@ -30,7 +32,9 @@ struct positive_row {
     uint64_t number;  /* the row's number in its data set */
     double time;      /* the row's time, or NaN */
     uint64_t user;    /* the key of the row's user in the seen items; read only if e->seen is set */
-    size_t part;      /* the row's catalogue: N_RESTS for the main one, else an enum rest_kind */
+    /* The set of rows that this row belongs to: N_RESTS for the training rows, or else the enum rest_kind of its
+     * held-out rows. */
+    size_t part;
 };
 void earlier_rows_note(struct earlier_rows *e, const struct positive_row *row);
 

@@ -1,5 +1,6 @@
-/* Goes through the rows three times: to find the queries, to store the first row of each, and to find
- * what their users have seen in these rows. */
+/* Builds the queries for evaluating retrieval. It reads the held-out rows three times: to group them into queries,
+ * to store each query's first row, and to collect the items that the queries' users have seen within the held-out
+ * rows. */
 #include "data/prepared/items/queries.h"
 
 #include <stdlib.h>
@@ -24,9 +25,11 @@ struct finder {
     const struct counter_histories *seen; /* the histories of retrieve.seen, or NULL */
     bool drops_seen;                      /* seen items are never recommended; false with retrieve.keep_seen */
     struct kept_counter seen_reader;
-    size_t user_column;   /* the index of the column data.user in a page of rows, or SIZE_MAX */
-    size_t list;          /* the feature that reads retrieve.seen as a list with times, or SIZE_MAX */
-    struct row_expr time; /* the rows' time; set only if earlier evaluated rows count as seen */
+    size_t user_column; /* the index of the column data.user in a page of rows, or SIZE_MAX */
+    size_t list;        /* the feature that reads retrieve.seen as a list with times, or SIZE_MAX */
+    /* Computes a row's time. It is set up only if the counter of seen items has no times of its own. The items of a
+     * user's earlier held-out rows then count as seen. */
+    struct row_expr time;
     struct filter filter;
     struct key_set identities, groups;
     struct target *targets;
@@ -48,9 +51,9 @@ static uint64_t hash_list(uint64_t h, const struct page *p, size_t row, size_t f
     const struct layout *l = p->layout;
     size_t m = l->schema->plan->features[feature].at;
     size_t first = page_starts(p, m)[row], end = page_starts(p, m)[row + 1];
-    /* For a history without times, a row stores only two keys: that of its group, which finds the history, and that
-     * of the row's own item (struct list_reference). Only training needs the second. It is left out of the hash, so
-     * that a user's rows with different items fall into one query. */
+    /* For a user history without times, a row stores two keys in place of the items (struct list_reference): the key
+     * by which the history is looked up, and the row's own item. Only training needs the second. It is left out of
+     * the hash, so that a user's rows with different items fall into one query. */
     if (schema_untimed_list(l->schema, feature) && end > first) end = first + 1;
     for (size_t i = first; i < end; i++) {
         h = hash_pair(h, column_key(&p->columns[l->items + m], i));
@@ -251,8 +254,9 @@ static enum status sight_slice(void *finder, const struct page_slice *s, struct 
     return ST_OK;
 }
 
-/* Goes through all rows to note the items that their users have seen. With data.one_pass no filter is applied,
- * because the data set is then a sample of rows that have passed it already. */
+/* Reads the data set's rows, and records which items the queries' users have seen in them. With data.one_pass the
+ * data set's row filter is not applied, because the data set is then a sample of rows that have already passed that
+ * filter. */
 static enum status sight_rows(struct finder *f, struct error *err)
 {
     const struct dataset *d = f->spec->data;

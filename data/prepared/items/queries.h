@@ -25,20 +25,24 @@ struct queries_spec {
     const struct catalogue *catalogue;
     const struct item_rows *items;
     const struct histories *histories;
-    const bool *user_side; /* [n_features] */
+    const bool *user_side; /* [n_features] whether each feature is an input of the user's tower */
     /* Only the users in part number `part` of n_parts get queries. Users are assigned to the parts by their hash. */
     uint64_t part, n_parts;
     const struct row_choice *choice; /* NULL: all rows are measured */
 };
 
 struct query {
-    uint32_t user;           /* the query's user, numbered from 0 */
-    uint32_t n_targets;      /* the query's distinct positive items, even those that the catalogue lacks */
-    size_t first, n_known;   /* the positive items that the catalogue has: a range of queries.places, ascending */
-    size_t listed, n_listed; /* where queries.listed has the items of the row's retrieve.seen list */
-    uint64_t group;          /* the query's group in the counter of retrieve.seen */
-    double moment;           /* the query's time; only items seen before it are left out (histories.h) */
-    uint64_t row;            /* the number of the query's first row */
+    uint32_t user;      /* the query's user, numbered from 0 */
+    uint32_t n_targets; /* the query's distinct positive items, even those that the catalogue lacks */
+    /* queries.places has n_known entries for this query, from `first` on: the ascending catalogue indices of its
+     * positive items, without those that the catalogue lacks. */
+    size_t first, n_known;
+    /* queries.listed has n_listed entries for this query, from `listed` on: the items in its row's history of seen
+     * items (retrieve.seen). */
+    size_t listed, n_listed;
+    uint64_t group; /* the query's group in the counter of retrieve.seen */
+    double moment;  /* the query's time; only items seen before it are left out (histories.h) */
+    uint64_t row;   /* the number of the query's first row */
 };
 
 struct queries {
@@ -47,7 +51,7 @@ struct queries {
     struct key_set users; /* the hashes of the queries' users */
     uint64_t n_rows;      /* positive rows */
     struct record record;
-    struct store *store; /* row i is the first row of query i */
+    struct store *store; /* the features of one row for each query: the first of that query's rows */
     uint32_t *places, *listed;
     struct seen_places seen;
     size_t most_seen; /* the largest result of queries_seen() */

@@ -81,11 +81,12 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
     for (size_t i = 0; i < n; i++) {
         char pattern[2 * PATH_MAX];
         const struct file_match m = c.files[i].match;
-        /* A file is intact if the checkpoint's own run has read it, and it is unchanged or has only grown. If two of
-         * today's files match the same one, only the first counts. */
+        /* A file is intact if the run that wrote the checkpoint has read it, and it has since stayed the same or
+         * only been appended to. If two of today's files match the same file of that run, only the first is intact. */
         const bool is_intact = m.entry >= l->n_earlier && m.relation >= FILE_GROWN && c.fates[m.entry].n_files;
-        /* Skips empty files, and unchanged files that only runs before the checkpoint's own have read. A retraining
-         * need not read the latter again, since the inherited counters include their rows. */
+        /* Skips empty files. It also skips an unchanged file that was read only by predecessors of the run that
+         * wrote the checkpoint. A retraining need not read such a file again, because the counters that it inherits
+         * include the file's rows. */
         if (!c.files[i].state.bytes || (m.entry < l->n_earlier && m.relation == FILE_SAME)) continue;
         log_file_pattern(paths[i], pattern);
         const char *name = arena_strdup(arena, pattern);
@@ -95,9 +96,9 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
         if (!is_intact && !n_others++) out->other = paths[i];
     }
     out->n_lost = out->n - out->intact.n;
-    /* Some file was deleted, and not just rewritten, if more files are gone than are new or changed. That misses a
-     * rolling window of days, which gains a file for each that it loses. So it also counts if the oldest file is
-     * gone while others are intact. */
+    /* Guesses whether a lost file was deleted, as opposed to rewritten. Some file was if more files are lost than
+     * are new or changed. That test misses a rolling window of daily files, which gains a file for each that it
+     * loses. So a deletion is also assumed if the oldest file is lost while others are intact. */
     out->has_deleted = out->n_lost > n_others || (out->intact.n && lacks_oldest);
     return arena_status(arena, "learnt files", err);
 }

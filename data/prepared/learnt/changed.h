@@ -17,7 +17,8 @@ struct own_files {
     /* Patterns for all files of the source but the unchanged ones. */
     struct list_cfg newer;
     const char *other; /* a file of the source that is new or rewritten, or NULL */
-    bool has_deleted;  /* some of the lost files must have been deleted, and not just rewritten */
+    /* Whether at least one of the run's training files was deleted, as opposed to rewritten with other contents. */
+    bool has_deleted;
 };
 /* Looks for the training files of the run that wrote the checkpoint, among those that the source has now. The arena
  * gets the names. */

@@ -1,6 +1,7 @@
-/* Only *probes*, the rows whose fingerprints lie in the sampled range, can be looked up among the learnt rows. A
- * first reading finds each file's stretch from its first to its last learnt probe. If there is such a stretch, a
- * second reading counts the probes in and around it that are not learnt. */
+/* Finds the rows that a model has learnt, from a sample that holds the learnt rows whose fingerprints (hashes) lie
+ * in one range of values. Only *probes*, the rows with a fingerprint in that range, can be looked up. A first
+ * reading finds each file's first and last learnt probe. If there are any, a second reading counts the probes that
+ * are not learnt before, between and after those two. */
 #include "data/prepared/learnt/copies.h"
 
 #include <assert.h>
@@ -10,7 +11,8 @@
 
 #define WHAT "the search for learnt rows"
 
-/* Rows that match the sample of learnt rows count only if they are far more than chance gives. */
+/* Thresholds that keep chance matches of fingerprints from being taken for learnt rows: the least share of the
+ * tested rows that must match, and by what factor the matches must exceed those expected by chance. */
 static const double LEAST_SHARE = 0.02, TIMES_CHANCE = 3;
 static const double LEAST_IF_PARTIAL = 0.002, LEAST_IF_AMBIGUOUS = 0.9;
 enum { LEAST_MATCHES = 8 };
@@ -20,7 +22,9 @@ enum { LEAST_MATCHES = 8 };
 struct copied_stretch {
     double first, last; /* the times, or row numbers, of the first and last sampled row that is learnt */
     uint64_t n_learnt;
-    uint64_t n_before, n_within, n_after; /* sampled rows that are not learnt: before, within and after first..last */
+    /* The numbers of sampled rows that the model has not learnt: before `first`, between `first` and `last`, and
+     * after `last`. */
+    uint64_t n_before, n_within, n_after;
 };
 
 static bool is_timed(const struct learnt_copies *c)
@@ -66,8 +70,8 @@ static void add_stretch(struct copied_stretch *to, struct copied_stretch s)
     to->n_after += s.n_after;
 }
 
-/* Makes the hash set of the learnt rows' fingerprints, on first need. Rows of a later day cannot be among them, and
- * need no look-up. */
+/* Builds the hash set of the sampled fingerprints of learnt rows, unless it exists. That is put off until the first
+ * lookup, because a data set with only newer rows needs none. */
 static enum status need_index(struct learnt_copies *c, struct error *err)
 {
     if (c->sampled.n) return ST_OK;
@@ -137,8 +141,8 @@ static enum status read_rows(struct learnt_copies *c, const struct dataset *d, b
 
 static enum status make_stretches(struct learnt_copies *c, struct error *err)
 {
-    /* The array has twice the files' number: the totals of all workers, and then this worker's own counts (`own` of
-     * struct reading). */
+    /* The array has two entries for each file. Its first half gets the sums over all workers, and its second half
+     * this worker's counts (`own` of struct reading). */
     c->files = mem_zeroed(2 * c->n_files, sizeof *c->files);
     return c->files ? ST_OK : mem_error(err, WHAT, c->n_files * sizeof *c->files);
 }
@@ -161,9 +165,9 @@ void learnt_copies_close(struct learnt_copies *c)
     mem_free(c->files);
 }
 
-/* A row outside the sample is judged by the sampled rows around it. The learnt part of a file is assumed to reach to
- * its start or end if no sampled row in between is new. But logs grow at their end, so rows after the last learnt
- * time are always new. */
+/* A row that cannot be looked up in the sample is judged by the sampled rows around it in its file. The learnt part
+ * of the file is assumed to extend to the file's start or end, unless a sampled row on that side is not learnt. But
+ * logs grow at their end, so a row that is later than the last learnt time is always judged new. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i)
 {
@@ -172,8 +176,9 @@ enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struc
     if (c->head->is_partial || is_ambiguous(c)) return COPY_AMONG_FEW;
     if (is_probe(c, f, i)) return is_learnt(c, f->v[i]) ? COPY_SAMPLED : COPY_NONE;
     double at = position_of(c, s, f, i);
-    /* Rows before the first learnt row of the sample count as new if some sampled row among them is new. If new rows
-     * also occur within the learnt part, a few may be chance, and more than LEAST_MATCHES are required. */
+    /* Decides whether the file's rows before its first learnt sampled row are new. They are if any sampled row among
+     * them is not learnt. If the learnt part of the file has unlearnt rows too, a few such rows prove nothing, so
+     * there must be more than LEAST_MATCHES. */
     bool begins_here = t->n_before > (t->n_within ? LEAST_MATCHES : 0);
     if (isnan(at) || (at < t->first && begins_here)) return COPY_NONE;
     if (at > t->last && (t->n_after || !is_timed(c))) return COPY_NONE;

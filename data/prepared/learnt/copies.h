@@ -25,12 +25,14 @@ void learnt_copies_close(struct learnt_copies *c);
 
 enum copy_verdict {
     COPY_NONE,
-    COPY_AMONG_FEW, /* perhaps learnt: few sampled rows near this one are, or the sample cannot tell */
+    /* The row may be learnt: only a minority of the sampled rows around it are, or the sample is inconclusive. */
+    COPY_AMONG_FEW,
     COPY_AMONG_MOST,
     COPY_AMONG_ALL,
     COPY_SAMPLED
 };
-/* Tells whether row i of `s` repeats a row that the model has learnt, or lies among rows that do. */
+/* Estimates whether the model has already learnt row i of `s`. Only a sample of the learnt rows is stored, so most
+ * rows are judged by whether the sampled rows around them in their file are learnt. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i);
 

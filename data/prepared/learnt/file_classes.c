@@ -54,8 +54,9 @@ static enum status find_by_name(struct file_index *x, const char *path, uint64_t
     return ST_OK;
 }
 
-/* Looks a file up in the stored list by the hashes of its first bytes, and finds how it relates to each match. For a
- * large file in object storage, the list has no hash of the rest, so only the sizes are compared. */
+/* Finds the entries of the stored list of files that begin with the same bytes as the file at `path`, and decides
+ * for each whether the file is unchanged, has grown or was edited. For a large file in object storage, the list has
+ * no hash of the further contents, so only the sizes are compared. */
 static enum status find_by_head(struct file_index *x, const char *path, uint64_t bytes, uint64_t stamp,
                                 struct error *err)
 {

@@ -22,7 +22,8 @@ struct file_match {
     bool is_proven; /* the file is certainly unchanged, even outside the bytes that were sampled */
 };
 
-/* An index of a stored list of files. Set the first three members, which are borrowed, and zero the rest. */
+/* An index for finding which files of a stored list, such as the files that a model has learnt, match one of today's
+ * files. Set the first three members, which are borrowed, and zero the rest. */
 struct file_index {
     const struct learnt_file *entries;
     size_t n;
@@ -45,9 +46,9 @@ struct file_classes {
     struct classified_file {
         struct source_guard state; /* the file's size and times; zeros if it is gone */
         uint64_t hash;
-        /* The entry of the stored list that this file corresponds to: the one with its name. If the list has no
-         * names, it is the entry with the most similar contents, and among equal ones the newest that no other file
-         * has matched. */
+        /* The entry of the stored list that stands for this one of today's files. If the list has file names, it is
+         * the entry with the same name. Otherwise it is the entry with the most similar contents. Among equally
+         * similar entries, it is the newest that is not matched to another file. */
         struct file_match match;
     } * files;
     struct entry_fate {

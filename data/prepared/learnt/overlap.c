@@ -1,5 +1,6 @@
-/* The leader matches the data set's files with the learnt ones. Each worker then tests its share of the selected
- * rows, and all exchange bitmaps of the learnt rows. */
+/* Finds the rows that a model has learnt, with all workers. The leader matches the data set's files with those that
+ * the model was trained on. Each worker then tests a share of the data set's rows, and the workers exchange bitmaps
+ * of the learnt rows. */
 #include "data/prepared/learnt/overlap.h"
 
 #include <assert.h>
@@ -17,7 +18,9 @@
 
 /* A word of a bitmap: which of 64 consecutive rows are learnt, within one file. */
 struct marks {
-    uint64_t word, learnt, own; /* the word's index; all learnt rows; those of the model's own run */
+    /* `word` is the index of these 64 rows in the bitmap. `learnt` has a bit for each of them that is learnt, and
+     * `own` for each that the model's own run has learnt, as opposed to a run before its hot start. */
+    uint64_t word, learnt, own;
     uint64_t doubtful;
     uint32_t file, has_new_label;
 };
@@ -26,16 +29,20 @@ struct search {
     struct dataset *data;
     uint64_t least_rows; /* learnt rows are left out only if so many others remain; 0: never */
     uint64_t new_tasks;
-    /* Whether to search only by the list of learnt files, or only by the samples of fingerprints. Either search also
-     * covers the rows that the data set does not select. */
+    /* by_files: learnt rows are recognised only by the record of which files were read. by_samples: only by the
+     * sampled fingerprints of rows. With either, all rows are tested, even those that the data set's filter rejects. */
     bool by_files, by_samples;
     uint64_t **bits;       /* receives the result of overlap_list() */
     struct dataset *wider; /* the data set with more raw columns, if earlier trainings' filters read them */
     struct buffer message; /* the leader's matches of the files, as sent to all workers */
-    struct learnt *splits; /* a copy of the record of learnt rows, without files; has the row filters */
+    /* Each worker's copy of the record of learnt rows. It has the earlier trainings' row filters and samples of
+     * fingerprints, but not their lists of files. */
+    struct learnt *splits;
     const struct learnt_span *spans;
     size_t n_spans;
-    bool *applies;        /* for each earlier training's row filters: they are needed, and work on these files */
+    /* [splits->n_splits] whether each earlier training's row filter is needed for these files, and can be evaluated
+     * on them. */
+    bool *applies;
     const char **columns; /* the raw columns that earlier trainings' filters read, and the data set lacks */
     size_t n_columns, max_columns;
     struct learnt_copies copies[LEARNT_MOST_SAMPLES];
@@ -209,8 +216,8 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     struct filter *f = m->filters[span->split];
     bool lacks_numbers = span->is_guess && !f->by.expr;
     f->fraction = lacks_numbers ? 0 : s->splits->splits[span->split].valid_fraction;
-    /* filter_page() does not fill f->rows if the filter selects all rows, so that list is filled with all rows
-     * first. */
+    /* f->rows is to list the rows that the filter selects. filter_page() does not write it if all rows are selected,
+     * so it is filled with all rows beforehand. */
     for (uint32_t row = 0; row < PAGE_ROWS; row++) f->rows[row] = row;
     enum status st = filter_page(f, rows->page, span->number + in_file, &chosen, err);
     m->is_uncertain |= st != ST_OK;
@@ -224,9 +231,9 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     return ST_OK;
 }
 
-/* Marks the rows that the k-th sample of fingerprints shows to be learnt. A row that is only probably learnt counts
- * as learnt in test data, which can do without it. In training data it is only marked as doubtful, since skipping it
- * might lose a new row. */
+/* Marks the rows of a page that the model has learnt according to its k-th sample of row fingerprints. A row that is
+ * only probably learnt is marked as learnt in test data, where dropping a row does little harm. In training data it
+ * is only marked as doubtful, because skipping it might lose a new row. */
 static enum status apply_sample(struct marker *m, size_t k, const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
                                 struct error *err)
 {
@@ -378,8 +385,8 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
 
 /* ---- the result ---- */
 
-/* Clears the marks of learnt rows in every file that has a label of an added task, so that the whole file is trained
- * on again. */
+/* Marks all rows of a file as not learnt if any of them has a label of a task that the hot start adds. The whole
+ * file is then trained on again. */
 static void keep_labelled_files(struct marks *v, size_t n)
 {
     for (size_t first = 0, end = 0; first < n; first = end) {

@@ -9,9 +9,11 @@
 enum { OVERLAP_LEAST_ROWS = 100 };
 
 struct learnt_overlap {
-    uint64_t rows;     /* the number of rows that the data set had selected */
-    uint64_t learnt;   /* selected rows that the model has learnt */
-    uint64_t doubtful; /* other rows that are probably learnt, since most rows near them are */
+    uint64_t rows;   /* the number of rows that the data set had selected */
+    uint64_t learnt; /* selected rows that the model has learnt */
+    /* Rows that are not in `learnt`, but that the model has probably learnt, because it has learnt most sampled rows
+     * around them. */
+    uint64_t doubtful;
     bool is_left_out;  /* the data set no longer selects the learnt rows */
     bool is_uncertain; /* the model may have learnt other rows too */
 };
@@ -25,14 +27,15 @@ struct learnt_overlap {
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* Gives the learnt rows, as overlap_find() finds them, without changing what the data set selects. *bits (mem_free)
- * gets a bit for each parsed row, which is set if the row is learnt or was left out before. It is NULL if there is
- * no such row. */
+/* Finds the rows that the model has learnt, as overlap_find() does, but does not remove them from the data set.
+ * *bits (mem_free) gets a bit for each parsed row, which is set if the row is learnt, or had already been left out
+ * of the data set. *bits is NULL if no bit would be set. */
 enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **bits, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* Lists learnt rows as overlap_list() does, but among all parsed rows, selected or not, and recognises them only by
- * the files that finished runs have read. */
+/* Sets a bit for each row that the model has learnt, like overlap_list(), with two differences. It tests all parsed
+ * rows, even those that the data set's filter rejects. And it goes only by the record of the files that finished
+ * runs have read, and not by row fingerprints. */
 enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                   struct error *err) MUST_USE;
 
@@ -41,9 +44,9 @@ enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uin
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 
-/* Leaves out the rows that an earlier release skipped in a hot start: the learnt training rows, except in files that
- * have a label of an added task. It is for resuming such a hot start, whose checkpoint has no checksums of rows
- * (slots.h). */
+/* Reproduces which training rows an older release of mtps left out of a hot start, so that such a run can be
+ * resumed. That release skipped the rows that the model had already learnt, except in files with a label of an added
+ * task. Its checkpoints have no checksums of rows (slots.h). */
 enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
                                      struct error *err) MUST_USE;
 

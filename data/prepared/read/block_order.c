@@ -66,7 +66,8 @@ size_t block_order_find(const struct dataset *d, const struct block_order *o, ui
     return o ? last_at_most(o->before, o->n, position) : last_at_most(d->before, d->n_blocks, position);
 }
 
-/* The index, among all rows of a block or a part of one, of the i-th row that has not been removed. */
+/* Returns the original index, within a block of rows or a part of one, of the i-th row that remains after removals.
+ * `left` lists the remaining rows, and is NULL if none was removed. */
 static uint64_t index_in_piece(const uint16_t *left, uint64_t i)
 {
     return left ? left[i] : i;

@@ -1,6 +1,7 @@
-/* A sequence of all selected rows of a data set, in *pieces*. A piece is a block, or one of its 2,
- * 4, 8 ... parts. The parts of a block are interleaved: each has one row out of every 2, 4, 8 ...
- * neighbours. Which one is random, since the labels of a log may have such a period too. */
+/* An order in which to read all selected rows of a data set, as a sequence of *pieces*. A piece is a block of
+ * BLOCK_ROWS rows, or one of the 2, 4, 8 ... parts into which a block is split. The parts are interleaved: with 4
+ * parts, each gets one row out of every 4 consecutive ones. Which of the 4 is random, because a log's labels may
+ * repeat with the same period. */
 #ifndef MTPS_DATA_PREPARED_READ_BLOCK_ORDER_H
 #define MTPS_DATA_PREPARED_READ_BLOCK_ORDER_H
 
@@ -19,8 +20,8 @@ struct block_order {
     struct block_piece *pieces; /* [n] */
     uint64_t *before;           /* [n + 1] rows in the pieces that come earlier */
     uint64_t salt;              /* seeds which rows of a block go to which of its parts */
-    /* The rows that remain in each piece after block_order_remove(); NULL until that is called. Then [n]: their
-     * indexes among the piece's own rows, or NULL if all or none remain. */
+    /* [n] For each piece, the indexes within it of the rows that block_order_remove() has left, or NULL if it has
+     * left all or none. The array itself is NULL until that function is first called. */
     uint16_t **left;
     uint32_t *blocks; /* scratch for the shuffled block numbers */
     size_t max_pieces, max_before, max_blocks;

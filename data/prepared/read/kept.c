@@ -26,8 +26,8 @@ static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
     return t.s ? t : (struct text){missing, 0};
 }
 
-/* Gives a cell's text as its file has it, before any translation of decimal signs or dates, if the layout keeps
- * that. */
+/* Returns a cell's text as it was written in the raw file, before its decimal sign or date format was converted. If
+ * the cached page does not store that form, it returns the converted text. */
 static struct text written_at(const struct cursor *c, size_t kept, size_t cell)
 {
     const struct layout *l = c->page.layout;

@@ -37,9 +37,9 @@ static struct text_cfg time_of(const struct schema *s)
     const struct data_cfg *data = &s->settings->data;
     const struct text_cfg *clock = seen_clock(data);
     if (clock) return *clock;
-    /* No time is configured, so this guesses it: it is the column of which some feature takes the hour. No guess is
-     * made if data.group is also a feature. The groups are then probably users and not requests, and storing the
-     * time would not pay. */
+    /* No time is configured, so the time is guessed to be the column from which some feature computes the hour. No
+     * guess is made if data.group is also a feature, because its groups are then probably users and not requests.
+     * Storing a time with every row would then not be worth its cost. */
     if (column_plain_feature(s, data->group.text) != SIZE_MAX) return (struct text_cfg){0};
     return (struct text_cfg){column_of_hour(s), data->group.at, &data->values};
 }

@@ -20,8 +20,9 @@ struct shown_columns {
     size_t n_items;
 };
 
-/* Finds the time and the possible item columns. False if the configuration has no lists, no binary task, no time or
- * no possible item. */
+/* Finds the column with each impression's time, and the columns that may hold the shown item. False if it finds no
+ * time or no such column, if there is no binary task, or if data.group does not group the rows into requests (it is
+ * unset, or is the user). */
 bool shown_columns_find(const struct schema *s, struct shown_columns *out);
 
 #endif

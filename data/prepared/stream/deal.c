@@ -130,8 +130,9 @@ static void send_slice(struct dealer *d, size_t worker, uint64_t position, const
     slice_pack(s, is_own ? NULL : &d->writer, to);
 }
 
-/* Divides some rows of a page among the messages to the workers. Each worker gets all of its rows as one slice. A
- * row that has been sent is marked as being for NOBODY. */
+/* Appends each row of `s`, a selection from one page, to the message for the worker that will train on it. The rows
+ * for one worker are packed together. Once a row is packed, its entry in workers[] becomes NOBODY, so that it is not
+ * sent twice. */
 static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position, const struct page_slice *s)
 {
     uint32_t workers[PAGE_ROWS], rows[PAGE_ROWS], offsets[PAGE_ROWS];
@@ -154,7 +155,8 @@ static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position, con
     }
 }
 
-/* Whether the n rows from this position of a pass, which has n_rows in all, are all for this worker's lanes. */
+/* Whether this worker itself trains on all n rows that begin at `position` in a pass of n_rows rows, so that none of
+ * them has to be sent. */
 static bool stays_here(const struct dealer *d, uint64_t n_rows, uint64_t position, size_t n)
 {
     for (uint64_t end = position + n; position < end;)
@@ -194,7 +196,8 @@ static bool is_recut(const struct dealer *d, const struct pass *pass)
     return pass->start.first_step < step_shapes_last_cut(&d->spec->shapes);
 }
 
-/* Keeps all rows of a stretch that this worker has read, and sends them to every other worker too. */
+/* Gives every worker all rows of one part of a pass that this worker has read: it keeps them, and adds them to the
+ * message for each other worker. */
 static enum status share_part(struct dealer *d, const struct pass_part *part, struct error *err)
 {
     struct unpacker u = unpacker_of(&part->slices);
@@ -287,15 +290,16 @@ static struct rng lane_rng(const struct dealer *d, const struct pass *pass, size
     return rng_make(d->spec->seed, RNG_WINDOW_ORDER, hash_pair(pass->start.pass, lane));
 }
 
-/* Writes the order of one of this worker's lanes, and where the next lane begins. */
+/* Writes into hand->order the sequence in which this worker's lane number `own` trains on its rows. It also sets
+ * hand->first[own + 1], where the next lane's sequence begins. */
 static enum status order_lane(const struct dealer *d, const struct pass *pass, size_t own, struct hand *hand,
                               struct error *err)
 {
     const struct stream_spec *spec = d->spec;
     uint32_t *order = hand->order + hand->first[own];
     size_t n = 0, stride = (spec->lane_end - spec->lane_first) * d->lane_rows;
-    /* Without shuffling, the store has one batch of each of this worker's lanes in turn, so this lane's batches lie
-     * `stride` rows apart. */
+    /* Without shuffling, hand->store has this worker's rows step by step, and within a step lane by lane. So this
+     * lane's rows of consecutive steps lie `stride` rows apart. */
     if (!d->shuffle) {
         for (size_t batch = own * d->lane_rows; batch < hand->store->n; batch += stride)
             for (size_t i = batch; i < batch + d->lane_rows && i < hand->store->n; i++) order[n++] = (uint32_t)i;

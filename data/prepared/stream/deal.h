@@ -25,18 +25,21 @@ size_t dealer_threads(const struct dealer *d);
  * pass->parts until the next call, and leaves empty ones in their place. */
 enum status dealer_deal(struct dealer *d, const struct pass *pass, struct error *err) MUST_USE;
 
-/* The rows of one pass that this worker's lanes train on. */
+/* This worker's share of the rows of one pass, with the order in which its lanes train on them. */
 struct hand {
     struct store *store;
-    uint32_t *order; /* rows of the store, lane after lane, in the order of training */
+    uint32_t *order; /* indexes of the rows in `store`: all those of one lane in training order, then the next lane's */
     size_t capacity;
-    size_t *first;       /* [own lanes + 1] where each lane's rows begin in `order` */
-    uint64_t first_step; /* the first step that has rows of `order` */
+    size_t *first; /* [own lanes + 1] where each lane's rows begin in `order` */
+    /* The step at which training on `order` begins. It is the pass's first step, unless a resume has changed the
+     * batch settings within the pass. */
+    uint64_t first_step;
 };
 /* Transforms the rows that the last dealer_deal() has brought to this worker into hand->store. Any thread may call
  * this. */
 enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err) MUST_USE;
-/* Computes the order in which this worker's lanes train on the rows in hand->store. Any thread may call this. */
+/* Fills hand->order with the order in which this worker's lanes train on its rows of the pass, which are in
+ * hand->store. Any thread may call this. */
 enum status dealer_order(const struct dealer *d, const struct pass *pass, struct hand *hand,
                          struct error *err) MUST_USE;
 

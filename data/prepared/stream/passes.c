@@ -26,7 +26,7 @@ struct passes {
     struct stage read, take;
     bool is_reading, has_next; /* the next pass has been begun; its rows have been sent */
     struct pass next;
-    struct hand hands[2]; /* this worker's rows of the current pass, and of the next */
+    struct hand hands[2]; /* [0] has this worker's rows of the current pass, and [1] those of the next */
     bool rows_stay;       /* a single worker sends no rows, so one background stage reads and stores a pass */
     /* The latest passes, of which the current one is the last. The earlier ones are kept because a checkpoint may
      * still be written for one of their steps. */
@@ -84,8 +84,9 @@ static enum status list_records(const struct pass *pass, struct store *store, st
     return ST_OK;
 }
 
-/* Reads the next pass straight into the memory that batches are taken from, and orders its rows. This is for a job
- * with a single worker, whose collective calls send no messages. So feed.finish() may run on this background thread. */
+/* Reads the next pass directly into the row store from which batches are taken, and computes the order of its rows.
+ * This runs on a background thread, and only in a job with a single worker. feed.finish() is collective, and so
+ * would normally need the main thread, but with one worker it sends no messages. */
 static enum status read_into_hand(struct passes *p, struct error *err)
 {
     struct hand *hand = &p->hands[1];
@@ -202,7 +203,8 @@ static enum status begin_next(struct passes *p, uint64_t step, struct error *err
     p->hands[0] = p->hands[1];
     p->hands[1] = done;
     p->has_next = false;
-    /* A pass is remembered for as long as the batches of one of its steps can still be in use. */
+    /* Forgets the earlier passes that are no longer needed. A batch stays valid for n_slots steps, so a pass is kept
+     * for that many steps after its end. */
     size_t n = 0;
     for (size_t i = 0; i < p->n_recent; i++)
         if (p->recent[i].n_steps && end_step(&p->recent[i]) + p->spec->n_slots >= step) p->recent[n++] = p->recent[i];
@@ -223,8 +225,9 @@ static bool is_beyond_current(const struct passes *p, uint64_t step)
     return !p->n_recent || step >= end_step(current(p));
 }
 
-/* Advances to the pass that has this step. Sending rows is collective, so its time depends on the step alone: the
- * next pass is sent halfway through the current one, which leaves time both to read it and to store it. */
+/* Advances to the pass that contains this step. All workers must exchange a pass's rows at the same step, so the
+ * moment depends on the step number alone: the next pass's rows are exchanged halfway through the current pass. That
+ * leaves half a pass to read them beforehand, and half a pass to transform them afterwards. */
 static enum status reach(struct passes *p, uint64_t step, struct error *err)
 {
     while (has_more_passes(p) && is_beyond_current(p, step)) {

@@ -1,14 +1,15 @@
-/* Training rows that come in passes (data/prepared/pass/feed.h). Three stages overlap:
+/* Supplies training batches from rows that come in passes (data/prepared/pass/feed.h). Each pass goes through three
+ * stages, and the stages of consecutive passes overlap:
  *
  *   read    each worker reads or parses its parts of a pass     threads in the background
  *   deal    the workers send each other the rows                the caller, in mid-pass
  *   take    a worker transforms and orders its lanes' rows      threads in the background
  *
- * A single worker with data.one_pass has nothing to deal. It transforms the rows as it parses
- * them, and makes the whole next pass in the background.
+ * A single worker with data.one_pass has no rows to send. It transforms the rows as it parses
+ * them, and prepares the whole next pass in the background.
  *
- * Only the caller's thread may use the team, so all workers deal at the same step. The
- * functions are those of stream.h. */
+ * Only the caller's thread may communicate with other workers, so all workers exchange
+ * their rows at the same step. The functions correspond to those of stream.h. */
 #ifndef MTPS_DATA_PREPARED_STREAM_PASSES_H
 #define MTPS_DATA_PREPARED_STREAM_PASSES_H
 

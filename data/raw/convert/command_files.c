@@ -105,8 +105,9 @@ static bool hash_contents(const struct found_file *f, uint64_t *out)
     return true;
 }
 
-/* Gives the path of the empty marker file which says that the command writes `f`. It holds for all cache entries,
- * because a command may write to its log for only some inputs. */
+/* Gives the path of an empty marker file, whose existence says that the converter (data.command) itself writes to
+ * `f`, as to a log file. One marker serves all cached outputs of the command, because it may write to `f` for only
+ * some of its inputs. */
 static void name_mark(const struct source_cfg *source, const struct named_file *f, char path[PATH_MAX])
 {
     struct source_hash h = source_hash_contents();
@@ -130,8 +131,8 @@ static bool follows_redirection(const char *argument, const char *word)
     return word > argument && word[-1] == '>';
 }
 
-/* Adds the words of an argument that may name files. It is split in several ways, because its language is unknown,
- * and a name may have spaces. */
+/* Adds to `words` every piece of a command's argument that might be a file name. The argument may be a script in any
+ * language, and file names may contain spaces, so it is split several times, at different sets of separators. */
 static void add_words(const char *argument, struct text_set *words)
 {
     static const char *const separators[] = {"\n=", "\n'\"", "\n'\" \t;|&<>()`", "\n'\" \t;|&<>()`=,:@\\"};

@@ -18,8 +18,9 @@
  * empty without a command. */
 void command_files_note(const struct source_cfg *source, struct buffer *note);
 
-/* Records in data.cache which files the source's command has written, such as its log. Those count as unchanged in
- * all cache entries. Call it after the command has run, with the result of command_files_note() from before. */
+/* Records in data.cache which files the converter (data.command) has itself written, such as its log file. Changes
+ * of those files then invalidate none of its cached output. Call it after the converter has run. `note` is the list
+ * of files that command_files_note() made before the run. */
 void command_files_record_written(const struct source_cfg *source, const char *note);
 
 /* Finds the converter's files whose contents have changed since command_files_note() listed them in `note`. It

@@ -40,7 +40,8 @@ void plain_row_init(struct plain_row *r)
 
 /* ---- cells ---- */
 
-/* Writes offset + the index of each set bit, and up to AT_ONCE - 1 numbers more. */
+/* For each set bit of `bits`, writes `offset` plus the bit's index to `out`. It writes AT_ONCE entries at a time, so
+ * up to AT_ONCE - 1 meaningless ones may follow. */
 ALWAYS_INLINE void list_bits(uint64_t bits, uint32_t offset, uint32_t *out)
 {
     for (; bits; out += AT_ONCE)
@@ -99,7 +100,8 @@ static uint64_t short_digits(struct text t)
     return (le64toh(bytes) ^ UINT64_C(0x3030303030303030)) * top[t.n];
 }
 
-/* Whether no byte of short_digits() is above 9. The line is ASCII, so the sum has no carries. */
+/* Whether all eight bytes from short_digits() are digit values, 0 to 9. Adding 0x76 sets the top bit of any byte
+ * above 9. The line is ASCII, so no byte carries into the next. */
 static bool are_digits(uint64_t digits)
 {
     return !((digits + UINT64_C(0x7676767676767676)) & UINT64_C(0x8080808080808080));

@@ -12,7 +12,7 @@
 
 enum {
     PLAIN_ROW_COLUMNS = 32, /* the most columns in one call */
-    PLAIN_ROW_SPARE = 80    /* extra entries of `starts`, which splitting may write past the last cell */
+    PLAIN_ROW_SPARE = 80    /* spare entries at the end of `starts`, because splitting a line may overshoot */
 };
 
 struct raw_wanted;
@@ -30,9 +30,13 @@ struct plain_row {
     struct raw_field *fields;
     const struct raw_wanted *want;
     const struct values_screen *screen; /* a quick test for texts that may be missing or need trimming */
-    struct values_screen strict;        /* the same test as `screen`, but always for `data.values: normalized` */
+    /* Like `screen`, a quick test for cells that may be missing or need trimming, but by the rules of `data.values:
+     * normalized` whatever is configured. */
+    struct values_screen strict;
     uint64_t missing_key;
-    bool reads_digits; /* an empty cell is a missing value, and a cell of digits never is */
+    /* Whether numbers may be computed straight from a cell's digits. That requires that an empty cell means a
+     * missing value, and that no marker of missing values is a number of 0 or more. */
+    bool reads_digits;
 };
 
 /* Finishes setting up a plain row. All its members must be set, except those that describe the current line. */

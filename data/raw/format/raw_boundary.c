@@ -4,8 +4,10 @@
 #include "data/raw/io/source_guard.h"
 
 enum {
-    NEAR = 24 << 10, /* an offset with so many bytes of good rows after it counts as outside quotes */
-    ROWS_PER_BAD = 8 /* text with so many rows per bad one still counts as good */
+    /* An offset is taken to lie outside any quoted cell if this many bytes after it parse as ordinary rows. */
+    NEAR = 24 << 10,
+    /* Those bytes may include one bad row for every this many good ones. */
+    ROWS_PER_BAD = 8
 };
 
 enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
@@ -123,8 +125,9 @@ static enum status leave_quotes(struct search *s, uint64_t *offset, struct error
     start_probe(outside, *offset, SOURCE_LINE_MAX);
     while (!outside->ended && source_lines_count(outside->lines) < source_lines_count(inside->lines))
         TRY(read_record(outside, err));
-    /* Keep the offset if the quoted cell would be malformed and would contain a whole row. The CSV parser does not
-     * treat such a quote as the start of a cell either. */
+    /* Assuming that the offset lies inside a quoted cell may give a cell that is malformed, and that swallows a
+     * whole valid row. The assumption is then rejected, and the offset stays. The CSV parser too would not take such
+     * a quote for the start of a cell. */
     if (end == SPLIT_BROKEN && outside->n_one_line) return ST_OK;
     inside->n_bad = end == SPLIT_BROKEN;
     TRY(meet(outside, inside, &met, err));
@@ -144,8 +147,9 @@ static enum status find_line(const struct search *s, uint64_t *offset, struct er
     struct text line;
     source_lines_seek(lines, *offset - 1, UINT64_MAX);
     TRY(source_lines_next(lines, &kind, &line, err));
-    /* If a backslash can escape a line break, go on to the first line end that is not escaped. The partial line at
-     * the offset is always skipped, since the backslash that escapes its end may come before the offset. */
+    /* In a format where a backslash escapes a line break, skips lines up to the first that does not end with a
+     * backslash. The rest of the line at the offset is always skipped: its line break may be escaped by a backslash
+     * just before the offset, which is not read here. */
     for (bool skip = escapes; skip;) {
         TRY(source_lines_next(lines, &kind, &line, err));
         skip = kind == LINE_OK && line.n && line.s[line.n - 1] == '\\';

@@ -14,19 +14,19 @@
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
-/* Opens a text file of the source. With values_cfg.matches_spelling (a model that matches values by their exact
- * spelling), the configured encoding is used even if the file looks like UTF-8. Such a model may have learnt its ids
- * from UTF-8 that was read as Latin-1. */
+/* Opens one of the source's text files for reading by lines. Normally a file that looks like UTF-8 is read as UTF-8,
+ * whatever encoding is configured. A model that matches values by their exact spelling (values_cfg.matches_spelling)
+ * always gets the configured encoding, because it may have learnt its ids from UTF-8 that was misread as Latin-1. */
 enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
                               struct error *err) MUST_USE;
 
-/* Reads the skipped lines of a file and, unless csv is NULL, its header line. *kind is
- * LINE_OK if rows may follow. */
+/* Reads past the first source->skip_lines lines of a file, and then past its header line unless csv is NULL. *kind
+ * is LINE_OK if rows may follow. */
 enum status raw_boundary_header(const struct source_cfg *source, const char *path, struct source_lines *lines,
                                 struct raw_csv *csv, enum source_line *kind, struct text *record,
                                 struct error *err) MUST_USE;
 
-/* The records of a byte range start in [begin, end). */
+/* A byte range of a text file, adjusted to whole rows. It has the rows whose first byte lies in [begin, end). */
 struct raw_bounds {
     uint64_t begin, end;
     uint64_t header_lines;     /* lines before the first row, skipped ones included */

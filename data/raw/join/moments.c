@@ -16,9 +16,9 @@ struct moment_way {
     const char *what; /* a name for messages */
     const struct values_cfg *values;
     uint64_t seed;
-    bool trims; /* spaces around the key's values are ignored, as in the keys of side tables */
-    /* Whether to warn of times that are probably misread. It is false for training rows that look up their events,
-     * because other code warns of their times. */
+    bool trims; /* spaces around the key's values are trimmed, as they are for side tables' keys */
+    /* Whether to warn if the time expression gives values that look misparsed. It is false when training rows are
+     * read to look up their events, because other code already warns about the times of training rows. */
     bool is_watched;
     struct moment_expr time, *of;
     size_t n_of;
@@ -67,7 +67,8 @@ static enum status parse_key(struct moments *m, struct moment_way *w, const stru
     return ST_OK;
 }
 
-/* Adds a way to read a key and a time from a row. The key is made of the expressions in `first` and `more`. */
+/* Adds to `m` one more pair of a key and a time to read from every row. The key is the hash of the expressions in
+ * `first` followed by those in `more`. */
 static enum status add(struct moments *m, struct moment_way way, const struct text_cfg *time,
                        const struct list_cfg *first, const struct list_cfg *more, const struct raw_columns *known,
                        struct error *err)

@@ -25,18 +25,21 @@ void moments_close(struct moments *m);
 
 /* The moments_add functions each add a way to read a key and a time from a row. `known` has the columns of the rows,
  * and the configuration is borrowed. */
-/* Adds the key by which rows and the events of the join `cfg` are matched, together with a time. `time` is the
- * expression of an event's time if the rows are events, and that of a training row's time otherwise. */
+/* Makes `m` also read from each row the key on which the join `cfg` matches training rows with events, and the time
+ * given by the expression `time`. That is an event's time when the event log is read, and a training row's time
+ * otherwise. */
 enum status moments_add_events(struct moments *m, const struct join_cfg *cfg, const struct text_cfg *time,
                                const struct raw_columns *known, struct error *err) MUST_USE;
-/* Adds a way to read a row's data.time, with a key that is never missing. */
+/* Makes `m` also read each row's data.time. The key that comes with this time is a constant, and so is never
+ * missing. */
 enum status moments_add_time(struct moments *m, const struct data_cfg *data, const struct raw_columns *known,
                              struct error *err) MUST_USE;
 
-/* Whether a row has a value for any column of the key with the number `way`. The fields are those of m->columns. */
+/* Whether at least one of the columns that make up a key has a value in this row. `way` is the key's index, in the
+ * order of the moments_add calls. `fields` has the row's values of m->columns. */
 bool moments_have_key_part(const struct moments *m, size_t way, const struct raw_field *fields);
 
-/* One thread's memory for reading, zeroed at first. */
+/* One thread's scratch memory for moments_read(). It starts zeroed. */
 struct moment_scratch {
     struct expr_scratch *expr;
     struct text *inputs;

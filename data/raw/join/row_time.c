@@ -1,4 +1,4 @@
-/* Evaluates the expression of data.time on the fields of a main row. */
+/* Computes a row's time (data.time) from the row's own columns, before any side table is joined. */
 #include "data/raw/join/row_time.h"
 
 #include <string.h>

@@ -13,8 +13,8 @@ struct row_time {
     /* Whether the row's time must be computed, because some side table is joined as of that time (`as_of`). The
      * caller sets this and `places` once it knows which side tables it reads. */
     bool is_needed;
-    size_t *places;     /* [n] where the time's columns are among a main row's fields */
-    struct expr *owned; /* `expr` if this struct must free it; NULL if another thread's owns it */
+    size_t *places;     /* [n] the index of each column that `expr` reads, in a row before its joins */
+    struct expr *owned; /* equals `expr` if this struct must free it; NULL if it is borrowed from another thread */
     struct text *inputs;
     struct expr_scratch *scratch;
     struct arena arena;

@@ -1,4 +1,5 @@
-/* Changes of files are heard by inotify, and those of objects by a watch for each prefix. */
+/* Detects changes in the folders of a followed log: with inotify for local files, and by polling each prefix in
+ * object storage. */
 #include <math.h>
 #include <poll.h>
 #include <string.h>
@@ -14,14 +15,15 @@
 #include "data/raw/objects/object_patience.h"
 #include "data/raw/objects/prefix_watch.h"
 
-/* The special numbers that storage_changes_add() gives folders at remote addresses. An object appears whole, as if
- * by a rename. A file of HDFS or of another file system is seen while it grows. */
+/* The numbers that storage_changes_add() returns for remote folders, in place of an inotify watch. There are two,
+ * because an object in a store appears complete, like a renamed file, while a file on HDFS or another remote file
+ * system is visible while it is still being written. */
 enum { FOLDER_OF_OBJECTS = -2, FOLDER_OF_REMOTE_FILES = -3 };
 static const double FIRST_LOOK_SECONDS = 10;
 
 struct storage_changes {
     int events, interrupt; /* an inotify descriptor, which may be -1, and an eventfd */
-    struct key_set heard;  /* hashes of change, folder and name */
+    struct key_set heard;  /* the changes reported so far, each as a hash of its kind, its folder and the file's name */
 
     double poll_seconds;
     int prefix_changed; /* an eventfd that the watches of object stores signal */
@@ -115,8 +117,8 @@ static uint64_t key_of(enum storage_change change, int folder, const char *name)
 
 enum storage_change storage_changes_of(const struct storage_changes *c, int folder, const char *name)
 {
-    /* Objects always count as changed. Checking them again costs no request, since their state is cached
-     * (object_tree.h). */
+    /* Every object in a store is reported as changed. The caller then checks it again, which costs no request,
+     * because the objects' states are cached (object_tree.h). */
     if (c && folder == FOLDER_OF_OBJECTS) return CHANGE_RENAMED;
     if (c && folder == FOLDER_OF_REMOTE_FILES) return CHANGE_WRITTEN;
     for (enum storage_change k = CHANGE_RENAMED; c && c->heard.n && k != CHANGE_NONE; k--)
@@ -140,8 +142,8 @@ bool storage_changes_await(struct storage_changes *c, double seconds)
             for (const char *at = events; at < events + n;) {
                 const struct inotify_event *e = (const void *)at;
                 enum storage_change k = e->mask & IN_MOVED_TO ? CHANGE_RENAMED : CHANGE_WRITTEN;
-                /* If memory is short, the change is lost. That only delays its file until the next listing, as with
-                 * another host's changes. */
+                /* If memory is short, this inotify event is not recorded. The file is then found by the next listing
+                 * of its folder, like one that another host has written. */
                 if (e->len) key_set_add(&c->heard, key_of(k, e->wd, e->name));
                 at += sizeof *e + e->len;
             }

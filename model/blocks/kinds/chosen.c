@@ -215,8 +215,9 @@ static void plan_layer_tensors(struct plan *p, const char *name, const struct ch
     offsets.of_cols = levels;
     bool has_block = false;
     for (const struct plan_field *f = x.fields; f < x.fields + x.n_fields; f++) {
-        /* Each field of the input, such as a feature, has tensors of its own, whose names end in /FIELD. The
-         * exception, as in an mlp, is the first field that is another block's output, whose tensors have no suffix. */
+        /* The layer's input is a concatenation of fields, such as features. Each field's rows of the weights are
+         * separate tensors, whose names end in /FIELD. As in an mlp, the suffix is left out for the first field that
+         * is another block's output. */
         bool is_first_block = f->input == NET_NONE && !has_block;
         has_block |= is_first_block;
         const char *suffix = is_first_block ? "" : plan_text(p, "/%s", f->name);

@@ -41,7 +41,9 @@ static enum status shape(struct shaping *s)
 
 /* ---- attention over the pair {u, g} ---- */
 
-/* out = a_u value_u + a_g value_g; u [n, 6 ld] is value, query, key of u, then of g. */
+/* AITM's attention over two vectors in each of n rows: the one from the previous task of the funnel, and this task's
+ * input. A row of u[n, 6 ld] has the value, query and key of the first, and then those of the second. `a` gets the
+ * two attention weights, and `out` the weighted sum of the two values. */
 VECTOR_CLONES
 static void attend(size_t n, size_t dim, size_t ld, const float *u, float *out, float *a, size_t lda)
 {

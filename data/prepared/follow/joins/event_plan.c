@@ -1,6 +1,6 @@
-/* Plans the change to the ledger (ledger.h) that gives a delivery its events: which event files are copied and
- * loaded, which period stays in memory, and which rows get no label. A replay has only this change, so it must state
- * every such decision. */
+/* Plans how an event log supplies the late labels for one delivery of training rows: which event files are copied
+ * and loaded, which time span of events stays in memory, and which rows get no label. The plan is recorded as a
+ * change to the ledger (ledger.h). A replay has only that record, so it must state every such decision. */
 #include "data/prepared/follow/joins/event_log_impl.h"
 
 #include <assert.h>
@@ -15,7 +15,8 @@
 
 enum { KEPT_AHEAD_S = 24 * 3600 }; /* events that lie further ahead of the rows are not kept in memory */
 
-/* The period of the events that a stretch of rows needs, with a second to spare at each end. */
+/* Returns the time span of the events that can label training rows with times in `rows`, widened by a second at each
+ * end. */
 static struct time_span window_of(const struct event_log *l, const struct time_stretch *rows)
 {
     return (struct time_span){rows->first - l->cfg->events.early - 1, rows->last + l->cfg->events.wait + 1};
@@ -58,7 +59,7 @@ static enum status recall_files(struct event_log *l, const struct event_request 
         const struct event_batch *b = &read.v[i];
         const struct log_file f = log_file_of_entry(&b->file);
         if (b->hash || !is_needed(l, b, r->rows, true)) continue;
-        /* The time of the first event may be unknown for a file that was dropped from memory. */
+        /* A file whose events were dropped from memory may have no recorded start time. It is then not loaded again. */
         bool has_known_start = b->stretches.v->first != LEDGER_NEVER;
         if (!has_known_start || is_pending(l, &b->file)) continue;
         enum status st = log_file_check(&f, err);
@@ -96,9 +97,10 @@ static enum status hold_file(struct event_log *l, struct pending_file *p, struct
     return ST_OK;
 }
 
-/* Loads a file's events, or skips the file for good, with a warning. A malformed file is skipped. A missing one is
- * skipped once r->gives_up is set, or at once if it was deleted from a folder that still exists, or another file has
- * taken its name. A failure to write its copy in the run directory never skips it. */
+/* Copies an event file into the run directory and loads its events, or else skips it for good, with a warning. It is
+ * skipped if it is malformed. If it is missing, it is skipped in three cases: the caller has stopped waiting
+ * (r->gives_up), it was deleted from a folder that still exists, or another file has taken its name. Any other
+ * failure, such as one to write the copy, is returned as an error. */
 static enum status hold_or_give_up(struct event_log *l, struct pending_file *p, const struct event_request *r,
                                    struct error *err)
 {
@@ -120,7 +122,7 @@ static enum status hold_or_give_up(struct event_log *l, struct pending_file *p, 
     return st;
 }
 
-/* Whether the file has events, and all their times are taken to be wrong. */
+/* Whether an event file is not empty, but all its events have timestamps that were judged implausible. */
 static bool is_doubted(const struct event_batch *b)
 {
     for (size_t i = 0; i < b->stretches.n; i++)
@@ -128,9 +130,9 @@ static bool is_doubted(const struct event_batch *b)
     return b->stretches.n > 0;
 }
 
-/* Chooses which newly arrived event files are recorded as in use (ledger.h), and so enter the journal. Those that
- * the rows need are loaded. Those that are too old to keep in memory are recorded without loading. So is a file
- * whose times are taken to be wrong, because a restarted job could not reach that verdict again. */
+/* Chooses which waiting event files are recorded in the journal now (ledger.h). Files with events that the training
+ * rows need are recorded and loaded. Files that are too old to keep in memory are recorded without being loaded. So
+ * is a file whose timestamps were all judged implausible, because a restarted job could not repeat that judgement. */
 static enum status take_files(struct event_log *l, const struct event_request *r, struct time_span keep,
                               struct error *err)
 {
@@ -146,8 +148,9 @@ static enum status take_files(struct event_log *l, const struct event_request *r
     return ST_OK;
 }
 
-/* Whether file i of the event log has events within `period` that will not be in memory, so that rows cannot be
- * labelled with them. An old version of a file does not count if a newer one has arrived. */
+/* Whether file i of the event log has events within `period`, but will not be in memory, so that these events cannot
+ * label any row. `keep` is the time span that stays in memory. The answer is no for an old version of a file whose
+ * newer version has arrived. */
 static bool is_missing(const struct event_log *l, size_t i, struct time_span period, struct time_span keep)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -158,8 +161,9 @@ static bool is_missing(const struct event_log *l, size_t i, struct time_span per
     return !is_superseded;
 }
 
-/* Finds the periods whose rows get no label, because they lie in a gap of the event log or need a file that is not
- * in memory. `doubtful` gets the possible outages from stretches_doubtful(). */
+/* Finds the time spans in which training rows get no label from the event log, because the log has a gap there, or
+ * because the events are in a file that is not in memory. *doubtful gets the silences of the log that may be outages
+ * (stretches_doubtful()). */
 static struct time_spans find_unknown(const struct event_log *l, struct time_span period, struct time_span keep,
                                       double began, struct time_spans *doubtful, struct arena *arena)
 {
@@ -180,8 +184,9 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
         }
     }
     const struct time_spans rows = stretches_unlabelled(all, cfg->early, cfg->wait, arena);
-    /* rows.v[0] is the span of unlabelled rows before the event log began. If the training log began within that
-     * span, it is extended up to the first event, since the events of earlier rows may not have been logged. */
+    /* rows.v[0] spans the training rows that are too early for the event log to label. If the training log began
+     * within that span, the event log may have started later than it. So the span is extended up to the first event,
+     * since the events of rows before that may not have been logged. */
     if (rows.n && all.n && began < rows.v[0].last) rows.v[0].last = all.v[0].first + cfg->early;
     for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
     if (unknown.v) stretches_unite(&unknown, period);
@@ -198,8 +203,8 @@ static void count_batch(struct event_log *l, struct pending_file *p)
     const struct event_batch *old = NULL;
     for (size_t i = 0; i < read.n; i++)
         if (ledger_is_same_file(&read.v[i].file, &p->batch.file)) old = &read.v[i];
-    /* A renamed file that was not in memory before, and is not loaded now, adds no events to the count. They were
-     * already reported as expired under its old name. */
+    /* Counts no events for a file that was only renamed, and that is in memory under neither name. Its events were
+     * already reported as expired under the old name. */
     bool stays_dropped = old && !old->hash && !p->batch.hash;
     if (p->counted && stays_dropped) p->batch.n = 0;
     uint64_t before = old && old->hash ? old->n : 0;
@@ -232,14 +237,15 @@ enum status event_log_plan(struct event_log *l, const struct event_request *r, s
 {
     const struct events_cfg *cfg = &l->cfg->events;
     struct time_span rows = {NAN, NAN};
-    double most_from = NAN; /* where the rows begin, without the few late ones */
+    /* The earliest time of the delivery's rows, ignoring the few rows with outlying times. */
+    double most_from = NAN;
     for (const struct time_stretch *s = r->rows.v; s < r->rows.v + r->rows.n; s++) {
         rows = (struct time_span){fmin(rows.first, s->first), s->last};
         if (!isnan(s->reached)) most_from = fmin(most_from, s->first);
     }
-    /* `keep` is the time span of the events that stay in memory. An event is dropped only if it is too old both for
-     * the training log's clock and for this delivery. So a delivery with wrong times cannot drop events that the
-     * next one needs. */
+    /* `keep` is the time span of the events that stay in memory. An event is dropped only if it is too old to label
+     * this delivery's rows, and also too old for rows at the time that the training log as a whole has reached
+     * (r->clock). So a delivery whose times are wrongly far ahead cannot drop events that the next delivery needs. */
     double late = cfg->early + cfg->wait + cfg->timeout;
     const struct time_span keep = {fmax(fmin(most_from, r->clock) - late - 1, LEDGER_NEVER),
                                    fmin(fmax(rows.last, r->clock) + cfg->wait + KEPT_AHEAD_S, -LEDGER_NEVER)};

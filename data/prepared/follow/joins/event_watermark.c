@@ -19,8 +19,9 @@ enum {
 
 /* ---- sound files ---- */
 
-/* Tests whether the event times in span b are wrong, where one file has events in the span a and fewer in the later
- * span b. They are if some file ends well between the two, since the gap then was no real pause of the log. */
+/* One event file has events in the time span `a`, then a gap, and then events in the span `b`. Returns whether the
+ * times in `b` are taken to be wrong. They are if `b` has fewer events than `a`, and some file's events end well
+ * inside the gap, which shows that the log did not really pause there. */
 static bool went_on_between(const struct event_log *l, const struct time_stretch *a, const struct time_stretch *b)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -35,17 +36,20 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
     return false;
 }
 
-/* Returns the time up to which the event log is complete, for rows that need its events until `needed`. Event times
- * near `needed` are believed. A much later one may be wrong. It counts only if another file has such times too, or
- * if its file begins with a heartbeat, a row with a time but no key. A heartbeat later in a file proves nothing,
- * because a visitor without an id and with a wrong clock looks the same. */
+/* Returns the time up to which the event log is complete (its watermark), for training rows that need events until
+ * the time `needed`. Event times near `needed` are trusted. A much later time may come from a wrong clock. It is
+ * trusted only if a second file has such times too, or if its file begins with a heartbeat: a row with a time but no
+ * join key. A heartbeat further down a file proves nothing, because an event of a visitor without an id and with a
+ * wrong clock looks the same. */
 static double reached(const struct event_log *l, double needed)
 {
     const struct event_batches read = event_log_state(l).batches;
     const struct event_batch *b;
     double near = needed + log_clock_reach(&l->clock), future = clock_unix_seconds() + FUTURE_S;
     double time = log_clock_is_confirmed(&l->clock) ? log_clock_now(&l->clock) : LEDGER_NEVER;
-    double unproven = NAN; /* the latest time far beyond `needed` that a second file could confirm */
+    /* The latest event time far beyond `needed` in the files so far. It is trusted only if a second file confirms
+     * it. */
+    double unproven = NAN;
     for (size_t i = 0; (b = event_log_file_at(l, &read, i)); i++) {
         double far = NAN;
         for (size_t k = 0; k < b->stretches.n; k++) {
@@ -65,9 +69,10 @@ static double reached(const struct event_log *l, double needed)
 
 /* ---- broken files ---- */
 
-/* An order of event files, whose neighbours hint at the times of a broken file. No single order is sure: files are
- * copied or touched out of order, names may be random, and the files of several writers overlap. So the broken
- * file's events may lie wherever its time of writing, its name, or a gap in the log suggests. */
+/* A comparison that sorts event files, by name or by time of writing. The neighbours of an unreadable file in such
+ * an order suggest which times its events have. No single order is reliable: files are copied or touched out of
+ * order, names may be random, and the files of several writers overlap. So the unreadable file's events are assumed
+ * to lie wherever either order, or a gap in the log, suggests. */
 
 typedef bool file_order(const struct file_entry *a, const struct file_entry *b);
 
@@ -119,9 +124,9 @@ static double usual_distance(const struct event_log *l)
     return n > 0 ? seconds / n : (double)INFINITY;
 }
 
-/* Finds the first unusually long silence between the event files within `period`, where the unreadable file's events
- * may belong. Returns its start, or infinity. A silence before a file that was written long after the unreadable one
- * has another cause, and does not count. */
+/* Finds the first unusually long time without events within `period`, which may be where the events of the
+ * unreadable file `broken` belong. Returns the start of that gap, or infinity. A gap does not count if the file that
+ * follows it was written long after `broken`, since it then has another cause. */
 static double first_hole(const struct event_log *l, const struct file_entry *broken, struct time_span period)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -159,10 +164,10 @@ static struct time_span period_by_writing(const struct event_log *l, const struc
     return (struct time_span){fmin(first, last), fmax(first, last)};
 }
 
-/* Estimates the time span of an unreadable event file from the files whose names come just before and after it. It
- * is NaN if the names are not in the order of time, or if the name sorts last, since it may do so for ever. If those
- * two files leave no gap in time between them, the broken one comes from another writer, and is taken to overlap
- * both. */
+/* Estimates the time span of an unreadable event file from the two files whose names sort just before and after its
+ * name. If no gap in time lies between those two, the unreadable file must come from another writer, and is taken to
+ * overlap both. The span is NaN if the names are not in the order of time. It is also NaN if no name sorts after
+ * this one, since none may ever come. */
 static struct time_span period_by_name(const struct event_log *l, const struct file_entry *broken)
 {
     const struct neighbours n = neighbours_of(l, broken, is_named_before);
