@@ -8,7 +8,7 @@
 enum { ROWS_AHEAD = 3 };   /* rows between the prefetch of a wide row and its update */
 enum { SLOTS_AHEAD = 12 }; /* keys between the prefetch of a slot and the insertion into it */
 
-/* The work on one table in a step. */
+/* The state of applying one step's gradients to one shard of an embedding table. */
 struct update {
     struct server *server;
     struct shard *shard;
@@ -29,8 +29,8 @@ struct missing {
     uint32_t at[JOIN_KEYS]; /* each missing key's index among the keys that are updated together */
 };
 
-/* Updates the last step and the occurrence count of rows[n] for a gradient push. Each is an embedding row, an id
- * that waits for admission, or NULL. */
+/* Records that rows[n] have received gradients in this step: sets each one's last step, and adds counts[i] to its
+ * number of occurrences. An entry is an embedding row, the record of an id that still waits for admission, or NULL. */
 static enum status touch(const struct update *u, struct table *table, size_t n, struct row *const *rows,
                          const uint32_t *counts, struct error *err)
 {
@@ -105,8 +105,9 @@ static void find_rows(struct update *u, struct missing *m)
     m->n = n;
 }
 
-/* Counts the occurrences of the ids without an embedding row, and keeps in m those that are admitted now. seen[]
- * gets their occurrences before this push. */
+/* Applies admission to the keys in `m`, which have no embedding row. It adds this step's occurrences to each key's
+ * count, and leaves in `m` only the keys that have now occurred often enough to get a row. seen[] gets the counts
+ * that those had before this step. */
 static enum status admit(const struct update *u, struct missing *m, uint64_t *seen, struct error *err)
 {
     struct table *waiting = u->shard->waiting[u->index];
@@ -127,8 +128,9 @@ static enum status admit(const struct update *u, struct missing *m, uint64_t *se
     return ST_OK;
 }
 
-/* Points initial[k] at the initial weights of new embedding row k. These are the values that the server sent when a
- * worker pulled the key, if it still has them, and are otherwise generated now. */
+/* Points initial[k] at the initial weights for the k-th key in `m`, which is about to get an embedding row. The
+ * server has already generated these when a worker pulled the key. They are reused if the server still has them, and
+ * generated again otherwise. */
 static void initial_weights(const struct update *u, const struct missing *m, const float **initial)
 {
     if (!table_starts_at_random(u->table)) {

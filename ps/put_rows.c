@@ -1,11 +1,11 @@
-/* Sets the rows of a table of vectors, between steps:
+/* Handles WIRE_PUT_ROWS, the request that replaces rows of a table of vectors between steps. It has two forms, and
+ * the reply to both is the number of rows removed:
  *
- *   WIRE_PUT_ROWS  {table, n, keys, 1, weights} -> {rows removed}; weights that are all
- *                  zero remove a row.
- *                  {table, n, keys, 0} -> {rows removed}; removes the rows of all other keys.
+ *   {table, n, keys, 1, weights}   sets the rows of the n keys. Weights that are all zero remove a row.
+ *   {table, n, keys, 0}            removes the rows of all other keys.
  *
- * A row that is set counts as updated in the coming step, so incremental checkpoints and
- * published versions find it. */
+ * A row that is set counts as updated in the coming step, so that incremental checkpoints and published versions
+ * include it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +16,9 @@ struct putting {
     struct server *server;
     size_t table;
     struct wire_keys keys;
-    const float *weights; /* [keys.n, dim] the vectors to set; NULL: all other keys are removed */
+    /* [keys.n, dim] the vector to store for each key. If it is NULL, the request instead removes the rows of all
+     * keys that are not listed. */
+    const float *weights;
 };
 
 static enum status put_row(const struct putting *p, struct shard *h, size_t i, uint64_t *removed, struct error *err)

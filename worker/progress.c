@@ -83,8 +83,9 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     json_decref(p.ranks);
     const struct train_cfg *t = &r->settings->train;
     bool last = p.step == p.total_steps;
-    /* The first train.fresh_steps steps are synchronous, so workers wait longer than they will afterwards. The cause
-     * of waiting is not logged for them, unless the run ends there. */
+    /* With staleness, the first train.fresh_steps steps still run synchronously, so workers wait longer in them than
+     * they will later. The log's analysis of waiting times would mislead for those steps, and is skipped unless the
+     * run ends within them. */
     bool fresh = t->staleness && p.step <= shape_fresh_steps(t);
     if (r->waits && (last || !fresh)) wait_times_log(r->waits, last);
     r->reported_rows = sum->rows;

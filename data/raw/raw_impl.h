@@ -69,8 +69,8 @@ struct raw {
     /* The number of `columns`. The first n_asked are those that the caller wants. The others are read only to look
      * up events (`moments`) and counter values (`counted`). */
     size_t n, n_asked;
-    /* [n_asked] gets whether each wanted column is missing from the data. It is NULL unless the reader comes from
-     * raw_open_uncounted(). */
+    /* NULL, or the array [n_asked] that the caller of raw_open_uncounted() has passed, which gets whether each
+     * wanted column is missing from the data. */
     bool *absent;
     const struct raw_followed *followed; /* or NULL */
     struct moments moments;              /* how rows give their keys and times for event logs; borrowed if `shared` */

@@ -8,10 +8,9 @@
 #include "data/feature/schema.h"
 #include "model/blocks/graph.h"
 
-/* Makes the input of graph_build(), in the arena; it borrows from the other arguments.
- *   schema  NULL: the features are those that the settings name. If they have patterns, then
- *           out->features is NULL.
- *   fit     NULL: the numbers of one-hot levels are not known. */
+/* Fills *out, the input of graph_build(). It is allocated in the arena, and borrows from the other arguments. If
+ * `schema` is NULL, the features are taken from the settings, and out->features is NULL if those name features by
+ * wildcard patterns. If `fit` is NULL, the numbers of one-hot levels are left unknown. */
 enum status assemble_graph_spec(struct arena *a, const struct settings *s, const struct schema *schema,
                                 const struct fit *fit, struct graph_spec *out, struct error *err) MUST_USE;
 

@@ -1,10 +1,10 @@
-/* What the names among a block's inputs stand for. A name is tried as each of these, in order:
+/* Resolves the names in a block's list of inputs. A name is tried as each of these, in order:
  *
- *   1. an earlier entry: the reader's task's own blocks of it, or else its shared blocks, or else
- *      the blocks of all its tasks;
+ *   1. an earlier entry of model.blocks. It gives that entry's blocks for the task of the reading block, or else
+ *      the entry's shared blocks, or else its blocks for all tasks;
  *   2. the full name of an earlier block, such as tower/click;
  *   3. a feature, or a range of features;
- *   4. a pattern, which gives the features that the list has not named, in order of name. */
+ *   4. a wildcard pattern. It gives the matching features that the list has not named, sorted by name. */
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,8 @@
 #include "common/config/name_match.h"
 #include "model/blocks/build.h"
 
-/* A bound on the time that matching untrusted patterns can take. */
+/* The most comparisons of a feature's name with a wildcard pattern. It limits the time that an untrusted
+ * configuration can take to load. */
 enum { MOST_COMPARISONS = 1 << 25 };
 
 static int compare_features(const void *a, const void *b, void *graph)

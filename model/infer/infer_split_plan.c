@@ -72,10 +72,12 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p, struct 
 
 /* ---- the whole ---- */
 
-/* Whether the user's or the item's reusable partial result includes partial sums of the first layer. That can be so
- * only if this layer must be finished for each pair of user and item. The user's result then always does, since it
- * carries the bias. The item's does only if the layer has an input of the item. So the item's layout does not depend
- * on the roles of the other inputs, and cached items stay valid when those change. */
+/* Ranking computes partial results once for a user and once for an item, and reuses them for every pair. Returns
+ * whether those of this role (user or item) include a partial sum of the first layer. That is possible only if the
+ * layer's output depends on both the user and the item. The user's results then always include one, because it
+ * carries the layer's bias. The item's do only if the layer reads an input of the item. So the layout of an item's
+ * results does not depend on whether the other inputs count as the user's or the pair's, and cached items stay valid
+ * when that changes. */
 static bool holds_sums(const struct infer_split *s, enum infer_role role)
 {
     const struct role_plan *p = &s->roles[role];
@@ -107,8 +109,8 @@ static enum status plan(struct infer_split *s, const struct infer_split_spec *sp
     TRY(split_sort_nodes(s, spec->role, err));
     for (enum infer_role role = 0; role < N_ROLES; role++) {
         lay_out(s, role);
-        /* With one user for each call, do not pack the weights of the user's inputs. A single row is multiplied as
-         * fast with the unpacked weights, and all threads share those. */
+        /* With one user in each call, the weights for the user's inputs are not repacked for the matrix kernels. A
+         * product with a single row is just as fast on the original weights, and all threads can share those. */
         bool in_place = role == ROLE_USER && !spec->many_users && s->f->rounded_w == NULL;
         if (!in_place) TRY(pack_role(s, &s->roles[role], err));
     }

@@ -21,7 +21,9 @@ enum status compile_side(struct model *m, enum model_side side, struct error *er
 
 /* A *piece* of a value: columns [col, col + width) of a feature or of a node's output. */
 struct plan_piece {
-    size_t input;  /* the feature's index; NET_NONE for a node's output, which is all that nodes read */
+    /* The index of the feature that has these columns, or NET_NONE if they are a node's output. The inputs of dense
+     * layers and ops are always of the second kind. */
+    size_t input;
     size_t output; /* an index into plan.outputs */
     size_t col, width;
     bool stops; /* no gradient goes back through these columns */
@@ -55,7 +57,9 @@ struct plan_node {
     struct plan_stack stack;
     struct plan_value source; /* the dense layers' input; its fields give the first layer's tensors their names */
     enum unit_role role;
-    bool reads_x;  /* the node's first dense layer is fused into the model's first layer */
+    /* The node's first dense layer is computed as a part of the model's layer 1, the fused product that reads the
+     * features (NET_X). */
+    bool reads_x;
     bool is_logit; /* the node's output is, unchanged, the logit of task `logit` */
     size_t logit;
     size_t unit; /* the node's index in net.units; NET_NONE until it is placed */
@@ -73,7 +77,7 @@ struct plan {
     enum status status;        /* the first failure */
     struct arena scratch;      /* lives until the net is complete */
     const struct block *block; /* the block that is being planned, or NULL */
-    struct plan_value *values; /* [graph.n_blocks] */
+    struct plan_value *values; /* [graph.n_blocks] the columns that make up each block's output */
     struct plan_node *nodes;
     struct plan_output *outputs;
     struct model_tensor *tensors; /* the ops' tensors */
@@ -84,12 +88,14 @@ struct plan {
     size_t n_early_nodes;      /* so many of the first nodes pool lists by attention, before the first layer (net.h) */
     size_t *order;             /* [n_nodes] the nodes, each after those that it reads */
     struct plan_piece *logits; /* [K] */
-    bool *has_own_term;        /* [K] whether the task's own embeddings were added to its logit yet; or NULL */
-    size_t *bias_outputs;      /* [K] the bias tower's indices into `outputs`; NULL without one */
-    size_t vectors[N_SIDES];   /* the user's and the item's vector in `outputs`, if net.vectors.width is not 0 */
+    /* [n_tasks] whether the term from each task's own embeddings is already in its logit. The array may be NULL. */
+    bool *has_own_term;
+    /* [n_tasks] the index in `outputs` of the bias tower's output for each task. NULL without a bias tower. */
+    size_t *bias_outputs;
+    size_t vectors[N_SIDES]; /* the user's and the item's vector in `outputs`, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
-    } * retrieval; /* [net.n_retrieval] the columns of each retrieval task's outputs */
+    } * retrieval; /* [net.n_retrieval] each retrieval task's item vector, item bias and predicted popularity */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
@@ -159,7 +165,8 @@ void sharing_find_tasks(struct plan *p);
  * if the readers are first layers that are fused into one matrix, or the mixtures of experts of one level, since
  * these keep the gradients apart themselves. */
 void sharing_add_forks(struct plan *p);
-/* Marks where the gradients of several tasks meet (`meeting` in the net), and tells whether they do anywhere. */
+/* Sets the flag `meeting` on the parts of the net at which the gradients of several tasks flow together, such as
+ * experts that the gates of several tasks mix. Returns whether there is any. */
 bool sharing_mark_meetings(struct plan *p);
 /* Whether the model has a block through which one task's loss trains another task's blocks (BLOCK_COUPLES_TASKS).
  * The gradient in a task's blocks is then not that task's alone. */

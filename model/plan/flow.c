@@ -4,11 +4,13 @@
 
 /* ---- gradients ---- */
 
-/* The state of a column's gradient at some point of the backward pass. */
+/* Whether the gradient of one column of a buffer has a value yet, at some point of the backward pass: not yet,
+ * because a node has overwritten it, or because it is zeroed before the pass. */
 enum column_state { UNWRITTEN, WRITTEN, CLEARED };
 
-/* Notes that a reader writes the gradient of these columns, and tells whether it must add to it. If only some of the
- * columns have been written, the others are cleared beforehand. */
+/* Records that, in the backward pass, a node that has read these columns of a buffer writes their gradient. Returns
+ * true if the node must add to the gradient instead of overwriting it, because some of the columns have one already.
+ * The remaining columns are then marked to be zeroed before the pass. */
 static bool write_gradient(uint8_t *const *state, size_t buf, size_t col, size_t width)
 {
     uint8_t *own = state[buf] + col;
@@ -87,7 +89,9 @@ void flow_gradients(struct plan *p)
         write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
         write_gradient(state, r->popularity.buf, r->popularity.col, r->popularity.width);
     }
-    for (size_t i = 0; i < net->n_attentions; i++) { /* layer 1 writes the pooled lists' gradients first */
+    /* For a list that is pooled by attention and read by layer 1, that layer is the first to write the gradient of
+     * the pooled vector. */
+    for (size_t i = 0; i < net->n_attentions; i++) {
         const struct net_columns *result = net->ops[i].out;
         if (p->m->x_offset[net->attentions[i].input] != NET_NONE)
             write_gradient(state, result->buf, result->col, result->width);

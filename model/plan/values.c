@@ -85,8 +85,8 @@ struct plan_value plan_joined(struct plan *p, const struct block_list *list)
     if (values == NULL) return (struct plan_value){0};
     for (size_t i = 0; i < list->n; i++) values[i] = plan_of(p, list->v[i]);
     struct plan_value v = plan_concat(p, values, list->n);
-    /* If the list is the block's own concatenated input, take the fields' names from block->in, where the graph has
-     * already made duplicate names distinct. */
+    /* A concatenated value has a named field for each block or feature in it. For the current block's own inputs,
+     * these names are taken from block->in, where the graph has already made duplicate names distinct. */
     bool is_own_input = list == &p->block->of && (p->block->kind->flags & BLOCK_JOINS) && list->n > 1;
     return is_own_input ? with_fields(p, v, &p->block->in) : v;
 }

@@ -10,7 +10,8 @@ struct popularity_loss popularity_loss_of(const struct side *side, const struct 
 {
     struct popularity_loss l = {.side = side, .pool = pool};
     for (size_t j = 0; j < pool->items.n_rows; j++) l.n_items += (double)pool->stands_for[j];
-    /* Scale the gradients so that the loss's second derivative is about 1 or less. Plain SGD is then stable too. */
+    /* Dividing by the number of items and by the squared length of the input keeps the loss's second derivative at
+     * about 1 or less. Training is then stable even with plain SGD. */
     l.factor = share / (l.n_items * SQUARED_LENGTH);
     return l;
 }

@@ -1,8 +1,9 @@
-/* The loss of retrieve.popularity: a ridge regression of the items' log counts on their content,
- * estimated from a step's pool of negatives. docs/spec/retrieval.md has the formula.
+/* The loss of retrieve.popularity: a ridge regression that predicts the logarithm of an item's count from its
+ * content. It is computed on the negative items that a step has sampled. docs/spec/retrieval.md has the formula.
  *
- * The softmax cannot teach which content is popular, because each item's own bias explains its
- * popularity sooner. This loss sees no ids, and counts each item once, as one would a new item. */
+ * The retrieval task's softmax loss cannot teach which content is popular, because each item's own bias learns that
+ * item's popularity first. This loss uses no item ids, and weighs all items equally, so that its prediction suits
+ * new items. */
 #ifndef MTPS_MODEL_RETRIEVAL_POPULARITY_LOSS_H
 #define MTPS_MODEL_RETRIEVAL_POPULARITY_LOSS_H
 
@@ -21,8 +22,9 @@ struct popularity_loss {
 struct popularity_loss popularity_loss_of(const struct side *side, const struct batch_pool *pool, double share);
 /* Overwrites the gradient of all the item tower's parameters with that of the ridge penalty. */
 void popularity_loss_penalty(const struct popularity_loss *l, const float *params, float *grad);
-/* Writes the gradients of the predicted popularities for the negatives `own`. `items` has the activations of all
- * negatives. Threads may call it at once, for different negatives. */
+/* Writes the gradient of the loss with respect to the predicted popularity of each sampled negative item in the
+ * range `own`. `items` has the item tower's activations for all negatives. Several threads may call it at once, with
+ * different ranges. */
 void popularity_loss_backward(const struct popularity_loss *l, struct level_chunk *items, struct range own);
 
 #endif

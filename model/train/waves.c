@@ -7,8 +7,9 @@
 
 enum { MOST_EXTRA_BYTES = 200 << 20 }; /* the memory allowed beyond what computing one lane at a time takes */
 
-/* Estimates the time to compute so many lanes at once, in blocks of examples of the busiest thread. Passing the
- * barriers and fetching the weights takes about as long as another block. */
+/* Estimates the time to compute so many lanes at the same time, with the threads divided among them. The unit is the
+ * time that one thread takes for one block of rows. It counts the blocks of the busiest thread, plus 1 for waiting
+ * at barriers and fetching the weights. */
 static size_t wave_time(size_t lanes, size_t rows, size_t n_threads)
 {
     if (lanes == 0) return 0;
@@ -34,8 +35,9 @@ struct waves waves_choose(const struct model *m, const struct model_caps *caps, 
         const struct waves waves = {n, n_lanes % n};
         const size_t time =
             n_lanes / n * wave_time(n, caps->max_rows, n_threads) + wave_time(waves.rest, caps->max_rows, n_threads);
-        /* If two choices take equally long, prefer the one without a last, smaller wave, and then the one with more
-         * lanes at once. Each lane then has fewer threads, which divide its work more evenly. */
+        /* If two numbers of simultaneous lanes take equally long, prefer one that leaves no lanes over for a last,
+         * smaller round. After that, prefer the larger number: each lane then has fewer threads, among which its
+         * rows divide more evenly. */
         if (time > least || (time == least && waves.rest && !best.rest)) continue;
         if (waves_bytes(m, caps, waves, n_threads, 0) + (n - 1) * gradient > most) continue;
         least = time;

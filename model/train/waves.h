@@ -9,7 +9,9 @@
 
 struct waves {
     size_t full; /* the number of lanes in a full wave, which are computed at the same time */
-    size_t rest; /* the lanes of a last, smaller wave, which has its own buffers; 0: none */
+    /* The number of lanes that are left over after the full waves, or 0. They are computed together in a last,
+     * smaller wave, with separate buffers. */
+    size_t rest;
 };
 
 /* Chooses how many lanes a worker computes at the same time (a wave): the fastest number that fits into a limit of

@@ -11,7 +11,7 @@ enum {
     /* Evicting 1/20 of the limit at once spreads the cost of scanning a bucket over many
      * insertions. */
     EVICT_ROWS_DIVISOR = 20,
-    EVICT_BYTES_DIVISOR = 32, /* a limit in bytes frees 1/32 of that limit at once */
+    EVICT_BYTES_DIVISOR = 32, /* with a limit on bytes, eviction frees 1/32 of the limit at a time */
     PREFETCH_AHEAD = 8        /* the prefetch distance, in rows */
 };
 

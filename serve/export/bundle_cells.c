@@ -11,7 +11,9 @@ struct readers {
     const struct schema_column *columns; /* all columns of the schema */
     size_t first;                        /* the first of `columns` with the column's name, or SIZE_MAX */
     const struct source_cfg *source;
-    bool is_plain; /* some reader uses the side table's `missing` setting, not its own */
+    /* Whether some feature or expression that reads the column has no `missing` setting of its own, and so uses the
+     * side table's. */
+    bool is_plain;
 };
 
 static bool is_missing_for_all(const struct readers *r, const char *text)

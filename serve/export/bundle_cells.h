@@ -15,9 +15,9 @@
 enum status bundle_cells_read(const struct schema *schema, struct raw_join_spec spec, const bool *is_plain,
                               struct bad_rows *bad, struct raw_join **out, struct error *err) MUST_USE;
 
-/* Whether a bundle loses the nulls in a column of a table from bundle_cells_read(), because no text counts as
- * missing for all features and expressions that read it. The bundle then has the empty text there, which some
- * feature takes for a value. */
+/* Whether a column of a side table has nulls that a bundle cannot represent. A bundle stores a null as a text, which
+ * must mean "missing" to every feature and expression that reads the column. If there is no such text, it stores the
+ * empty one, which some feature then takes for a real value. `table` comes from bundle_cells_read(). */
 bool bundle_cells_lose_nulls(const struct schema *schema, const struct raw_join_spec *spec, const bool *is_plain,
                              const struct raw_join *table, size_t column);
 

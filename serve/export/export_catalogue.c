@@ -124,9 +124,9 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     return mem_error(err, "the catalogue", c->bytes.n);
 }
 
-/* Whether the bundle's catalogue also gets the items of a set of rows that were not trained on, such as validation
- * or test rows (catalogue_rest()). Such a set is stored only as totals, and cannot be cut at a time. So it is left
- * out whole if it has a row after --counters-before. */
+/* Whether the bundle's catalogue also gets the items of a set of held-out rows, such as the validation or test rows
+ * (catalogue_rest()). The checkpoint has only each item's totals over such a set, so its rows cannot be filtered by
+ * time. The whole set is therefore left out if any of its rows is too late for --counters-before. */
 static bool takes_rest(const struct export *e, const struct catalogue *from, enum rest_kind kind)
 {
     const struct catalogue *rest = catalogue_rest(from, kind);

@@ -20,8 +20,8 @@ static void leave_vectors_in_file(struct mtps_model *m)
     }
 }
 
-/* Exports into a scratch folder with these --set values, and opens the result. The model stays open when its file is
- * gone. */
+/* Exports the checkpoint as a bundle into a temporary folder, with the settings overridden by the --set values in
+ * `sets`, and opens that bundle. The open model stays usable after the bundle's file is deleted. */
 static enum status open_with(const struct export_opening *spec, const char *const *sets, size_t n_sets,
                              struct mtps_model **out, struct error *err)
 {
@@ -50,8 +50,8 @@ static enum status open_with(const struct export_opening *spec, const char *cons
     return st == ST_OK ? removed : st;
 }
 
-/* Opens a checkpoint to measure the quality of its recommended lists. The caller's retrieve.keep_seen and
- * retrieve.candidates override those in the checkpoint's settings. */
+/* Opens a checkpoint as a bundle, in order to evaluate its recommendations. retrieve.keep_seen and
+ * retrieve.candidates are taken from spec->settings, and not from the settings stored in the checkpoint. */
 enum status export_open_for_tests(const struct export_opening *spec, struct mtps_model **out, struct error *err)
 {
     const struct retrieve_cfg *r = spec->settings->retrieve;

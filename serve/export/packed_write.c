@@ -15,8 +15,9 @@
 #define WHAT "the states of counters"
 
 enum { WRITTEN_BYTES = 512 << 10, MOST_LAYERS = 64 };
-/* Limits on the blocks of counter states that threads read together (a *wave*) before these are written. More
- * threads would only wait for the writing. */
+/* Blocks of counter states are read in parallel, in rounds (*waves*), and each wave is then written. These limit the
+ * threads, the blocks in a wave, and a wave's bytes per thread. More threads would not help, since writing is the
+ * bottleneck. */
 enum { MOST_THREADS = 8, WAVE_BLOCKS = 64, WAVE_BYTES_OF_THREAD = 1 << 20 };
 enum { LARGE_BYTES = 1 << 20 }; /* counter states of this size are verified as they are used, if the file is mapped */
 
@@ -30,7 +31,8 @@ struct packed_source {
     struct state_files files;
     const struct packed_family *base; /* the same counters in the delta's base version, or NULL */
     size_t threads;                   /* the number of threads, as parallel_for() takes it */
-    /* The sizes of what is written. The number of groups only sizes the directory, and may be too low. */
+    /* The numbers of groups, counter states and bytes that will be written. n_groups may be too low, which is
+     * harmless: it only chooses the size of the hash directory by which groups are looked up. */
     uint64_t n_groups, n_states, bytes;
     struct packed_source *next;
 };
@@ -345,7 +347,9 @@ static enum status write_group(void *output, const struct coded_group *g, struct
 struct read_block {
     struct buffer groups;
     uint64_t first_entry;
-    struct buffer starts; /* offsets in `groups` for the hash directory's entries after first_entry */
+    /* For each entry of the hash directory after first_entry that this block reaches, the offset in `groups` of that
+     * entry's first group. */
+    struct buffer starts;
 };
 
 struct wave {

@@ -11,8 +11,9 @@
  * each key. The arrays of *out are in the arena. */
 enum status side_layers_merge(const struct side_table *layers, size_t n, struct arena *arena, struct side_table *out,
                               struct error *err) MUST_USE;
-/* Makes the table of changed keys that, laid over the side table's `layers`, gives `whole`. ST_MISMATCH if there is
- * none, because `whole` lacks a key of theirs, or if it would have more than half of the keys. */
+/* Computes a new layer for a side table: the keys of `whole` that are new or changed compared with the older
+ * layers[n], which it will override. ST_MISMATCH if a layer cannot express the change, because `whole` lacks a key
+ * of the older layers, or if the layer would have more than half of the keys. */
 enum status side_layers_subtract(const struct side_table *whole, const struct side_table *layers, size_t n,
                                  struct arena *arena, struct side_table *out, struct error *err) MUST_USE;
 /* Copies one layer of a side table without some rows. `leaves` gives NaN for a key that keeps all its rows.

@@ -136,8 +136,8 @@ static void *watch(void *arg)
     struct pollfd request = {w->requests, POLLIN, 0};
     eventfd_t count;
     remote_set_patience((struct remote_patience){PATIENCE_S, &w->stop});
-    /* The first fetch ran before any version was opened. If the newest has since failed to open, mark the cache as
-     * out of date, so that the store is polled at once. */
+    /* The download at the server's start ran before any version was opened. If the newest downloaded version has
+     * since failed to open, the local cache is marked as out of date, so that the store is polled again at once. */
     if (!is_open(w, w->cache.newest)) w->cache.state = 0;
     models_give_way_to_requests();
     for (bool is_due = w->spec.poll_s || !w->cache.state; !atomic_load(&w->stop); is_due = true) {

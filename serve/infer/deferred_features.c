@@ -10,17 +10,21 @@ _Static_assert((int)CHUNK_ROWS <= (int)EXPR_BLOCK_ROWS, "a chunk is one block");
 
 struct deferred_features {
     const struct mtps_model *model;
-    struct row_part whole;        /* all selected features and columns, for a row of which nothing is deferred */
-    struct row_part early;        /* the features and columns that are still parsed row by row */
-    struct row_part groups, rest; /* two halves of `early`: what the deferred counters group by, and the rest */
-    uint64_t *parts;              /* the current row's values of the counters' `of` */
+    struct row_part whole; /* all selected features and columns, for a row of which nothing is deferred */
+    struct row_part early; /* the features and columns that are still parsed row by row */
+    /* `early` split in two: `groups` has the columns by which the deferred counters are grouped, and `rest` has
+     * everything else. */
+    struct row_part groups, rest;
+    uint64_t *parts; /* the current row's values of the counters' `of` */
     struct feature_column **features;
     size_t n_features;
-    struct feature_input *inputs; /* the inputs that each row brings itself */
+    struct feature_input *inputs; /* [n_inputs] the deferred features' inputs that are copied from each parsed row */
     size_t n_inputs;
     bool *is_counted;                   /* [n_columns] the column is a counter that is computed for the whole chunk */
     struct deferred_counters *counters; /* NULL if no counter is deferred */
-    size_t *sent, n_sent;               /* the indexes in a request's row at which it may send the deferred counters */
+    /* [n_sent] the indexes, among a request's inputs, at which the request may send its own values for the deferred
+     * counters. */
+    size_t *sent, n_sent;
     bool is_deferred[CHUNK_ROWS];
     struct expr_block *block;
     struct arena arena;
@@ -28,10 +32,10 @@ struct deferred_features {
 
 /* ---- the plan ---- */
 
-/* A selection of the features and columns to parse, as flags. */
+/* Which of the model's columns and features are parsed row by row, with a flag for each. */
 struct choice {
     bool *columns, *features;
-    bool *reads, *ignored; /* scratch for roles_choose_feature() */
+    bool *reads, *ignored; /* scratch for the columns that one feature reads, and for a flag per feature */
 };
 
 static enum status open_choice(struct deferred_features *l, const struct row_part *part, struct choice *c,
@@ -51,8 +55,9 @@ static enum status open_choice(struct deferred_features *l, const struct row_par
     return ST_OK;
 }
 
-/* Prepares to compute a feature for a whole chunk at once, or gives NULL if it stays row by row. A plain column
- * would gain nothing. */
+/* Prepares to compute a feature for a whole chunk of rows at once. That is done only for a dense feature that is an
+ * expression or a counter; a feature that just reads a column would be no faster. *out is NULL if the feature must
+ * be computed row by row. */
 static enum status open_feature(const struct deferred_features *l, size_t feature, struct arena *arena,
                                 struct feature_column **out, struct error *err)
 {
@@ -65,8 +70,9 @@ static enum status open_feature(const struct deferred_features *l, size_t featur
     return feature_column_open(s, feature, l->is_counted, arena, out, err);
 }
 
-/* If this feature cannot be computed for a whole chunk at once, it needs its counters row by row, so they are no
- * longer deferred either. Sets *has_changed if that affects any counter. */
+/* Checks whether a feature can be computed for a whole chunk of rows at once. If it cannot, the counters that it
+ * reads are needed row by row too, and are unmarked in l->is_counted. *has_changed is set if any counter was
+ * unmarked. */
 static enum status check_feature(struct deferred_features *l, const struct choice *c, size_t feature, bool *has_changed,
                                  struct error *err)
 {
@@ -248,8 +254,9 @@ static bool sends_counter(const struct deferred_features *l, const struct mtps_v
     return false;
 }
 
-/* Adds a row with its features deferred. Returns false, with the chunk as it was, if anything about the row is
- * unusual. */
+/* Adds a row to the chunk without computing its deferred features, and saves the inputs from which they will be
+ * computed for all rows at once. Returns false, and leaves the chunk as it was, if the row is bad, has an unusual
+ * input value, or sends its own value for a deferred counter. */
 static bool put_off(struct deferred_features *l, struct row_parser *parser, const struct mtps_value *values,
                     const uint64_t *parts, struct chunk *to)
 {

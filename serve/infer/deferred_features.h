@@ -11,9 +11,11 @@
 
 struct deferred_features;
 
-/* Prepares to compute some features for a whole chunk at once (deferred), and not row by row. `part` selects the
- * features and columns to parse; NULL selects all. After each row, a column's field is valid if a named score reads
- * it, or if is_read[n_columns] marks it. is_read may be NULL. *out is NULL if no feature can be deferred. */
+/* Prepares to *defer* some features: to compute them for a whole chunk of rows at once, and not row by row. *out is
+ * NULL if no feature can be deferred. `part` selects the features and columns to parse; NULL selects all.
+ *
+ * Deferring may leave the parser without a column's value after a row is added. The value is guaranteed for the
+ * columns that a named score reads, and for those marked in is_read[n_columns], which may be NULL. */
 enum status deferred_features_create(const struct mtps_model *m, const struct row_part *part, const bool *is_read,
                                      struct deferred_features **out, struct error *err) MUST_USE;
 void deferred_features_destroy(struct deferred_features *l);
@@ -25,8 +27,8 @@ const struct row_part *deferred_features_whole_part(const struct deferred_featur
 
 /* Returns the counters that are computed for a whole chunk at once, or NULL if there are none. `l` may be NULL. */
 const struct deferred_counters *deferred_features_counters(const struct deferred_features *l);
-/* Reads only the values of the deferred counters' `of` from a row into `parts`, and leaves the parser's times as
- * they are. False for a bad row. */
+/* Reads from a row only the values by which the deferred counters are grouped (their `of` expressions), into
+ * `parts`. It does not change the times that the parser holds. Returns false for a bad row. */
 bool deferred_features_read_parts(const struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, uint64_t *parts) MUST_USE;
 

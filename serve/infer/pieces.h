@@ -68,7 +68,8 @@ struct piece_damage {
  * numbers are finite. Returns false, and fills *damage, if the row must not be used. */
 bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage);
 
-/* Prefetch and check the n > 0 rows from `first` on, as pieces_ask() and pieces_check() do for one. */
+/* Two functions for the n > 0 rows from `first` on: pieces_ask_rows() prefetches them, like pieces_ask(), and
+ * pieces_check_rows() verifies their checksums, like pieces_check(). */
 void pieces_ask_rows(const struct bundle_pieces *p, size_t first, size_t n, bool may_be_evicted);
 bool pieces_check_rows(const struct bundle_pieces *p, size_t first, size_t n, struct piece_damage *damage);
 

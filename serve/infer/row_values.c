@@ -41,8 +41,9 @@ static struct datum of_real(struct row_parser *s, const struct values_cfg *value
     return digits ? datum_of_text(values, datum_text(&typed, &d, digits), &s->row_arena) : d;
 }
 
-/* Converts a sent value that is no list. With data.values: as_written, binary bytes stand for a text of the training
- * data that was not UTF-8. */
+/* Converts one value of a request, which is not a list, to a typed value. Binary bytes are normally escaped. With
+ * data.values: as_written they are kept unchanged, so that they can match a text of the training data that was not
+ * UTF-8. */
 static inline enum status read_single(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
                                       struct datum *out, struct error *err)
 {
@@ -64,8 +65,8 @@ static inline enum status read_single(struct row_parser *s, const struct loaded_
     return ST_OK;
 }
 
-/* Counts the work for a value against the request's limit, including that of printing a fraction which is read as a
- * text or an id. */
+/* Charges the cost of converting one value to the request's limit on computation (s->meter). A floating-point number
+ * that is used as a text or an id costs extra, because it must be printed. */
 static void count(struct row_parser *s, enum column_use use, const struct datum *d)
 {
     if (!s->meter.limit) return;

@@ -134,7 +134,8 @@ static enum status show_numbers(const struct showing *s, size_t feature, struct 
     return ST_OK;
 }
 
-/* A vector feature shows the vector that was sent, or else the id that it looks up. */
+/* Describes the value of a feature that reads a table of vectors: the vector itself if the request has sent one, and
+ * otherwise the id by which the vector is looked up. */
 static enum status show_vector(const struct showing *s, size_t feature, struct mtps_shown *out)
 {
     const struct mtps_model *m = s->model;

@@ -129,8 +129,9 @@ struct new_groups {
     struct group_totals *entries[BATCH];
 };
 
-/* Returns the cached totals for a key, or adds an empty entry. New entries overwrite the oldest ones. So a hit that
- * later keys of this batch could overwrite is treated as a miss, and added anew. */
+/* Returns the cache entry with a group's totals, or adds an empty entry and lists it in `added`. The cache is a
+ * ring, in which new entries overwrite the oldest. An entry among the next BATCH to be overwritten could be lost
+ * while this batch still uses it, so it is treated as a miss, and added anew. */
 static const struct group_totals *find_or_add(struct totals_family *f, uint64_t key, size_t row,
                                               struct new_groups *added)
 {
@@ -149,8 +150,9 @@ static const struct group_totals *find_or_add(struct totals_family *f, uint64_t 
     return added->entries[added->n++] = entry;
 }
 
-/* Computes one counter's totals for the groups that were just added to the cache. A group whose key collides with
- * that of the counter's prior is marked as never valid, so its rows are computed without the cache. */
+/* Computes one counter's totals for the groups, such as users, that were just added to the cache. The state of the
+ * counter's prior is stored under a key like a group's. If a group happens to have that same key, its entry is
+ * marked as never valid, so that its rows are computed without the cache. */
 static enum status fill_slot(struct totals_cache *c, const struct loaded_counter *counter, size_t slot,
                              const struct asked_groups *groups, const struct new_groups *added, struct error *err)
 {

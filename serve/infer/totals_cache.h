@@ -10,7 +10,7 @@
 
 struct group_totals {
     uint64_t key;   /* identifies the counters' group, such as a user: group_hash() with the seed 0 */
-    double settled; /* the cached totals are valid only for rows after this time */
+    double settled; /* the totals apply only to rows later than this time; others are computed without them */
     struct counter_totals of[];
 };
 

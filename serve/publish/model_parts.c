@@ -1,6 +1,6 @@
-/* Writes the parts of the catalogue and the dense parameters. A pass changes the counts of only those items that are
- * in demand, so the catalogue has a second part with the rows that differ from the first
- * (serve/infer/recommend/catalogue_rows.h). */
+/* Writes the catalogue and the dense parameters as files that several versions share (parts). A pass changes the
+ * counts of only the items that occur in it. So the catalogue's first part is a full copy, and a second part has
+ * just the rows that have changed since (serve/infer/recommend/catalogue_rows.h). */
 #include "serve/publish/model_parts.h"
 
 #include <string.h>
@@ -92,9 +92,9 @@ static uint64_t tensor_bytes(const struct dense_arrays *dense)
     return floats * sizeof(float);
 }
 
-/* Whether a shared file (part) must be written for the catalogue or the dense parameters; `stack` says which. They
- * are shared only if they are large and a side table can gain files. Otherwise they go into the version's own file,
- * and their earlier parts are forgotten. */
+/* Whether the catalogue or the dense parameters, as `stack` says, must now be written as a file that versions share
+ * (a part). Sharing pays only if they are large, and if versions may differ just by new files of a side table.
+ * Otherwise they go into each version's own file, and this function forgets their earlier parts. */
 static bool is_due(struct side_parts *p, size_t stack, uint64_t bytes, bool is_same)
 {
     const bool is_shared = p->takes_uploads && bytes >= PART_STACK_LEAST_BYTES;

@@ -5,9 +5,9 @@
 
 #include "serve/publish/side_parts.h"
 
-/* Brings the shared parts with the catalogue and with the dense parameters up to date. Either has no part if it
- * stays in the version's own file. With `is_same`, both are as at the last call, and one is written only if it has
- * no part yet. */
+/* Writes the catalogue and the dense parameters, where needed, as files that several versions share (parts). Either
+ * may instead stay in each version's own file, and then has no part. `is_same` says that neither has changed since
+ * the last call, so each is written only if it has no part yet. */
 enum status model_parts_update(struct side_parts *p, const struct dense_arrays *dense, bool is_same,
                                struct error *err) MUST_USE;
 /* Removes from `own`, the contents of a version's own file, the catalogue and the dense parameters if shared parts

@@ -71,7 +71,7 @@ struct side_job {
     struct join_cfg cfg; /* the join's settings, with its statistics of lists */
     struct arena arena;
     struct part_stack *stack;
-    struct key_set files;  /* hashes of the files' contents, as in side_parts */
+    struct key_set files;  /* hashes that identify the side table's current files, to compare with side_parts.files */
     struct list_cfg added; /* the side table's files that are new since the last version */
     /* The side table's published parts that have been read. */
     struct bundle *open[PART_STACK_MAX];
@@ -110,8 +110,9 @@ static enum status attach_lists(struct side_job *job, struct error *err)
     return ST_OK;
 }
 
-/* Lists a side table's files, and those that are not in `before`. A followed job's copy of a file is named after its
- * contents. Other files are judged all together, by their names, sizes, times and inodes. */
+/* Puts hashes that identify a side table's current files into job->files, and lists in job->added the files whose
+ * hashes are not in `before`. A followed job reads copies that are named after their contents, so each name is
+ * hashed. Otherwise all files get one joint hash, of their names, sizes, times and inodes. */
 static enum status list_files(struct side_job *job, const struct key_set *before, struct error *err)
 {
     const struct source_cfg *source = &job->cfg.source;
@@ -224,8 +225,8 @@ static enum status write_table(struct side_job *job, bool has_grown, struct erro
     return put_part(job, 0, whole, err);
 }
 
-/* Publishes a side table again if its files have changed. A table that versions do not contain may still fill a
- * table of vectors, so its files are compared too, to update p->has_only_grown. */
+/* Publishes a side table again if its files have changed. A side table that is not itself stored in the versions may
+ * still supply a table of vectors. So its files are compared too, but only to update p->has_only_grown. */
 static enum status update(struct side_parts *p, struct side_job *job, struct error *err)
 {
     const struct key_set *before = &p->files[job->join];

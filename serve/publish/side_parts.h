@@ -24,7 +24,8 @@ struct side_parts {
     struct part_stack *stacks; /* [n_stacks] each table's list of parts; if empty, the table is written whole */
     size_t n_stacks;
     struct key_set *files; /* [n_joins] for each side table, hashes of the files that were read last */
-    /* Whether some side table can gain files while the job runs. side_parts_update() sets this and the next member. */
+    /* Whether new files may be added to some side table while the job runs. side_parts_update() sets this member and
+     * has_only_grown. */
     bool takes_uploads;
     bool has_only_grown; /* the tables have at most gained keys */
 };
@@ -33,10 +34,12 @@ struct side_parts {
 enum status side_parts_open(struct side_parts *p, struct export *model, const struct version_folder *folder,
                             struct error *err) MUST_USE;
 void side_parts_close(struct side_parts *p);
-/* Lets the next version reuse the parts (shared files) of the served version. It compares their contents first. */
+/* Starts from the shared files (parts) in which the served version has its side tables and its catalogue, so that
+ * the next version can reuse them. Their contents are compared with the current data before they are reused. */
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
-/* Makes the next version write in full whatever may be spread over several parts, where a newer part hides outdated
- * rows of an older one. That is the dense parameters, the catalogue, and each side table that has several parts. */
+/* Makes the next version rewrite in full the dense parameters, the catalogue, and each side table that is spread
+ * over several shared files (parts). In such data a newer part may only hide outdated rows, which still exist in an
+ * older one. */
 void side_parts_drop_layers(struct side_parts *p);
 /* Forgets the parts of all side tables, so that the next version writes them whole. */
 void side_parts_drop_tables(struct side_parts *p);
@@ -46,8 +49,8 @@ struct side_source {
     const struct named_array *lists; /* known statistics of the tables' list columns; the rest are computed */
     size_t n_lists;
     bool is_followed;    /* the files are a followed job's copies, which it has checked */
-    bool takes_uploads;  /* a side table can gain files while the job runs */
-    bool has_same_model; /* the model is that of the job's last version */
+    bool takes_uploads;  /* new files may be added to some side table while the job runs */
+    bool has_same_model; /* the model is unchanged since the job published its last version */
 };
 
 /* Publishes the side tables that have changed as new parts. A failure must fail the version, because the model was

@@ -23,12 +23,16 @@ struct reading {
     /* The names of the raw columns that are read with each row, in this order: the item's id, the inputs of the time
      * expression, those of the `where` filter, and any others. */
     const char **kept;
-    size_t n_kept, user;   /* user: its index in `kept`, or SIZE_MAX if there is none */
-    size_t *event_columns; /* [mtps_n_event_inputs] each event input's index among the kept columns, or SIZE_MAX */
-    struct expr *time;     /* computes a row's time; NULL: the rows give no events */
-    /* The source's `where`, or NULL if the file reader applies it. Counters must also count the rows that `where`
-     * rejects. So if the bundle has not counted those, all rows are read as events for the counters, and this
-     * expression chooses the ones that are also scored. */
+    /* n_kept is the number of column names in `kept`. `user` is the index there of the column with the user's id, or
+     * SIZE_MAX if the model has no such column. */
+    size_t n_kept, user;
+    /* [mtps_n_event_inputs] for each input of an event, the index in `kept` of the raw column that supplies it, or
+     * SIZE_MAX. */
+    size_t *event_columns;
+    struct expr *time; /* computes a row's time; NULL: the rows give no events */
+    /* The source's `where` filter if it is applied here, or NULL if the file reader applies it. Counters must also
+     * count the rows that the filter rejects. So if the bundle's counters do not include those rows yet, all rows
+     * are read and become events for the counters, and this filter only chooses the rows to evaluate. */
     struct expr *where;
     struct source_cfg source;
     struct expr_scratch *scratch;
@@ -63,8 +67,8 @@ const struct text_cfg *list_clock(const struct mtps_model *m)
     return seen_clock(&m->settings->data);
 }
 
-/* Whether events carry this column. A row does not tell when its late label came, so the columns of event logs are
- * not sent. */
+/* Whether this column's value is included when a row of the log is sent to the model as an event. Columns that are
+ * joined from an event log (late labels) are not, because the row does not show when their values became known. */
 static bool is_sent_in_events(const struct mtps_model *m, const char *name)
 {
     const struct raw_columns *log = &m->history.log_columns;
@@ -198,8 +202,9 @@ static uint64_t guest_of(const struct reading *r)
     return hash;
 }
 
-/* Returns a mask of the tasks that are measured on this user; bit 0 is spec->task. Each task is measured on its own
- * sample of the users, chosen by their hashes. */
+/* Returns a bit mask of the retrieval tasks whose recall is measured on this user: bit i stands for task spec->task
+ * + i. Each task is measured on a sample of the users, at a rate of its own, and the user's hash decides whether the
+ * user is in it. */
 static uint64_t tasks_of_user(const struct list_recall_spec *spec, uint64_t user)
 {
     uint64_t tasks = hash_mix(user) % spec->one_in == 0;

@@ -1,4 +1,5 @@
-/* The rows of raw files as the requests and events of list_recall.h. Inside serve/score. */
+/* Turns the rows of a log into requests for recommendations and into users' events, from which list_recall.h
+ * measures the recall of served lists. Internal to serve/score. */
 #ifndef MTPS_SERVE_SCORE_LIST_REQUESTS_H
 #define MTPS_SERVE_SCORE_LIST_REQUESTS_H
 
@@ -7,13 +8,15 @@
 #include "serve/score/list_recall.h"
 
 struct logged_row {
-    /* A hash of the user's id. Rows without a user count as one user if all their inputs but the time are equal. */
+    /* A hash of the user's id. For a row without a user id, it is a hash of the row's request without its time, so
+     * that rows with otherwise equal requests count as one user. */
     uint64_t user;
     double time;                    /* the row's time; INFINITY: it has none, and is no event */
     uint64_t number;                /* the row's number in the files */
     const struct mtps_value *event; /* [mtps_n_event_inputs] the row as an event, or NULL if it is none */
     uint64_t item;                  /* list_item_key() of the item's id, or 0 */
-    bool is_positive;               /* the row is positive for spec.task, whether it is measured or not */
+    /* The row's label for spec.task is positive. It is set even if the row's user is not in the measured sample. */
+    bool is_positive;
     /* Bit i is set if the row's item is a positive that task spec.task + i should retrieve. If a query has several
      * rows with the same item, the last row gets the bits of all and the others none, so that the item counts once. */
     uint64_t tasks;

@@ -97,9 +97,9 @@ static bool takes_states(const struct row_scoring *s, const char *name)
     return (s->spec->as_requests || is_untimed(s, name)) && is_counted(s, name);
 }
 
-/* Whether one of the model's inputs is read from the scored files, instead of being left to the bundle. Columns of
- * side tables are left to the bundle, unless the scored files are themselves a table of users or items. A counter is
- * read from the files if they have a column of its name. */
+/* Whether input `place` of the model is read from the files being scored, as opposed to being looked up or computed
+ * by the bundle. The bundle looks up the columns of side tables, unless the files being scored are themselves a
+ * table of users or items. A counter is read from the files if they have a column with its name. */
 static bool is_sent(const struct row_scoring *s, size_t place)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -190,7 +190,8 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->inputs, most);
     ARENA_ARRAY(&s->arena, s->newer, s->n_values + 1);
     TRY(arena_status(&s->arena, "columns", err));
-    /* The schema's columns come first, so that a row's fields are those of the schema. */
+    /* The columns to read begin with the schema's, in its order, so that a column has the same index in a row's
+     * fields as in the schema. */
     for (size_t i = 0; i < p->n_columns; i++) {
         s->names[i] = p->columns[i].name;
         s->missing[i] = p->columns[i].missing;
@@ -227,7 +228,8 @@ static enum status find_label_columns(struct row_scoring *s, struct raw_columns 
     return ST_OK;
 }
 
-/* Reads which columns the files have, and checks what is asked of them. */
+/* Finds out which columns the files to score have, and builds the schema for their labels. It checks that the
+ * columns needed for the model, the labels, the `where` filter and the output exist. */
 static enum status open_columns(struct row_scoring *s, struct error *err)
 {
     const struct score_rows_spec *spec = s->spec;

@@ -42,7 +42,9 @@ static void *await_store(void *destination)
 static void begin_outage(struct destination *d, const struct error *why)
 {
     d->outage.why = *why;
-    *d->outage.why.hint = '\0'; /* its hint, on how long commands wait, does not apply to a running job */
+    /* The error's hint is dropped. It is about how long a command waits for the store, which does not apply to a
+     * running job. */
+    *d->outage.why.hint = '\0';
     atomic_store(&d->outage.is_over, false);
     atomic_store(&d->outage.stop, false);
     /* If the thread that waits for the store cannot start, the next upload tries the store itself. */
@@ -147,8 +149,8 @@ enum status destination_claim(struct destination *d, struct job_place job, struc
     return destination_trim(d, DESTINATION_KEEP_ALL, NULL, err);
 }
 
-/* Creates and locks the folder again if the lock is no longer ours. The lock lies in the folder, which has then been
- * removed or taken over. */
+/* Creates and locks the folder of versions, unless this job still holds its lock. The lock is a file inside the
+ * folder, so it is lost if the folder has been deleted, or if another job has taken the folder over. */
 enum status destination_lock(struct destination *d, struct error *err)
 {
     char parts[PATH_MAX];
@@ -254,8 +256,9 @@ static enum status check_generation(struct destination *d, struct error *err)
                       "stop this job; to take the address back, stop the other one too, and restart this one");
 }
 
-/* Fails if somebody has exported a version to the address with at least this number, which servers would prefer.
- * That version is fetched, so that the job treats it like any version that another has put into its folder. */
+/* Fails if `mtps export` has meanwhile written a version to the address whose number is at least `number`, since
+ * servers would prefer it to the job's new version. The exported version is first downloaded into the local folder,
+ * so that the job treats it as if it had been exported there. */
 static enum status check_exports(struct destination *d, uint64_t number, struct error *err)
 {
     const struct bucket_version *v = d->index.versions, *end = v + d->index.n_versions;
@@ -356,8 +359,9 @@ enum status destination_commit(struct destination *d, const struct new_version *
 {
     TRY(*d->address ? upload_unless_down(d, v, err) : admit_files(d, v, err));
     TRY(version_folder_commit(&d->folder, v->temp, v->number, err));
-    if (v->name == d->served.name)
-        d->served.number = v->number; /* caches the served name, which the next version inherits */
+    /* If the new version has inherited the served model's name, that cached name is now the new version's, and
+     * need not be read from its file for the next version. */
+    if (v->name == d->served.name) d->served.number = v->number;
     return ST_OK;
 }
 

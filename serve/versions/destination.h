@@ -1,11 +1,11 @@
-/* Where an export or a running job puts its versions: a folder, or an address in an object store.
+/* The place where an export or a running job publishes its versions: a folder, or an address in an object store.
  *
- * In both cases the writer fills a temporary subfolder of `folder`, and calls destination_commit().
- * For an address, `folder` is a local copy, and a version is uploaded before it gets its number
- * there. A job's newest local version is therefore always the one that the store serves, and a store
- * that fails is handled like a full disk: the next version makes up for it.
+ * In both cases the writer fills a temporary subfolder of `folder`, and calls destination_commit(). For an address,
+ * `folder` is a local copy of the store's contents. A version is first uploaded, and only then committed under its
+ * number in that copy. So a job's newest local version is always the one that is served from the store. A failed
+ * upload is handled like a full disk: that version is not published, and the next one includes its changes.
  *
- * One thread at a time calls these functions. An open destination must not be moved. */
+ * One thread at a time calls these functions. An open destination must not be moved in memory. */
 #ifndef MTPS_SERVE_VERSIONS_DESTINATION_H
 #define MTPS_SERVE_VERSIONS_DESTINATION_H
 
@@ -21,7 +21,8 @@ struct mtps_model;
 /* An outage of the store. After the store has failed, a thread waits for it to answer again. Until then uploads fail
  * at once, since each could otherwise stop training for as long as a silent store takes to time out. */
 struct store_outage {
-    struct background thread; /* runs during an outage, and until its end is noticed */
+    /* Waits until the object store answers again. It is joined once the job has noticed that the outage is over. */
+    struct background thread;
     atomic_bool is_over, stop;
     struct error why;
 };
@@ -33,13 +34,16 @@ struct destination {
     struct erasures erasures; /* the erased ids, as destination_read_erasures() last read them */
 
     enum writer_kind writer;
-    const char *mirror;          /* a job's checkpoint.mirror, only while it claims the address */
+    /* The job's checkpoint.mirror, by which a restarted job recognises its own lease on the address. It is used only
+     * while the address is being claimed. */
+    const char *mirror;
     struct bucket_lease lease;   /* a job's lease on its address */
-    struct lock *lock;           /* a job's lock on its folder */
+    struct lock *lock;           /* keeps other jobs from publishing into the same local folder */
     struct known_versions known; /* the versions in a job's folder */
     bool is_temporary;           /* `folder` is an export's temporary local copy of the address */
     struct bucket_cache cache;   /* fetches versions from the address into the folder */
-    struct bucket_index index;   /* the listing from the start, or from just before the last upload */
+    /* The objects at the address, as listed when the destination was opened, or just before the latest upload. */
+    struct bucket_index index;
     uint64_t generation;   /* the number of a job's own subfolder at the address (bucket_index.h); 0 for an export */
     char target[PATH_MAX]; /* where uploads go: the address, or the job's own subfolder there */
     uint64_t uploaded;     /* the version that was uploaded last */
@@ -53,8 +57,9 @@ struct destination {
 enum status destination_open(struct destination *d, const char *place, enum writer_kind writer,
                              struct error *err) MUST_USE;
 struct job_place {
-    const char *place;  /* a folder or an address */
-    const char *copy;   /* for an address: its local copy, which is cut down to the served version */
+    const char *place; /* a folder or an address */
+    /* If `place` is an address, the local folder for a copy of its versions. Only the served version is kept there. */
+    const char *copy;
     const char *mirror; /* checkpoint.mirror, by which a restart recognises its own lease; or NULL */
 };
 /* Opens the folder or address to which a job publishes, and claims it for this job alone; ST_BUSY if another job has
@@ -67,10 +72,11 @@ void destination_close(struct destination *d);
 /* ---- for admission.c ---- */
 
 enum status destination_refuse_single_version(const char *place, struct error *err) MUST_USE;
-/* Gives the job a new subfolder of its own at the address, which ends the publishing of any earlier job there.
- * ST_BUSY if that job still lives. */
+/* Creates a new subfolder at the address, into which this job will upload its versions. A job that published there
+ * earlier can then no longer do so. ST_BUSY if such a job is still running. */
 enum status destination_begin_generation(struct destination *d, struct error *err) MUST_USE;
-/* Creates and locks a job's folder, unless it has the lock. ST_BUSY if another job does. */
+/* Creates the local folder of a job's versions and locks it, unless this destination already holds the lock. ST_BUSY
+ * if another job holds it. */
 enum status destination_lock(struct destination *d, struct error *err) MUST_USE;
 
 /* ---- the versions that are there, whoever wrote them ---- */
@@ -79,8 +85,8 @@ enum status destination_lock(struct destination *d, struct error *err) MUST_USE;
 uint64_t destination_newest(const struct destination *d);
 /* ST_CANTCREATE if there is a version with this number. */
 enum status destination_check_free(const struct destination *d, uint64_t version, struct error *err) MUST_USE;
-/* Lists the versions that may be exported bundles. In an object store, it leaves out those that a job has published,
- * and ONNX graphs. In a folder, it lists all. */
+/* Lists the numbers of the versions that might have been written by `mtps export` as bundles. For an object store,
+ * that excludes the versions that a job has published, and ONNX graphs. For a folder, all versions are listed. */
 enum status destination_list_exports(const struct destination *d, struct version_numbers *out,
                                      struct error *err) MUST_USE;
 /* Makes sure that `folder` has this version, if the destination has it. ST_DATA or ST_NOINPUT if it
@@ -97,8 +103,10 @@ struct new_version {
     const char *run;              /* the run directory or checkpoint that an export was given */
     const char *name;             /* the model's name in a bundle; NULL for an ONNX graph */
     const char *temp;             /* the temporary folder with the version's files, from version_folder_temp() */
-    const struct part_ids *parts; /* the parts that it names, or NULL */
-    const char *beside;           /* a file next to the versions that this one needs, such as Triton's; or NULL */
+    const struct part_ids *parts; /* the shared files (parts) that this version refers to, or NULL */
+    /* The name of a file in the destination's top folder that this version needs, such as Triton's config.pbtxt; or
+     * NULL. */
+    const char *beside;
     bool is_tried_again;          /* the caller will retry, so a failing upload is given up early */
     const char *bundle;           /* the bundle's file; for an ONNX graph, the one that it was made from */
     struct added_erasures erased; /* the ids that have been erased from the version's model */
@@ -114,33 +122,37 @@ enum status destination_commit(struct destination *d, const struct new_version *
  * again. */
 void destination_note_upload(struct destination *d);
 
-/* destination_trim() removes all but the newest `keep` published versions, and then the parts that neither a
- * remaining version nor in_use names; in_use may be NULL. Exported versions always stay.
+/* destination_trim() removes all but the newest `keep` versions that a job has published. Exported versions always
+ * stay. It then removes the shared files (parts) that no remaining version uses, except those in `in_use`, which may
+ * be NULL.
  *
  * With DESTINATION_KEEP_ALL as `keep`, it removes only unused local parts, and leaves an object store alone. A job
- * passes a real `keep` after each commit, and this one at any other time. */
+ * passes its real limit right after committing a version, and DESTINATION_KEEP_ALL at any other time. */
 #define DESTINATION_KEEP_ALL SIZE_MAX
 enum status destination_trim(struct destination *d, size_t keep, const struct part_ids *in_use,
                              struct error *err) MUST_USE;
 
-/* Removes a version at once, but not the shared files (parts) that it uses. The next destination_trim() removes
- * those. Parts that an earlier start of a job has uploaded stay until the last version of that start is removed. */
+/* Removes a version at once. The shared files (parts) that it uses stay until the next destination_trim(). Parts
+ * that the job uploaded before it was last restarted stay longer, until all versions that it published between the
+ * same two starts are removed. */
 enum status destination_remove(struct destination *d, uint64_t version, struct error *err) MUST_USE;
 
 /* ---- erased ids ---- */
 
 /* Brings d->erasures up to date; at an address, as of the last listing. */
 enum status destination_read_erasures(struct destination *d, struct error *err) MUST_USE;
-/* destination_check_erasures() gives ST_MISMATCH if the folder lists ids as erased that were not erased from the new
- * version's run, and that the version still contains. destination_record_erasures() adds the version's erased ids to
- * the folder's list. admission.c runs both. */
+/* A destination keeps a list of the ids that `mtps forget` has erased. destination_check_erasures() gives
+ * ST_MISMATCH if the new version still contains a listed id, because that id was never erased from its run.
+ * destination_record_erasures() adds the ids that were erased from the version's run to the list. admission.c calls
+ * both. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 enum status destination_record_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 
 /* Callbacks that write some earlier versions again, without the erased ids. */
 struct version_renewer {
     bool (*owns)(void *arg, const struct destination *d, uint64_t version);
-    /* Writes a version again that has been removed, but is still open as `old`. After a failure it stays removed. */
+    /* Writes a version anew, without the erased ids. The old version's files have already been removed, but it is
+     * still open as `old`. If writing fails, the version stays removed. */
     void (*renew)(void *arg, uint64_t version, const struct mtps_model *old);
     void *arg;
 };
@@ -150,8 +162,8 @@ struct version_renewer {
  * next call tries again. */
 void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
 
-/* The seconds after which a request to the object store is given up if it can be repeated later, since training
- * waits meanwhile. */
+/* The seconds after which a failing request to the object store is abandoned, if it can be made again later. The
+ * limit is short because training is blocked during the request. */
 enum { DESTINATION_PATIENCE_S = 5 };
 
 #endif

@@ -1,5 +1,5 @@
-/* Keeps erased ids out of a folder of versions: out of each new version, and then out of those that a rollback would
- * serve. */
+/* Keeps the ids that `mtps forget` has erased out of a folder of versions. It checks each new version, and then
+ * rewrites or deletes the older versions that still have such ids, since a rollback could serve them again. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -73,9 +73,9 @@ static enum status refuse_if_held(const struct destination *d, const char *bundl
     return st;
 }
 
-/* Refuses a version that still contains ids which the folder lists as erased. For a followed job, an id counts as
- * erased whatever the time of its erasure, because after a rollback the job erases it again at an earlier time of
- * the log. */
+/* Refuses a version that still contains ids which the folder lists as erased. Normally the version's run must have
+ * erased an id up to the listed time. For a followed job any erasure of the id is enough, because after a rollback
+ * the job repeats the erasure at an earlier time of its log. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err)
 {
     struct arena arena = {0};
@@ -107,9 +107,9 @@ static bool has_generation(const struct bucket_index *index, uint64_t generation
     return false;
 }
 
-/* Removes a version from the object store. Shared files (parts) belong to the start of the job that wrote them, and
- * are removed with the last version of that start. Those of the latest start stay, since the running job may be
- * about to use them. */
+/* Removes a version from the object store. Each start of a job uploads into a subfolder of its own, and the shared
+ * files (parts) there are removed together with that subfolder's last version. The parts of the latest start always
+ * stay, since the running job may be about to use them. */
 static enum status remove_at_address(struct destination *d, uint64_t number, struct error *err)
 {
     struct bucket_index *x = &d->index;
@@ -227,8 +227,9 @@ static enum status sweep(const struct sweep *s, uint64_t clean, struct error *er
     }
     mem_free(all.v);
     TRY(remove_unused_parts(d, err));
-    /* The list of ids that earlier versions may still contain is cleared only if the file of erased ids is
-     * unchanged. Somebody may have erased more ids meanwhile. */
+    /* All older versions are now free of the erased ids, so the list of ids still to be removed from them is
+     * emptied. That is skipped if the file of erased ids has changed meanwhile, because somebody may have added
+     * more. */
     if (!is_done || stamp_of_record(d) != stamp) return ST_OK;
     d->erasures.unswept.n = 0;
     return erasures_write(place_of(d), &d->erasures, err);

@@ -8,7 +8,8 @@
 #include "common/base/os/recheck.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 
-enum { QUICK_BYTES = 64 << 20 }; /* a chain of up to so many bytes is verified to its end, even if training waits */
+/* The check of a chain of checkpoints of up to this size is always completed, even if training has to wait. */
+enum { QUICK_BYTES = 64 << 20 };
 
 static void give_up(struct saver_base *base, const struct error *why)
 {

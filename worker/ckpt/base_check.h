@@ -10,8 +10,8 @@
 /* Whether an incremental checkpoint may build on `base`. Training waits for this, so embedding rows are read only if
  * a file of the chain has changed. */
 bool base_check_before_save(const char *dir, struct saver_base *base);
-/* Verifies the whole chain of checkpoints if that is due (common/base/os/recheck.h). It gives up on a large chain
- * once *stop is set. */
+/* Rereads and verifies the chain of checkpoints that the next incremental one will build on, if its periodic check
+ * is due (common/base/os/recheck.h). Setting *stop abandons the check, unless the chain is small. */
 void base_check_after_save(const char *dir, struct saver_base *base, const atomic_bool *stop);
 
 #endif

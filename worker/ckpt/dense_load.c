@@ -32,8 +32,9 @@ static enum status place(const struct model_tensor *t, const struct named_array 
     return ST_OK;
 }
 
-/* Loads the weights with which a tensor scores, which may be a running mean. They are also copied to the weights for
- * training. If the checkpoint has separate ones for that, a later array overwrites the copy. */
+/* Loads a tensor's main weights from a checkpoint. These are the weights for scoring, which with weight averaging
+ * are a running mean. They are copied both to the mean, if the model has one, and to the weights that are trained.
+ * If the checkpoint also has the unaveraged weights, those are loaded later and overwrite the second copy. */
 static enum status take_weights(struct dense_loading *l, size_t tensor, const struct named_array *a, struct error *err)
 {
     const struct model_tensor *t = &l->tensors[tensor];

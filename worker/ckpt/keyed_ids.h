@@ -9,7 +9,9 @@
 struct id_rule {
     const struct values_cfg *values; /* NULL if the model is unknown */
     bool are_keys;                   /* the ids are their own keys (key: uint64) */
-    bool are_crossed;                /* a feature cross: an id only describes its key, and cannot give it */
+    /* Whether the table belongs to a feature cross. The text of an id then only describes a key, and the key cannot
+     * be computed from it. */
+    bool are_crossed;
 };
 /* Gives the key of an id. False if the id should be a number and is none. */
 bool id_rule_key(struct id_rule rule, struct text id, uint64_t *out);

@@ -49,7 +49,8 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
                      : log_remedy("FOLLOW", "train on newer rows, or use --follow if items are short-lived"));
 }
 
-/* Whether the default score reads any of the tasks from `first` on. */
+/* Whether the score by which recommendations are ranked by default uses the prediction of any task whose index is at
+ * least `first`. */
 static bool default_score_reads(const struct settings *s, size_t first)
 {
     struct ranking *r;
@@ -88,10 +89,10 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
                            : "docs/serve/retrieval.md says what helps");
 }
 
-/* Warns if the served recommendations have a lower recall than the retrieval task alone, or than a list of the
- * popular items. The second comparison lacks its own standard error, which would need each user's recalls from the
- * workers. It uses the larger of two others: that of the retrieval task's lead over the popular items, and that of
- * the served recall. */
+/* Warns if the served recommendations have a lower recall than the retrieval task has without ranking, or than a
+ * list of the most popular items. The gap to the popular items has no exact standard error, since that would need
+ * each user's recalls from the workers. In its place this uses the larger of two known ones: the standard error of
+ * the retrieval task's lead over the popular items, and that of the served recall. */
 static void warn_of_feed(const struct settings *s, const struct metric_result *m, const char *what)
 {
     const struct metric_retrieval *r = &m->retrieval;

@@ -53,7 +53,8 @@ static enum status add_record(struct follow_run *f, const struct journal_record 
     return st;
 }
 
-/* Records the first pass of a configuration, with the configuration's text and its columns. */
+/* Appends to the journal the first pass that a job runs under a new configuration. That pass's record also gets the
+ * text of the configuration and the data's columns. */
 static enum status add_first_pass(struct follow_run *f, struct journal_record record, struct error *err)
 {
     char *config;
@@ -93,8 +94,9 @@ static enum status next_item(struct follow_run *f, struct intake_item *out, stru
     return st == ST_STOPPED && signals_stopping() ? ST_OK : st;
 }
 
-/* Tells the workers to repeat the journal's next pass, once its prepared rows have been restored. A pass that was
- * rolled back, or whose rows are missing, is not trained on: only the joins and counters are told of it. */
+/* During a replay of the journal, tells the workers to train on its next pass again, as soon as that pass's prepared
+ * rows are available. A pass that was rolled back, or whose rows are missing, is not trained on, and is only
+ * reported to the joins and the counters. */
 static enum status order_recorded(struct follow_run *f, struct order *out, struct error *err)
 {
     struct stage *s = f->stage;
@@ -119,7 +121,8 @@ static enum status order_recorded(struct follow_run *f, struct order *out, struc
     return ST_OK;
 }
 
-/* Tells the workers to take the next newly prepared pass. A record that is no pass goes straight to the journal. */
+/* Tells the workers to train on the next new pass that has been prepared. If the preparing thread delivers a journal
+ * record without a pass, such as one of a skipped file, that record is only appended to the journal. */
 static enum status order_new(struct follow_run *f, struct order *out, struct error *err)
 {
     struct intake_item item;
@@ -158,8 +161,8 @@ static uint64_t next_guard_accept(struct follow_run *f)
     return last->pass.accepts.v[f->n_accepts_tried++];
 }
 
-/* Tells the workers to learn a set-aside pass that the guard has accepted. ST_USAGE only says that it has been
- * learnt or rolled back meanwhile. */
+/* Tells the workers to learn a pass that the guard had set aside and has now accepted. A failure is reported as a
+ * notice, except for ST_USAGE, which only means that the pass has been learnt or rolled back meanwhile. */
 static void order_guard_accept(struct follow_run *f, uint64_t pass, struct order *out)
 {
     struct error why;
@@ -190,7 +193,8 @@ static enum status serve_forget(struct follow_run *f, const struct request *requ
     return st;
 }
 
-/* Serves a user's request (requests.h). One that is granted is answered later, when the journal has it. */
+/* Handles a user's request to a followed job: to accept a pass, to roll back, or to erase ids (requests.h). A
+ * refusal is answered at once. A granted request is answered only when its record has been written to the journal. */
 static enum status serve_request(struct follow_run *f, const struct request *request, struct order *out,
                                  struct error *err)
 {
@@ -213,8 +217,8 @@ static enum status serve_request(struct follow_run *f, const struct request *req
     return add_record(f, &record, err);
 }
 
-/* Answers a `sync` request once the version that is being written is there and the mirror is up to date, or with the
- * reason why not. */
+/* Handles a user's `sync` request. It waits until the version that is being published is complete and the mirror is
+ * up to date, and then answers. If either fails, the answer has the error. */
 static enum status serve_sync(const struct follow_run *f, const char *name, struct error *err)
 {
     struct error why = {0};
@@ -241,8 +245,8 @@ static bool is_checkpoint_due(const struct follow_run *f)
     if (has_no_checkpoint) return true;
     if (f->asked & WIRE_CHECKPOINT) return true;
     if (f->passes >= f->settings->follow.checkpoint_passes) return true;
-    /* An interval of checkpoints in steps usually ends within a pass, and the checkpoint is due at the end of that
-     * pass. */
+    /* Checkpoints are written only between passes. So one is due if the step has crossed a multiple of the
+     * configured interval since the last checkpoint. */
     if (every->steps && step / every->steps > r->last_commit / every->steps) return true;
     return every->seconds > 0 && clock_seconds() - r->last_commit_s >= every->seconds;
 }
@@ -265,16 +269,16 @@ static enum status order_live(struct follow_run *f, struct order *out, struct er
     return ST_OK;
 }
 
-/* Chooses what to do during a replay of the journal. A rollback does not wait for the journal's end, since it may be
- * the way past a pass on which the job fails. */
+/* Chooses the job's next action while it replays its journal. A user's request for a rollback is handled at once,
+ * without waiting for the replay to end, because it may be the only way to get past a pass on which the job fails. */
 static enum status order_replayed(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct request request = request_next(f->spec->run_dir);
     return request.kind == REQUEST_ROLLBACK ? serve_request(f, &request, out, err) : order_recorded(f, out, err);
 }
 
-/* Chooses what to do in a job that has done train.max_steps. It learns no more, but must still erase ids, and
- * publish the model without them. */
+/* Chooses the next action of a followed job that has reached train.max_steps. The job trains no further, but it
+ * still carries out requests to erase ids, and publishes the model without those ids before it finishes. */
 static enum status order_last(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct stage *s = f->stage;
@@ -299,8 +303,9 @@ enum status order_next(struct follow_run *f, struct order *out, struct error *er
     const struct stage *s = f->stage;
     bool replays = s->next < s->start.end;
     *out = (struct order){.kind = ORDER_WAIT};
-    /* If a new model was built from a pass, that pass comes before anything else. Until then the model has no
-     * position in the journal, which a checkpoint needs. */
+    /* A new model is set up from the rows of one pass, and that pass is trained on before anything else happens.
+     * Until then no checkpoint can be written, because a checkpoint records a position in the journal, and the model
+     * has none yet. */
     if (s->first_item.kind != INTAKE_NOTHING) {
         f->caught_up = !replays;
         return replays ? order_recorded(f, out, err) : order_new(f, out, err);

@@ -18,11 +18,12 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "deleting old passes", sizeof(struct key_set));
 }
 
-/* Finds the passes whose prepared rows must be kept: all after the journal position `covered`, and the newest few
- * that were set aside or rolled back, since those may still be accepted.
+/* Finds the passes whose prepared rows must stay on disk: all passes after the journal position `covered`, and the
+ * newest few earlier ones that were set aside or rolled back, since the user may still accept those.
  *
- * More set-aside passes are kept while the guard may yet accept them by itself. It would do so together with the
- * next new pass, so it no longer will once two newer passes have been learnt. */
+ * A larger number of set-aside passes stays for as long as the guard might accept them by itself. The guard does
+ * that only along with the next new pass that is learnt. So the larger limit ends once two newer passes have been
+ * learnt. */
 static enum status find_needed(const struct history *h, uint64_t covered, struct key_set *needed, struct error *err)
 {
     size_t left_out = 0, learnt_since = 0;
@@ -60,8 +61,8 @@ static enum status delete_passes(const char *run_dir, const struct key_set *need
     return st;
 }
 
-/* Begins a new file of the journal with a snapshot of the files that have been read, so that the
- * records up to `covered` can go. */
+/* Starts a new file of the journal, which begins with the list of all raw files that the job has read. The older
+ * journal records, up to the position `covered`, are then no longer needed for that list, and can be deleted. */
 static enum status rotate_journal(const struct settings *s, struct journal *journal, uint64_t covered,
                                   struct error *err)
 {

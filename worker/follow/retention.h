@@ -9,9 +9,10 @@
  * The larger limit applies while the guard may yet accept them all, as a lasting change of the data. */
 enum { RETENTION_LEFT_OUT = 32, RETENTION_UNDECIDED = 1024 + RETENTION_LEFT_OUT };
 
-/* Deletes the prepared rows of the passes that every checkpoint includes; *covered_pass gets the last such pass.
- * With `has_new_files`, it also rotates a full journal, and drops the deleted raw files from its list of files read.
- * Without new files the followed folder might be unmounted, and all files would seem deleted. */
+/* Deletes the prepared rows of the passes that every remaining checkpoint has already learnt; *covered_pass gets the
+ * last such pass. With `has_new_files`, it also starts a new journal file if the current one is full, and then drops
+ * the raw files that no longer exist from the journal's list of files read. That is done only when new files arrive,
+ * because otherwise the followed folder might be unmounted, and all its files would seem deleted. */
 enum status retention_apply(const struct settings *s, struct journal *journal, bool has_new_files,
                             uint64_t *covered_pass, struct error *err) MUST_USE;
 

@@ -10,8 +10,8 @@
 #include "common/upgrade/checkpoint_guard.h"
 
 enum { PERIOD_BITS = 64 };
-/* If all of a feature's ids are replaced at once, as by a new catalogue, the guard accepts that after only so many
- * periods. The model is useless until it has learnt the new ids, so waiting longer would cost more. */
+/* The number of periods after which the guard accepts that all of a feature's ids were replaced at once, as by a new
+ * catalogue. It is small because the model is useless until it has learnt the new ids. */
 enum { TURNOVER_PATIENCE = 2 };
 
 /* The history of one measurement. */
@@ -118,9 +118,10 @@ enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, str
 
 /* ---- judging ---- */
 
-/* Extends, begins or ends the streak of periods that have broken a rule. A pass that keeps the rule ends the streak,
- * except with the rule on unknown ids. If only one partition of the log has new ids, passes from the others keep
- * that rule. The streak would then never last long enough for the new ids to be accepted and learnt. */
+/* Updates the streak of consecutive periods in which one of the guard's rules was broken. A pass that satisfies the
+ * rule normally ends the streak. The rule on unknown ids is an exception: if only one partition of the log has new
+ * ids, passes from the other partitions satisfy it. They would keep ending the streak, and the new ids would never
+ * be accepted and learnt. */
 static void note_finding(struct track *t, enum rule rule, struct finding f, struct point p)
 {
     bool is_alike = f.direction == t->direction || rule == RULE_KNOWN;
@@ -135,14 +136,16 @@ static void note_finding(struct track *t, enum rule rule, struct finding f, stru
     series_add(&t->changed, p);
 }
 
-/* The faults that the current pass has just ended: for each rule, the length in periods of the longest streak of
- * violations that has ended, or 0. */
+/* The guard's rules that earlier passes have broken and that the current pass satisfies again. For each rule, `run`
+ * has the number of periods for which it had been broken, or 0. If that differs between features or tasks, it is the
+ * largest number. */
 struct repairs {
     uint64_t run[N_RULES];
 };
 
-/* Whether a streak of periods that broke this rule may be the effect of another fault that is over. A flood of one
- * id, for example, changes the label rate. */
+/* Whether the recent violations of this rule may be a side effect of another fault that has just ended, as a flood
+ * of one id also changes the label rate. The other fault must come earlier in enum rule, where causes precede their
+ * effects, and must have lasted at least as long. */
 static bool is_cause_repaired(const struct repairs *repairs, enum rule rule, const struct track *t)
 {
     for (size_t cause = 0; cause < (size_t)rule; cause++)
@@ -150,9 +153,10 @@ static bool is_cause_repaired(const struct repairs *repairs, enum rule rule, con
     return false;
 }
 
-/* Decides whether a rule that earlier periods have broken still counts as broken, although the current measurement
- * alone would pass. A fault may have become a little milder, or be hidden by noise in one pass. So the rule stays
- * broken until the measurement is back at its usual values, or another fault that caused it is repaired. */
+/* Decides whether a rule of the guard that earlier periods have broken stays broken, although the current
+ * measurement by itself would pass. The fault may only have become a little milder, or noise may hide it in one
+ * pass. So the rule stays broken until the measurement is back at its usual values, or until another fault that
+ * could have caused this one has ended. */
 static struct finding continue_run(const struct track *t, const struct reading *r, struct finding f,
                                    struct repairs *repairs)
 {
@@ -163,8 +167,9 @@ static struct finding continue_run(const struct track *t, const struct reading *
     return f;
 }
 
-/* Returns the finding for a measurement that an ordinary change of the log explains, and that so breaks no rule. A
- * model that is out of date may take several passes to catch up, so the measurement's usual level is forgotten. */
+/* Cancels the finding `f` that a measurement breaks its rule, if a harmless change of the log explains the
+ * measurement. If it measures the model's quality, its usual values are forgotten too, because the model may need
+ * several passes to adapt to that change. */
 static struct finding excuse_explained(struct track *t, const struct reading *r, struct finding f)
 {
     if (!r->is_explained || !f.direction) return f;
@@ -204,8 +209,8 @@ static void add_broken(struct broken *b, const struct reading *r, struct finding
     b->finding = f;
 }
 
-/* Whether a broken rule on the model's quality is only the effect of unknown ids, which `cause` has already found.
- * The scores cannot match the labels for ids that the model has not learnt. */
+/* Whether `r` measures the model's quality, while the first violation in `cause` is that of too many unknown ids. A
+ * poor quality is then only a consequence, because the model cannot score ids well that it has not learnt. */
 static bool is_effect_of(const struct broken *cause, const struct reading *r)
 {
     return rule_needs_model(r->rule) && cause->n && cause->first->rule == RULE_KNOWN;
@@ -219,9 +224,10 @@ static void explain_findings(const struct broken *b, struct verdict *v)
     if (b->n > 1) snprintf(v->why + n, sizeof v->why - n, " (and %zu more finding%s)", b->n - 1, b->n > 2 ? "s" : "");
 }
 
-/* When a lasting change of the data is accepted, returns the periods whose passes were set aside only because of it.
- * Bit i stands for i periods ago. A period that also broke another rule is left out, unless that rule was broken in
- * at least half of these periods, and so counts as a side effect of the change. */
+/* Returns which periods' set-aside passes can be learnt after all, now that the guard accepts the change of the data
+ * for which they were set aside. Bit i stands for i periods ago. A period that also broke another rule is not
+ * included. The exception is a rule that was broken in at least half of the change's periods, which counts as a side
+ * effect of the change. */
 static uint64_t cleared_periods(const struct baseline *base)
 {
     uint64_t runs = 0, others = 0;
@@ -257,22 +263,24 @@ void baseline_add_aside(struct baseline *base, struct aside_pass pass)
     base->aside[base->n_aside++] = pass;
 }
 
-/* Adds the measurements of a learnt pass to the usual values. A rule that the pass still breaks has changed for
- * good, so the values since the change replace the usual ones. The passes that were set aside are forgotten once no
- * pending change could get them accepted. */
+/* Adds the measurements of a pass that will be learnt to the guard's usual values. If the pass is learnt although it
+ * breaks a rule, that change is permanent, so the values measured since it began replace the old usual ones. The
+ * list of set-aside passes is cleared unless some rule is still broken, whose later acceptance could let them be
+ * learnt. */
 static void add_sound_pass(struct baseline *base, const struct readings *r, bool changed)
 {
     bool has_run = false;
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
         assert(t); /* check_reading() has made the track */
-        /* When all of a feature's ids were replaced at once, keep the history of its share of known ids, and add
-         * this low value to it. The next such replacement then counts as ordinary. */
+        /* If all of a feature's ids were replaced at once, the share of its ids that the model knows is very low in
+         * this pass. That low value is added to the usual values, instead of restarting them, so that the next such
+         * replacement counts as normal. */
         if (own->replacement == REPLACED_AT_ONCE) *t = (struct track){.usual = t->usual};
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
         else if (own->rule == RULE_KNOWN || rule_needs_model(own->rule))
-            *t = (struct track){0}; /* start a new history: these values recover as the model learns */
+            *t = (struct track){0}; /* forgets the usual values: this measurement recovers as the model learns */
         else
             *t = (struct track){.usual = t->changed};
         has_run |= t->run > 0;

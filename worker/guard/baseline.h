@@ -1,13 +1,14 @@
-/* The measurements of the sound passes so far, and the verdict on a new pass.
+/* The guard's *baseline*: the usual values of its measurements of passes, such as the label rate. A new pass is
+ * judged against it.
  *
- * A pass that breaks a rule is set aside, and its measurements stay out of the baseline. The
- * passes after it break the rule, too, until one is back at the usual level. The change counts
- * as real, and becomes the new norm, in two cases:
+ * A pass breaks a rule if a measurement is far from its usual values. It is then set aside, and its measurements stay
+ * out of the baseline. Later passes count as breaking that rule too, until one is back at the usual level. The change
+ * is taken to be real, and becomes the new norm, in two cases:
  *
- *   - All passes of `patience` periods in a row (periods.h) break the rule in the same
- *     direction, and a healthy log could do so (rule_may_last()). For new ids, one pass of each
- *     period is enough, and two periods are if they are REPLACED_AT_ONCE.
- *   - The user has accepted such a pass, and the next one is like it.
+ *   - All passes of `patience` periods in a row (periods.h) break the rule in the same direction, and a healthy log
+ *     could do so (rule_may_last()). For unknown ids, one such pass in each period is enough. If the ids were all
+ *     replaced at once (REPLACED_AT_ONCE), two periods are enough.
+ *   - The user has accepted such a pass, and the next pass breaks the rule in the same way.
  *
  * A zeroed struct is an empty baseline. */
 #ifndef MTPS_WORKER_GUARD_BASELINE_H
@@ -53,9 +54,11 @@ struct verdict {
 
 /* Begins a new period. Call it before the period's first pass. */
 void baseline_begin_period(struct baseline *base);
-/* Returns whether a measurement of the next pass would break its rule, if no ordinary change of the log explains it. */
+/* Compares one measurement of the next pass with its usual values, and returns whether it would break the guard's
+ * rule for that measurement. Harmless causes, such as a gap in the log, are not considered here. */
 struct finding baseline_check(const struct baseline *base, const struct reading *r, size_t n_tasks);
-/* Whether a measurement of a pass breaks its rule, or the previous pass's did. */
+/* Whether the guard's rule for a measurement is broken by this pass's value `r`, or was broken by the previous
+ * pass's value. */
 bool baseline_is_broken(const struct baseline *base, const struct reading *r, size_t n_tasks);
 /* Returns the values that this measurement had in the sound passes. It may have none. */
 const struct series *baseline_history(const struct baseline *base, const struct reading *r);
@@ -66,8 +69,8 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
 /* Notes that the user has accepted a set-aside pass, which had these measurements. */
 enum status baseline_approve(struct baseline *base, const struct readings *r, struct error *err) MUST_USE;
 
-/* Forgets a rule's usual values for one feature or task after a change of the model, unless the last pass has broken
- * the rule. */
+/* Forgets the usual values of the measurement that one of the guard's rules checks for a feature or task
+ * (`subject`), because the model has changed. They are kept if the last pass has broken that rule. */
 void baseline_forget(struct baseline *base, enum rule rule, uint64_t subject);
 
 /* Copies the histories of all measurements from one feature or task to another. Both are given by their hashes. */

@@ -7,8 +7,9 @@
 #include "common/base/order.h"
 #include "common/base/smaller.h"
 
-/* Two samples of rows have different popular items if pairs of rows with the same item, one from each sample, are
- * fewer than this share of what equal popularity would give. */
+/* The threshold for saying that two samples of rows have different popular items. The test counts the pairs of rows,
+ * one from each sample, that have the same item. There must be fewer than this share of the number expected if items
+ * were equally popular in both samples. */
 static const double LEAST_KEPT = 0.6;
 
 void demand_add(struct demand *d, uint64_t item)

@@ -19,7 +19,7 @@ struct demand {
 };
 
 void demand_add(struct demand *d, uint64_t item);
-/* Adds the items of the recent rows in `more`. */
+/* Adds to `d` all items that `more` holds, which are those of its most recent rows. */
 void demand_add_all(struct demand *d, const struct demand *more);
 
 /* Whether `a` has popular items that are not popular in `b`. The test is that a row of `a` and a row of `b` have the

@@ -43,8 +43,9 @@ static bool unfit_by_bias(const struct task_evidence *e, char *why, size_t size)
     return false;
 }
 
-/* Whether a new task may be served: its recent scores must be unbiased and clearly better than a constant. It learns
- * quickly, so its earlier passes fade. */
+/* Whether a newly added task may be served: its mean score must be near its mean label, and its recent loss clearly
+ * below that of a constant score. A new task improves quickly, so each pass gives the losses of earlier passes less
+ * weight. */
 static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e, char *why, size_t size)
 {
     const struct loss_pair *s = &r->skill;
@@ -62,9 +63,10 @@ bool task_is_harmed(const struct task_evidence *e, double tolerance)
     return is_worse(&e->unlearnt, allowed) || is_worse(&e->learnt, allowed);
 }
 
-/* Returns false if a pass has harmed the task. It has if the loss is worse than before the pass, either on rows that
- * were scored before they were learnt or on all sampled rows. It also has if the mean score is now far from the mean
- * label, and further than before. */
+/* Returns false if training on a pass has harmed the task, in one of two ways. The first is a loss that is worse
+ * than the model's loss before the pass, on the rows that training scored before it learnt them, or on all sampled
+ * rows scored after the pass. The second is a mean score that is far from the mean label, and further from it than
+ * before the pass. */
 static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why, size_t size)
 {
     const struct loss_pair *p = is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
@@ -83,9 +85,9 @@ static double movement_of(const struct task_evidence *e)
     return e->learnt.other > 0 ? e->movement / e->learnt.other : 0;
 }
 
-/* Whether the pass has changed the scores far more than usual, while too few rows were scored before being learnt to
- * show that the change is good. It is never true of a model that is held back, which must match the served version
- * anyway. */
+/* Whether training on a pass has changed the task's scores far more than usual, without evidence that the change is
+ * good. The evidence would be enough rows that were scored during the pass before they were learnt. The answer is
+ * always no for a model that is held back, since that must be compared with the served version anyway. */
 static bool is_unproven_leap(const struct task_record *r, const struct task_evidence *e, double tolerance)
 {
     bool is_measurable = r->movement > 0 && e->learnt.rows >= LEAST_UNLEARNT;
@@ -94,9 +96,9 @@ static bool is_unproven_leap(const struct task_record *r, const struct task_evid
     return r->state != TASK_HELD && is_leap && lacks_proof;
 }
 
-/* Returns how much harm a pass may do, relative to the loss before it. A model that is clearly ahead of the served
- * version may lose that lead on top of `tolerance`. Otherwise a model to which every pass does a little harm could
- * never replace a served version that has become much worse. */
+/* Returns the fraction by which training on a pass may raise a task's loss. That is `tolerance`, plus the model's
+ * lead over the served version if it clearly has one. Without that allowance, a model that every pass harms a little
+ * could never replace a served version that has become much worse. */
 static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
 {
     if (p->rows < LEAST_UNLEARNT || !(p->own > 0)) return tolerance;
@@ -121,8 +123,9 @@ void task_record_forget(struct task_record *r)
     *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
 }
 
-/* Updates a task's state after the guard's review, and its record of how much a pass usually changes the scores.
- * Only a fit model, which gets served, adds to that record. A new task stays new until it is fit. */
+/* Updates a task's record after the guard has judged whether the model is fit to be served. The task becomes trusted
+ * if it is, and is otherwise held back, or stays new. Only a fit model updates r->movement, the estimate of how much
+ * a pass usually changes the scores. */
 static void update_record(struct task_record *r, const struct task_evidence *e, bool fit)
 {
     if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);
@@ -149,9 +152,10 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct st
     return fit;
 }
 
-/* Compares a model with the served one on running sums of recent losses. Sums that show it to be worse are reset
- * when new rows come, because the model keeps learning. With `needs_proof`, a margin for noise counts against the
- * model. That margin is dropped once there are many rows, or a task with a rare label might never pass. */
+/* Compares a model with the served version by running sums of their recent losses. If the sums show the model to be
+ * worse, they are reset when new rows come, because the model has learnt more since. With `needs_proof`, a margin
+ * for noise is added to the model's loss. The margin is dropped once the sums cover many rows, since a task with a
+ * rare label might otherwise never be served. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall, bool needs_proof,
                   double tolerance, char *why, size_t size)
 {

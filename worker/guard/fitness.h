@@ -1,18 +1,18 @@
-/* Decides whether a model is fit to be served, from the scores of a sample of the newest pass.
+/* Decides whether a followed job's model is fit to be served, from its scores on a sample of the newest pass.
  *
- * The sample is scored before the pass, which gives the served model's loss on rows that it
- * has not learnt. The new model is compared with that on the same rows, twice:
+ * The sample is scored before training on the pass, which gives the served model's loss on rows that it has not
+ * learnt. Two losses of the new model on the same rows are compared with that:
  *
- *   unlearnt   by training's own scores in the second half of the pass, before each row's
- *              update. This finds a model that fits its training rows at the cost of others.
- *   learnt     by its scores after the pass. These flatter it, but include the last update.
+ *   unlearnt   from the scores that training computes in the second half of the pass, each before the row's own
+ *              update. This reveals a model that fits its training rows at the cost of others.
+ *   learnt     from scoring the sample after the pass. This loss is optimistic, but includes the last update.
  *
- * A pass of one step has no second half. If it moves the scores far more than usual, the model
- * waits for the next pass, whose rows it has not learnt.
+ * A pass of one step has no second half. If it changes the scores far more than usual, the model is not served until
+ * it has been tested on the next pass, whose rows it has not learnt.
  *
- * After a hot start, and while a model is held back, the model before the pass is not the served
- * one. Those two are then compared on the pass's rows (worker/follow/contest.h). Nothing is ever
- * compared with a loss on other rows, because a served model ages and passes differ. */
+ * After a hot start, and while a model is held back, the model before the pass is not the served one. These two are
+ * then compared on the pass's rows as well (worker/follow/contest.h). Losses on different rows are never compared,
+ * because a served model ages, and some passes are harder than others. */
 #ifndef MTPS_WORKER_GUARD_FITNESS_H
 #define MTPS_WORKER_GUARD_FITNESS_H
 
@@ -40,19 +40,21 @@ struct task_record {
     double movement;        /* how far recent passes have moved the scores, relative to the loss */
 };
 
-/* Resets what the guard knows of a task whose labels have a new meaning. The task stays served if it was. */
+/* Resets the guard's record of a task whose labels have changed their meaning. A task that has been served before
+ * counts as trusted afterwards, and a new task stays new. */
 void task_record_forget(struct task_record *r);
 
-/* How the model before the pass has fared against the served version. It is zeroed if they were
- * not compared. */
+/* The result of comparing the model, as it was before the current pass, with the served version on that pass's rows.
+ * It is zeroed if they were not compared. */
 struct standing {
     bool has_lost;           /* the model has lost to the served version in some task */
     struct loss_pair losses; /* this task's losses by the model and by the served version */
 };
 
-/* Returns whether the task's scores are fit to be served, and updates *r. If they are not, `why` gets the reason,
- * worded to follow "task NAME ". It gets none if the only reason is `standing`, the comparison with the served
- * version. The loss may exceed that of the served version by the share `tolerance`. */
+/* Returns whether the model's scores for one task are good enough to be served, and updates the task's record *r.
+ * The task's loss may exceed the served version's by the fraction `tolerance`. If the answer is no, `why` gets the
+ * reason, worded to follow "task NAME ". No reason is written if the model fails only because `standing` says that
+ * it has lost to the served version. */
 bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct standing standing, double tolerance,
                  char *why, size_t size);
 

@@ -18,14 +18,18 @@ struct guard {
     struct pass_groups groups;
     struct metric_result *metrics;
     struct retrieval_check retrieval;
-    struct buffer late_rows; /* this worker's sampled rows late in the pass: each an index and n_tasks logits */
+    /* This worker's logits for the sampled rows that it trains on late in the pass. Each entry is a row's index and
+     * n_tasks logits. */
+    struct buffer late_rows;
     /* Only the leader uses the members below. */
     struct baseline baseline;
     struct pass_search search; /* tests whether the model has learnt the pass's rows before */
     struct periods periods;
-    struct demand demand;        /* the items of the rows that were learnt last */
-    const char **new_ids;        /* [n_features] storage for the feature names in verdict.new_ids */
-    struct buffer census;        /* the pass's checksums of rows (its census), to recognise learnt rows */
+    struct demand demand; /* the items of the rows that were learnt last */
+    const char **new_ids; /* [n_features] storage for the feature names in verdict.new_ids */
+    /* The memory for the current pass's checksums of rows (struct census), by which the guard recognises rows that
+     * the model has already learnt. */
+    struct buffer census;
     struct task_record *records; /* [n_tasks] */
     bool has_served;             /* some model of this job has been found fit to be served */
     struct ranking *ranking;
@@ -33,8 +37,9 @@ struct guard {
     struct profile *profile;
     struct sample *sample;
     float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] sampled logits before, late in and after the pass */
-    float *raw_before;            /* with train.average_weights: like `before`, but by the unaveraged weights */
-    struct scored_row *rows;      /* [SAMPLE_ROWS] the sample's rows, for one task */
+    /* With train.average_weights: the sampled rows' logits before the pass, computed with the unaveraged weights. */
+    float *raw_before;
+    struct scored_row *rows; /* [SAMPLE_ROWS] the sample's rows, for one task */
     bool *withheld, *released;
     struct review review;
     struct arena arena;

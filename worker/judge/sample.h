@@ -10,15 +10,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The sizes of the sample on which two models are compared. It has one to two times SAMPLE_ROWS ordinary rows. For
- * each task it also has SAMPLE_LABELS labels of 0 and as many other labels, as far as the test has them. */
+/* The sizes of the sample of test rows on which two models are compared. Between SAMPLE_ROWS and twice as many rows
+ * are drawn uniformly. More are added so that each task has SAMPLE_LABELS rows with the label 0, and as many with
+ * other labels, if the test set has that many. */
 enum { SAMPLE_ROWS = 500000, SAMPLE_LABELS = 50000 };
 enum { SAMPLE_MOST_TASKS = 64 };
 
 /* Whether a test has so many rows that two models are compared on a sample. Otherwise they are compared on all rows. */
 bool sample_is_due(uint64_t rows, size_t n_tasks);
 
-/* The numbers of a test's rows and labels. Plain data, which may be sent. A zeroed struct has no rows. */
+/* The number of rows in a test set, and each task's numbers of labels. It has no pointers, so it can be sent between
+ * ranks. A zeroed struct has no rows. */
 struct label_census {
     uint64_t rows;
     uint64_t labels[SAMPLE_MOST_TASKS][2]; /* each task's labels that are 0, and its others */

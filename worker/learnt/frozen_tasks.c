@@ -19,8 +19,9 @@ static bool is_frozen(const struct settings *s, const char *tensor, uint64_t n_r
     return steps > 0 && steps * (double)s->train.base_batch_size >= (double)n_rows;
 }
 
-/* Returns the name that a tensor of the checkpoint's settings `then` has in the new settings `s`. It may be written
- * to `out`. NULL if a renamed task has replaced the tensor's task. */
+/* Translates a tensor's name from the checkpoint's settings `then` to the new settings `s`, in which its task may
+ * have been renamed. The result is `tensor` itself, or lies in `out`. NULL if another task was renamed to take the
+ * place of the tensor's task. */
 static const char *new_name(const struct settings *s, const struct settings *then, const char *tensor,
                             char out[HOT_NAME])
 {

@@ -1,4 +1,4 @@
-/* Finds the tasks that a hot start keeps from learning their labels in full. */
+/* Finds the tasks that cannot fully learn from the rows of a hot start, because it freezes some of their tensors. */
 #ifndef MTPS_WORKER_LEARNT_FROZEN_TASKS_H
 #define MTPS_WORKER_LEARNT_FROZEN_TASKS_H
 

@@ -57,8 +57,8 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
         memcpy(into->positives.v, a->data, a->rows * sizeof *into->positives.v);
     }
     if (ckpt_meta(ckpt)->step) return ST_OK;
-    /* A checkpoint of step 0 has not learnt its own run's rows yet, so only those of earlier runs stay in the
-     * record. */
+    /* A checkpoint at step 0 already lists its run's training rows, but has not been trained on them. They are
+     * dropped from the record of learnt rows, and only the rows of earlier runs stay. */
     if (into->n_samples > into->n_earlier_samples && !into->passes)
         learnt_sample_close(&into->samples[--into->n_samples]);
     into->n_files = into->n_earlier;
@@ -79,9 +79,9 @@ static enum status begin(struct session *s, struct ckpt *from, struct error *err
     return from ? read_record(from, s->learnt, err) : ST_OK;
 }
 
-/* Collective. Makes each file that an earlier run has learnt keep its split into training and validation rows, so
- * that no learnt row becomes a validation row. A training without earlier runs needs nothing, since its record has
- * these very files. */
+/* Collective. A file that an earlier run has learnt keeps that run's split into training and validation rows, so
+ * that no learnt row becomes a validation row. A training from scratch needs no such care, since its record of
+ * learnt files lists only its own current files. */
 static enum status keep_split(struct session *s, struct error *err)
 {
     const struct learnt none = {0};
@@ -220,8 +220,8 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
     if (st == ST_OK && leads(s) && loads_weights(s->spec.settings)) st = read_record(hot, record, err);
     st = team_agree(s->team, st, err);
     if (st == ST_OK) st = overlap_find(record, s->eval, false, &overlap, err);
-    /* Validation rows that data.valid.where selects are checked too. In a growing log they lie just before the test
-     * rows, and so may have been the newest training rows of yesterday's run. */
+    /* Validation rows are checked too if data.valid.where selects them. In a growing log they usually come just
+     * before the test rows, so yesterday's run may have trained on them. */
     bool has_period = s->valid && s->spec.settings->data.valid.where.text;
     if (st == ST_OK && has_period && !is_spoilt(&overlap)) st = overlap_find(record, s->valid, false, &overlap, err);
     learnt_destroy(record);
@@ -300,7 +300,9 @@ enum status held_out_learn_pass(struct session *s, const struct pass_record *pas
 struct start {
     struct learnt_plan plan;
     bool has_sample;
-    bool is_undecided; /* no step has run (train.max_steps was 0), so the rows are yet to be chosen */
+    /* The checkpoint was written without any training step (train.max_steps was 0), so the rows to train on have not
+     * been chosen yet. */
+    bool is_undecided;
 };
 
 static void tell_start(void *record, void *start)
@@ -333,8 +335,9 @@ static void take_plan(struct session *s, struct learnt_plan plan)
                  t->continued_epochs);
 }
 
-/* Collective. A run whose data has an end chooses the rows to learn, and adds them once to the record of learnt
- * rows. */
+/* Collective. Chooses the rows that the run will train on, and adds them to the record of learnt rows, unless the
+ * resumed checkpoint has them already. A followed job instead records its rows pass by pass, and only prepares for
+ * that here. */
 static enum status begin_own_rows(struct session *s, struct ckpt *resumed, struct error *err)
 {
     struct start start = {0};
@@ -362,9 +365,9 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     return held_out_check(s, err);
 }
 
-/* Leader. Turns the earlier run's record of learnt rows into that of the hot start, dropping what no longer holds. A
- * followed job that only changes its configuration keeps the record of its passes, because its guard needs that to
- * recognise repeated rows. */
+/* Called by the leader. Makes the old model's record of learnt rows the starting record of a hot start, and drops
+ * what is no longer true, such as the learnt files if no weights are loaded. A followed job that only changes its
+ * configuration keeps the record of its own passes, because its guard needs it to recognise repeated rows. */
 static enum status hand_on(struct session *s, struct ckpt *from, struct error *err)
 {
     struct learnt *l = s->learnt;
@@ -410,8 +413,8 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     if (positives->n) state_arrays_copy(out, &hashes, 1);
     double times[2];
     const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
-    /* Stores the range of times of the learnt rows, which an erasure of ids needs. A followed job that has not
-     * learnt a pass yet stores the range that its hot start's source had learnt. */
+    /* Stores the earliest and latest time of the learnt rows in the checkpoint, because `mtps forget` needs them. A
+     * followed job that has not learnt a pass yet stores the times of the model that it was hot-started from. */
     const struct learnt *learnt = state->session->learnt;
     const bool awaits_pass =
         session_follows(state->session) &&

@@ -1,6 +1,6 @@
-/* Checks that a session's validation and test rows are new to its model, and says so where they are
- * not (docs/reference/metrics.md). The record of learnt files is a part of a run's state, whose start makes the
- * check for a training. */
+/* Checks that the model has not already been trained on a session's validation and test rows, and reports it if it
+ * has (docs/reference/metrics.md). A training makes this check when it loads its record of learnt files, which is
+ * one part of a run's state (worker/state/parts.h). */
 #ifndef MTPS_WORKER_LEARNT_HELD_OUT_H
 #define MTPS_WORKER_LEARNT_HELD_OUT_H
 
@@ -13,9 +13,9 @@
 /* Checks the session's validation and test sets for learnt rows, unless they have been checked. It may leave rows
  * out of them. */
 enum status held_out_check(struct session *s, struct error *err) MUST_USE;
-/* Checks the open data sets for rows that the checkpoint at this path has learnt, for a command that measures it.
- * `eval_name` is what messages call the test rows, and is borrowed; NULL stands for their key. A server's session is
- * NULL. */
+/* For a command that evaluates the checkpoint at `path`: checks whether that model was trained on any of the
+ * session's validation or test rows. `eval_name` is what messages call the test rows, and is borrowed; with NULL
+ * they use the configuration's key. A server rank passes NULL for `s`. */
 enum status held_out_check_model(struct session *s, const char *path, const char *eval_name,
                                  struct error *err) MUST_USE;
 /* Counts how many rows of data.train the model has learnt, for held_out_add_json(). Call it after
@@ -45,7 +45,8 @@ void held_out_add_json(const struct session *s, json_t *result);
 /* Prints a result's notes on test rows that the model has learnt. */
 void held_out_print(const json_t *result);
 
-/* held_out_learn_pass() adds a followed job's pass to the record of what the model has learnt. */
+/* held_out_learn_pass() records that the model of a followed job has been trained on a pass, so that later checks
+ * recognise that pass's rows as learnt. */
 struct pass_record;
 enum status held_out_learn_pass(struct session *s, const struct pass_record *pass, struct error *err) MUST_USE;
 

@@ -16,7 +16,8 @@
 #include "worker/client/client_vectors.h"
 #include "worker/session/signals.h"
 
-/* Beyond so many rows, a sample of the users is measured. */
+/* If the test set has more positive rows, or more rows in all, than these limits, the served recall is measured on
+ * only a sample of its users. */
 enum { MOST_POSITIVE_ROWS = 1 << 17, MOST_ROWS = 1 << 21 };
 
 static bool is_same_text(const char *a, const char *b)
@@ -33,8 +34,9 @@ static enum status read_settings(const char *path, const char *home, struct sett
     return st == ST_OK ? present_paths_anchor(*out, home, err) : st;
 }
 
-/* Refuses test rows that lie in the training files, unless they are the run's own data.eval. A bundle can leave only
- * those out of what it has counted. */
+/* Refuses to measure on test rows that lie in the training files, unless they are exactly the run's own data.eval. A
+ * bundle's counters cover the training files, and can leave out only the rows of data.eval, so any other test rows
+ * would leak into them. */
 static enum status check_held_out(const struct source_cfg *eval, const struct data_cfg *trained, struct error *err)
 {
     size_t n_common = 0;
@@ -97,7 +99,8 @@ static uint64_t sampling_of(const struct session *s, const struct metric_result 
     return one_in;
 }
 
-/* Measures the served recall of spec.task, and of as many of the following tasks as can share its recommendations. */
+/* Measures the recall of the served recommendations for the retrieval task spec.task. The same recommendations are
+ * also used to measure the tasks after it, up to LIST_MOST_TASKS tasks in all. */
 static enum status measure_tasks(const struct session *s, struct list_recall_spec spec, struct metric_result *results,
                                  struct error *err)
 {

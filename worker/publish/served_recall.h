@@ -8,13 +8,14 @@
 #include "worker/client/client.h"
 #include "worker/session/session.h"
 
-/* Has the servers free their tables of vectors, which makes room for the bundle's index of the catalogue. It is for
- * the leader of a job that will not ask them for rows again. */
+/* Tells the parameter servers to free their tables of vectors, to make room in memory for the temporary bundle on
+ * which the served recall is measured. Only the leader calls it, and only when the job will pull no more embedding
+ * rows. */
 enum status served_recall_make_room(const struct session *session, struct client *client, struct error *err) MUST_USE;
 
-/* Adds two kinds of metrics to the results: those of the lists that `mtps serve` would recommend, unless the results
- * have them, and the recall on items that a user returns to. If that is not possible, it warns and leaves them out.
- * The leader calls it after evaluate() of session->eval. */
+/* Adds two kinds of metrics to `results`: the metrics of the lists that `mtps serve` would recommend, unless the
+ * evaluation has measured those already, and the recall on items that a user has had before. If they cannot be
+ * measured, it warns and leaves them out. The leader calls it after evaluate() has run on session->eval. */
 void served_recall_measure(const struct session *session, const char *ckpt, struct metric_result *results);
 
 /* Fails with ST_USAGE if the counters in a bundle of the checkpoint would include the rows of data.eval. */

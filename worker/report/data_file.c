@@ -135,8 +135,8 @@ void data_file_show(const struct session *s)
 {
     struct error why;
     json_t *doc = data_file_json(s);
-    /* With data.holdout, the first training logs these lines only as a detail, since the second reads the same files
-     * and logs them too. */
+    /* With data.holdout there are two trainings on the same files. The first, which has split_by set, logs its
+     * summary of the data only as a detail, so that the user does not see it twice. */
     log_lines(doc, s->spec.settings->split_by ? LOG_DETAIL : LOG_INFO);
     if (overview_of(s->fit) && write_file(s, doc, &why) != ST_OK)
         log_line(LOG_WARN, "report", RUN_DATA_READ " could not be written: %s", why.text);

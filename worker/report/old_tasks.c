@@ -27,7 +27,8 @@ void old_tasks_forget(const char *run_dir)
         log_line(LOG_WARN, "hot", "%s", why.text);
 }
 
-/* The checkpoint's name of a task that still has its labels, or NULL. */
+/* Returns the name that one of today's tasks had in the hot start's old model. NULL if the task is new, or if its
+ * labels are now defined differently. */
 static const char *old_name_of(const struct hot_changes *c, size_t task)
 {
     const struct hot_task *t = &c->tasks[task];
@@ -86,10 +87,10 @@ static json_t *main_entry(const char *task, const json_t *before, json_t *after)
     return NULL;
 }
 
-/* Builds the list "old_tasks", with one entry for each task's main metric before and after the hot start; its other
- * metrics go under "further". Scripts assume that entry k is that of the old task k, and compare only its values. If
- * the main metric is pcoc, they would miss a worse ranking, so that task's xauc gets an extra entry at the end of
- * the list. */
+/* Builds the result's list "old_tasks". Each old task gets one entry, with its main metric before and after the hot
+ * start, and its other metrics under "further". Users' scripts expect entry k to be that of old task k, and ignore
+ * "further". Where the main metric is pcoc, they would then not notice a worse ranking. So such a task also gets an
+ * entry for its xauc, at the end of the list. */
 static json_t *list_entries(json_t *before, const json_t *after)
 {
     json_t *entries = json_array(), *last = json_array(), *then;

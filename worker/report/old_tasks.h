@@ -22,7 +22,8 @@ bool old_tasks_exist(const struct session *s);
  * rows if it has none. The run does not need the file, so a failure is a warning. */
 void old_tasks_save(const struct session *s, const struct metric_result *results);
 
-/* Adds "old_tasks" to a result. `valid` has the resulting model's metrics, or is NULL. */
+/* Adds the list "old_tasks" to a hot start's JSON result: the metrics of the old model's tasks before and after the
+ * hot start. `valid` has the new model's metrics on the validation rows, or is NULL. */
 void old_tasks_add_json(const struct settings *s, const struct metric_result *valid, json_t *result);
 
 /* Logs a table with the entries of each old task, if the result has "old_tasks". */

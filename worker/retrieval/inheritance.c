@@ -123,8 +123,9 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     taken->n_lacking = taken->new_column ? taken->n_items : 0;
     TRY(catalogue_merge(s->catalogue, earlier, how, err));
     if (session_follows(s)) return ST_OK;
-    /* Puts the items that the earlier run had dropped back into this copy of its catalogue. Such an item may return
-     * in the new run, and its old rows must then be recognised as counted already. */
+    /* The earlier run may have dropped items from its catalogue. They are restored in this copy, which serves only
+     * to recognise rows that the earlier run has counted. Such an item may occur again in the new run, and its old
+     * rows must then not be counted twice. */
     TRY(catalogue_relist(earlier, true, err));
     TRY(prepare_untimed(s, h, err));
     return earlier_rows_open(&h->rows, err);
@@ -189,8 +190,9 @@ static enum status list_earlier_items(const struct session *s, const struct cata
     return ST_OK;
 }
 
-/* Fills the catalogue columns that the earlier run lacked, for the items inherited from it. The values come from
- * `read`, a catalogue collected from the new rows, whose first items are the inherited ones in the same order. */
+/* A hot start may give the items columns that the earlier run's catalogue lacks. This fills those columns for the
+ * inherited items. The values come from `read`, a catalogue collected from the new rows, which begins with the
+ * inherited items in their order. */
 static enum status copy_new_cells(struct session *s, const struct catalogue *earlier, const struct catalogue *read,
                                   struct error *err)
 {

@@ -133,15 +133,16 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
     if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
     error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text, outcome,
               (unsigned long long)n_rows);
-    if (use != USE_EVAL) /* records that the run goes on without the holdout */
-        decisions_put(s, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "it %s", outcome);
+    /* If the holdout leaves no rows for training or validation, this records the decision that the run goes on
+     * without it. */
+    if (use != USE_EVAL) decisions_put(s, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "it %s", outcome);
     return error_hint(err, ST_DATA,
                       "change it so that it holds for a part of the rows, such as the last day, "
                       "or set data.holdout=null; it sees only the rows that data.train.where keeps");
 }
 
-/* Whether a data source is parsed with the same settings as data.train. If it also has the same files, the counters
- * then get the same rows from both. */
+/* Whether a data source's files are parsed with the same settings as those of data.train. If the two also name the
+ * same files, counters see exactly the same rows in both. */
 static bool is_read_like_training(const struct settings *s, const struct source_cfg *source)
 {
     const struct source_cfg *train = &s->data.train;
@@ -159,9 +160,9 @@ static enum status open_rows(const struct session *s, const struct dataset_spec 
                              struct dataset **out, struct error *err)
 {
     struct carried *c = s->spec.carried;
-    /* When a training opens its first data set, the time limits of newest() in the filters are computed from the
-     * present files. Limits that the configuration has stored are not reused, since it may be an earlier run's
-     * config.yaml. */
+    /* A row filter may use newest() to select the latest rows. When a training opens its first data set, the cutoff
+     * time for that is computed from the current files. A cutoff stored in the configuration is not reused, since
+     * the configuration may be an earlier run's config.yaml. */
     const bool begins_training = c && !s->train && !s->valid && !s->eval;
     if (c && is_read_like_training(s->spec.settings, spec->source)) c->past.keeper = &c->keeper;
     enum status st = newest_resolve(spec, begins_training, err);
@@ -170,9 +171,10 @@ static enum status open_rows(const struct session *s, const struct dataset_spec 
     return st;
 }
 
-/* Adds a hint to the error of a hot start whose filters leave no rows, usually because it has kept the earlier run's
- * date conditions. The hint names the options that remove them. These also remove the test and validation sets from
- * the same files, whose rows would otherwise be learnt. False if no condition is to blame. */
+/* Adds a hint to the error of a hot start whose `where` filters leave no rows, usually because it has inherited the
+ * earlier run's date conditions. The hint lists the --set options that remove those conditions. If test or
+ * validation rows were split off the same files, the options also remove that split, since without the conditions
+ * these rows would be trained on. Returns false if no condition is to blame. */
 static bool hint_at_old_cutoffs(const struct session *s, enum use use, struct error *err)
 {
     const struct data_cfg *d = &s->spec.settings->data;
@@ -312,8 +314,9 @@ static enum status build_schema(struct session *s, struct error *err)
 
 /* ---- all of them ---- */
 
-/* The leader computes the statistics of the lists in each joined side table that gives lists of items. A join that
- * already has stored statistics (`kept`) is skipped. */
+/* For each join that computes a side table from lists of items (`items`), the leader reads the files and computes
+ * each item's statistics (data/raw/join/list_stats.h). A join that already has stored statistics (join_cfg.kept) is
+ * skipped. */
 static enum status count_lists(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -333,7 +336,8 @@ bool session_keeps_states(const struct session *s, const struct counter_cfg *cfg
     const char *seen = settings->retrieve ? settings->retrieve->seen.text : NULL;
     if (counter_is_untimed(cfg)) return false;
     if (schema_computes(s->schema, cfg->name)) return true;
-    /* If the model has any named score, every counter's states are kept, since such a score may read any counter. */
+    /* A named score may read any counter. So if the model has one, the states of all counters are stored in
+     * checkpoints. */
     const struct raw_columns columns = schema_columns(s->schema);
     bool is_read = settings->ranking.scores.n || (seen && !strcmp(seen, cfg->name));
     is_read |= counter_adds_candidates(settings, cfg->name);
@@ -348,8 +352,8 @@ static enum status on_counting(void *session, UNUSED double bytes, UNUSED uint64
     return error_set(err, ST_STOPPED, "stopped before the first step");
 }
 
-/* Arranges for the counters' states to be kept in checkpoints. The files may be gone when a later run starts from
- * this one. */
+/* Chooses the counters whose states the run's checkpoints will store, and prepares to collect those states. A later
+ * hot start needs them, because by then the training files from which they were counted may be deleted. */
 static enum status expect_states(struct session *s, struct finished_counts_states *spec, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -399,8 +403,9 @@ static enum status check_eval(const struct session *s, struct error *err)
     return st;
 }
 
-/* Whether this test or validation set takes rows from the newest of the training files, and is no larger than the
- * training set. It is then normal that training has no row of that file. */
+/* Whether `d`, a test or validation set that is split off the training files, has rows of the newest file, and is no
+ * larger than the training set. That is an ordinary split by time, so it is no cause for a warning if training uses
+ * no row of that file. */
 static bool holds_out_newest(const struct session *s, const struct dataset *d, enum use use, bool by_time)
 {
     const char *unused;
@@ -410,7 +415,8 @@ static bool holds_out_newest(const struct session *s, const struct dataset *d, e
            dataset_unused_newest_file(d, by_time, &unused, &ignored) == ST_OK && !unused;
 }
 
-/* Warns of an upper limit in data.train.where that once fitted the log, and keeps every later day from the model. */
+/* Warns if data.train.where has an upper limit, such as a fixed date, that excludes every row of the newest file.
+ * The log has probably grown since the limit was written, and the model would never learn the later days. */
 static enum status warn_of_fixed_limit(const struct session *s, struct error *err)
 {
     const char *where = s->spec.settings->data.train.where.text, *file = NULL;

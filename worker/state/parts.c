@@ -12,12 +12,12 @@ struct part {
     const char *name;
     enum state_part arrays;
     enum state_moment moment;
-    /* This part of the run's state belongs to the log and not to the model. A followed job therefore loads it also
-     * when its configuration changes. */
+    /* Whether this part of a run's state describes the followed log, as the counters do, and not the model. A
+     * followed job loads such a part as in a resume even when its configuration has changed. */
     bool is_of_log;
     part_store *store;
     part_start *load;
-    part_start *inherit;     /* loads it in a hot start; NULL: it begins empty */
+    part_start *inherit;     /* loads this part from a hot start's old model; NULL: the part begins empty */
     const char *why_restart; /* the reason that a hot start's plan gives for beginning empty, or NULL */
     part_describe *describe;
     part_erase *erase; /* removes erased ids from this part; NULL: `mtps forget` leaves it as it is */
@@ -26,7 +26,8 @@ struct part {
 /* The parts of a run's state, in the order in which they are loaded, so a part may need those above it. All workers
  * make their collective calls in this order. */
 static const struct part PARTS[] = {
-    /* The erased ids are stored with the counters, because the counters must leave out their rows. */
+    /* This part also holds the ids that `mtps forget` has erased, because the counters must go on ignoring the rows
+     * of those ids. */
     {.name = "counters",
      .arrays = STATE_OF_COUNTERS,
      .moment = STATE_BEFORE_DATA,
@@ -56,9 +57,9 @@ static const struct part PARTS[] = {
      .inherit = inherit_learnt,
      .describe = describe_learnt},
 
-    /* The layout is the batch size and lanes, the number of rows and the data's columns. It is stored for exports
-     * and later runs. A resume works these out anew, and loads only the run's earlier batch settings and its
-     * learning rate for later epochs. */
+    /* The part "layout" has the batch size, the lanes, the number of rows and the data's columns, which exports and
+     * later runs read. A resume computes all these anew. It loads only the batch settings that the run had earlier,
+     * and the learning rate for its later epochs. */
     {.name = "layout",
      .arrays = STATE_OF_LAYOUT,
      .moment = STATE_BEFORE_MODEL,
@@ -112,8 +113,8 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
-    /* The changes of learning rates need no `load` function. The leader reads them earlier, when it compares a
-     * resume's settings with the checkpoint's. */
+    /* This part, the record of changes to the learning rates, has no `load` function. The leader reads it at an
+     * earlier point, when it compares a resume's settings with the checkpoint's. */
     {.name = "changes of learning rates",
      .arrays = STATE_OF_RATE_CHANGES,
      .moment = STATE_AFTER_MODEL,

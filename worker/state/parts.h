@@ -21,7 +21,7 @@ struct run_parts {
     struct session *session;
     const struct hot_plan *plan;
     struct train_state *progress;
-    const struct calibration *calibration; /* the calibration that a checkpoint gets */
+    const struct calibration *calibration; /* the calibration of the scores, which is stored in checkpoints */
     struct dwa *dwa;
     struct stale_state *stale; /* older parameters for staleness; state_start() makes it, and its caller destroys it */
     struct skew_profile *skew;
@@ -32,25 +32,36 @@ struct run_parts {
 /* The moments, in order, at which a starting run loads parts of its state. Each says who calls state_start(), and
  * which members of struct run_parts that caller sets. */
 enum state_moment {
-    STATE_BEFORE_DATA,   /* before the data is opened; the leader, with `settings` and `carried` */
-    STATE_BEFORE_INTAKE, /* before passes are prepared; a followed job's leader, with `settings` and `log` */
-    STATE_BEFORE_SHAPE,  /* before the batch size is chosen; all workers collectively, also to score, with `session` */
-    STATE_BEFORE_MODEL,  /* once the batch and lanes are settled; all workers, with `session` */
-    STATE_AFTER_MODEL,   /* once the model is built; each worker, setting `session` and `plan` */
-    STATE_WITH_WEIGHTS,  /* while the weights are loaded; the leader, with `progress` and `plan` */
-    STATE_BEFORE_STEPS,  /* before the first step; each worker, with `session` and `dwa` */
-    STATE_BEFORE_PASSES  /* before any pass; a followed job's leader, with `session`, `skew`, `verdicts`, `renewal` */
+    /* Before the data is opened. The leader calls state_start() with `settings` and `carried`. */
+    STATE_BEFORE_DATA,
+    /* Before a followed job prepares any pass. Its leader calls state_start() with `settings` and `log`. */
+    STATE_BEFORE_INTAKE,
+    /* Before the batch size is chosen. All workers call state_start() collectively with `session`, also if they only
+     * score. */
+    STATE_BEFORE_SHAPE,
+    /* After the batch size and lanes are chosen. All workers call state_start() with `session`. */
+    STATE_BEFORE_MODEL,
+    /* After the model is built. Each worker calls state_start() with `session` and `plan`. */
+    STATE_AFTER_MODEL,
+    /* While the weights are loaded. The leader calls state_start() with `progress` and `plan`. */
+    STATE_WITH_WEIGHTS,
+    /* Before the first step. Each worker calls state_start() with `session` and `dwa`. */
+    STATE_BEFORE_STEPS,
+    /* Before a followed job trains on any pass. Its leader calls state_start() with `session`, `skew`, `verdicts`
+     * and `renewal`. */
+    STATE_BEFORE_PASSES
 };
 
 /* What a run starts from. With neither checkpoint, it starts from scratch. */
 struct state_origin {
     struct ckpt *resumed; /* the checkpoint to resume, of the same model; a rollback resumes an older one */
-    struct ckpt *hot;     /* the source of a hot start, which counts only if nothing is resumed */
+    struct ckpt *hot;     /* the old model of a hot start; it is used only if `resumed` is NULL */
     bool continues_job;   /* `hot` is a followed job's own checkpoint, and the job has a new configuration */
 };
 
-/* Loads, inherits or begins those parts of a run's state that are due at this moment of its start, in the order of
- * the table in parts.c. */
+/* Sets up the parts of a run's state, such as its counters, that the table in parts.c assigns to this moment of the
+ * run's start. Each is loaded from the resumed checkpoint, inherited from a hot start's old model, or begun empty,
+ * in the order of that table. */
 enum status state_start(enum state_moment moment, struct run_parts *state, struct state_origin origin,
                         struct error *err) MUST_USE;
 

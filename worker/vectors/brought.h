@@ -1,6 +1,6 @@
-/* Lets the rows that a run scores carry their own content vectors in a column, instead of an id to look up in a side
- * table. Each distinct vector gets a key of its own (vector_feature_key() in data/feature/vector_tables.h), under
- * which it is put on the servers. */
+/* When a run scores rows, a row may have an item's content vector in one of its columns, instead of an id by which
+ * the vector is looked up. This module loads such vectors into the servers' tables of vectors. Each distinct vector
+ * is stored under a key of its own (vector_feature_key() in data/feature/vector_tables.h). */
 #ifndef MTPS_WORKER_VECTORS_BROUGHT_H
 #define MTPS_WORKER_VECTORS_BROUGHT_H
 

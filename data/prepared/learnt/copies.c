@@ -11,8 +11,8 @@
 
 #define WHAT "the search for learnt rows"
 
-/* Thresholds that keep chance matches of fingerprints from being taken for learnt rows: the least share of the
- * tested rows that must match, and by what factor the matches must exceed those expected by chance. */
+/* Thresholds that keep chance matches of fingerprints from being taken for learnt rows. The share of the sampled
+ * rows that match must be at least LEAST_SHARE plus TIMES_CHANCE times the share expected by chance. */
 static const double LEAST_SHARE = 0.02, TIMES_CHANCE = 3;
 static const double LEAST_IF_PARTIAL = 0.002, LEAST_IF_AMBIGUOUS = 0.9;
 enum { LEAST_MATCHES = 8 };

@@ -29,7 +29,7 @@ int64_t tls_expiry(const struct tls_certificate *c);
 /* Gives a session its certificate, before the handshake. The certificate must be held until the session has ended.
  * The session takes tickets that were issued with this certificate, and no others. */
 void tls_present(struct tls_certificate *c, void *session);
-/* Sends what the socket takes without waiting. */
+/* Makes one attempt to send the bytes over a TLS session. Whatever the socket does not accept at once is dropped. */
 void tls_send(void *session, struct text bytes);
 
 #endif

@@ -60,8 +60,8 @@ enum ask_status cells_wrap_items(struct ask *a, size_t input, struct error *err)
 
 /* ---- JSON ---- */
 
-/* Replaces a text of JSON by its value. A list or an object that the input does not take stays a text, as it does in
- * a file of JSON Lines. */
+/* Parses *v, a cell whose text is JSON, and replaces it by the parsed value. If that is an array or an object, and
+ * this input of the model accepts none, the cell stays a text, as it would in a JSON Lines file. */
 static enum ask_status decode_json(struct ask *a, size_t input, struct mtps_value *v, struct error *err)
 {
     const struct mtps_input *form = &a->names->forms[input];

@@ -1,5 +1,5 @@
-/* Opens a bundle's catalogue. The shapes of the sections are checked here. Their contents need no check for a lookup
- * to stay inside them (data/feature/values/side_table.h). */
+/* Opens a bundle's catalogue. It checks the shapes of the catalogue's arrays, but not their contents: a lookup stays
+ * within the arrays whatever they hold (data/feature/values/side_table.h). */
 #include "serve/infer/recommend/loaded_catalogue.h"
 
 #include <string.h>
@@ -97,8 +97,9 @@ static bool is_named_seen(const struct settings *s, const struct counter_cfg *cf
     return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
 }
 
-/* Whether this counter supplies candidates. It does if retrieve.candidates names it, or if that names the seen items
- * and this list counter provides those. */
+/* Whether the items in this list counter are added to the candidates for ranking. They are if retrieve.candidates
+ * names the counter. They also are if retrieve.candidates names the seen items, and this counter is the one that
+ * lists those. */
 static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg)
 {
     if (counter_adds_candidates(s, cfg->name)) return true;
@@ -174,8 +175,8 @@ enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
     return find_lists(m, err);
 }
 
-/* Returns the index of the input with this name in a request's row, optional inputs included, or SIZE_MAX. A column
- * that no feature reads may still be the key of a side table. */
+/* Returns the index of the request input with this name, or SIZE_MAX. Optional inputs are searched too, because a
+ * column that no feature reads may still be the key of a side table. */
 static size_t place_of(const struct mtps_model *m, const char *name)
 {
     for (size_t i = 0; i < m->inputs.n_wide; i++)

@@ -58,10 +58,11 @@ struct loaded_catalogue {
     size_t *places;   /* [cells.n_cells] each column's index in a request's row; SIZE_MAX: the model does not read it */
     size_t id_column; /* the item id's index among the schema's columns */
 
-    struct item_table *tables; /* [n_tables] the tables that describe an item, the catalogue first */
+    struct item_table *tables; /* [n_tables] the catalogue, then the side tables with further columns of the items */
     size_t n_tables;
-    /* With `catalogue: table` or `both`, the index in `tables` of the side table that lists all items, one for each
-     * key; otherwise 0. The last cell of each of its rows has the item's id as text. */
+    /* If the items to recommend are taken from a side table (`catalogue: table` or `both`), that table's index in
+     * `tables`; otherwise 0. The table has one key for each item, and the last cell of each row has the item's id as
+     * text. */
     size_t listing_table;
     struct item_cell *columns; /* [n_columns] the item's columns, those of the catalogue first */
     const char **names;
@@ -74,7 +75,9 @@ struct loaded_catalogue {
     struct user_list *lists; /* [n_lists] the user's histories of items */
     size_t n_lists;
     bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
-    bool draws_ignore_id; /* exploration's random seed leaves out a known user's id */
+    /* Set for bundles of releases before 0.6.0, which drew a known user's exploration items with a random seed that
+     * does not depend on the user's id. */
+    bool draws_ignore_id;
 
     /* The first scorer that recommends computes the items' vectors (items.h) under this lock. */
     pthread_mutex_t lock;
@@ -82,11 +85,11 @@ struct loaded_catalogue {
 };
 
 struct mtps_model;
-/* Opens the bundle's catalogue, and may add a column to m->schema. Call it after loaded_open_sources(), and before
- * loaded_catalogue_link(). */
+/* Opens the bundle's catalogue. It adds a column to m->schema for each user history that only recommending reads.
+ * Call it after loaded_open_sources(), and before loaded_catalogue_link(). */
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
-/* Links the catalogue to the model's inputs. This second step of opening comes once those have their indexes in a
- * request's row. */
+/* The second step of opening a catalogue: finds which inputs of a request correspond to the catalogue's columns.
+ * Call it once the model's inputs have been numbered. */
 enum status loaded_catalogue_link(struct mtps_model *m, struct error *err) MUST_USE;
 void loaded_catalogue_close(struct loaded_catalogue *c);
 
