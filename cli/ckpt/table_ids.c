@@ -69,7 +69,7 @@ struct lead {
     struct target *target;
 };
 
-/* The state of one pass over the data, which seeks the ids of all tables. */
+/* The state of one scan of the data, which hashes its ids to find those behind the keys of the embedding tables. */
 struct search {
     struct target *targets;
     size_t n_targets;
@@ -208,7 +208,8 @@ static enum status search_feature(struct search *s, struct lead lead, struct err
         TRY(feature_id(s->schema, feature, s->fields, s->scratch, &key, err));
         return lacks_name(lead.target, key) ? name_cross(s, lead, key, err) : ST_OK;
     }
-    /* feature_texts() gives texts that are normalized already, so this rule only turns them into keys. */
+    /* The rule that turns an id's text into its embedding key. It has no normalization, because feature_texts() has
+     * applied that already. */
     const struct id_rule rule = {.are_keys = s->schema->features[feature].cfg->key != KEY_HASH};
     TRY(feature_texts(s->schema, feature, s->fields, s->scratch, room, &texts, &weights, &n, err));
     for (size_t i = 0; i < n; i++)

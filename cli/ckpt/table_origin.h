@@ -8,8 +8,8 @@
 #include "cli/job/vectors/table_file.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* The checkpoint and the vectors from which a checkpoint's embedding rows came directly. A path is empty if there is
- * no such source. */
+/* The immediate sources of a checkpoint's embedding rows: the earlier checkpoint that it started from, and the file
+ * of vectors that was imported into it. A path is empty if there is no such source. */
 struct table_origin {
     char earlier[2 * PATH_MAX]; /* the checkpoint or run directory that the rows came from */
     char vectors[PATH_MAX];     /* the imported file or folder */
@@ -17,10 +17,12 @@ struct table_origin {
     bool is_import;             /* the checkpoint itself has trained nothing */
 };
 
-/* Notes in an import's run directory what it was made of. `base` and the table of `vectors` may be NULL. */
+/* Records, in the run directory of an import of embeddings, which file of vectors was imported, and into which
+ * checkpoint (`base`). `base` and the table of `vectors` may be NULL. */
 enum status table_origin_note(const char *run_dir, struct table_file vectors, const struct ckpt *base,
                               struct error *err) MUST_USE;
-/* Finds the origin of `c`. `s` has the checkpoint's own settings, and is NULL if it has no model. */
+/* Finds the earlier checkpoint and the imported vectors from which the embedding rows of checkpoint `c` came. `s`
+ * has the settings stored in `c`, and is NULL if `c` has no model. */
 enum status table_origin_find(const struct ckpt *c, const struct settings *s, struct table_origin *out,
                               struct error *err) MUST_USE;
 

@@ -77,8 +77,9 @@ static enum status check_files(struct error_search *x, const char *key, const st
 
 /* ---- columns and expressions ---- */
 
-/* Notes x->why, which is about an absent column. Only the first such error lists the file's columns. If one
- * cause hides them all, as a wrong delimiter does, the later errors are left out. */
+/* Adds x->why, an error about a column that the data lack, to the list of errors. Only the first such error lists
+ * the file's columns. If one cause makes all columns seem absent, such as a wrong delimiter, only the first is
+ * added. */
 static enum status note_absent(struct error_search *x)
 {
     if (x->n_absent++ == 0)
@@ -214,8 +215,9 @@ static enum status check_against_data(struct error_search *x)
     TRY(check_files(x, "train", &d->train));
     TRY(check_files(x, "valid", &d->valid.source));
     if (!open_keys_share(s)) TRY(check_files(x, "eval", &d->eval));
-    /* Reads the columns of data.train, with two exceptions. A sparse format has no header, so any name may still
-     * come. A followed job may have set aside the file whose header would be read. */
+    /* Reads the column names of data.train, to check the configuration against them. This is skipped for a sparse
+     * format, which has no header that lists all names. It is skipped for a followed job too, whose first file may
+     * be a broken one that the job has set aside. */
     if (!s->follow.enabled && can_read(x, "train", &d->train) && !source_is_sparse(d->train.format) &&
         raw_columns_read(d, &d->train, &x->columns, &x->why) != ST_OK)
         x->columns = (struct raw_columns){0};
@@ -245,8 +247,8 @@ static void tell(struct error_search *x, struct error *err)
     struct problems *p = &x->problems;
     if (may_repeat_filter(x, err)) *err = p->errors[0];
     bool is_known = is_listed(p, err->text);
-    /* Reports only `err` if the search has found a single error that is the same. An `err` without a line number
-     * cannot be matched, and is taken to be that error in other words. */
+    /* If checking the whole configuration has found just one error, and that is `err` itself, there is nothing more
+     * to print. An `err` without a line number cannot be compared, and is assumed to be that one error. */
     if (p->n == 1 && (is_known || !place_length(err->text))) return;
     for (size_t i = p->n; i-- > 0;)
         if (x->follows[i] && p->n > 1) p->errors[i] = p->errors[--p->n];

@@ -78,7 +78,7 @@ enum status queries_value(const struct settings *s, struct config_query q, struc
 
 struct search {
     const struct settings *settings;
-    struct raw_columns columns; /* the columns of the files, and then the absent ones */
+    struct raw_columns columns; /* the data files' columns, then those that the files lack */
 };
 
 static enum status add_column(struct search *x, const char *name, struct error *err)

@@ -135,8 +135,9 @@ static enum status check_times(const struct side *s, const char *whose, struct e
     const struct test_counts *rows = &s->outcomes.rows;
     if (!rows->all) return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
     const bool may_know_outcomes = s->spec.as_requests && is_covered(s);
-    /* If many test rows are no later than the model's newest training row, it may have learnt them. That is only a
-     * warning, since a random split has such rows too. */
+    /* Warns if many test rows are no later than the model's newest training row, since the model may have been
+     * trained on them. It is no error, because a random split also gives test rows that are older than training
+     * rows. */
     if (!may_know_outcomes && (double)rows->early > MOST_COVERED * (double)rows->all)
         log_line(LOG_WARN, "eval",
                  "%s: %zu of %zu rows are no later than the %s model's newest training row, "
@@ -210,8 +211,9 @@ static void count_todays_files(struct comparison *c)
     c->served_settings->data.eval_counters = today->eval_counters;
 }
 
-/* Switches one of the compared bundles from its stored counter states to counters that are recomputed from the data
- * files, if its export allows that, as it does by default. Returns whether it has switched. */
+/* Makes one of the two compared models recompute its counters from the data files, instead of reading the counter
+ * states in its bundle. Only a bundle whose export options allow that is switched; the default ones do. Returns
+ * whether it was. */
 static bool count_from_files(struct comparison *c, struct side *s)
 {
     if (!s->spec.as_requests || !like_its_run_recounts(s->spec.model)) return false;
@@ -220,7 +222,8 @@ static bool count_from_files(struct comparison *c, struct side *s)
     return true;
 }
 
-/* Whether the model's counters are updated by each test row. Stored counter states are not, which is a handicap. */
+/* Whether the model is scored with counters that are updated after each test row. A model that reads the counter
+ * states stored in its bundle gets older values, and so is at a disadvantage. */
 static bool has_fresh_counters(const struct side *s)
 {
     const struct schema_plan *plan = s->spec.model->schema->plan;
@@ -262,8 +265,8 @@ static bool is_same_table(const struct side_table *a, const struct side_table *b
            (!a->n_bytes || !memcmp(a->bytes, b->bytes, a->n_bytes)) && is_same_table(a->newer, b->newer);
 }
 
-/* Whether the two models' side tables may differ. Tables of vectors are stored among the weights, so only their
- * files can tell whether they are up to date. */
+/* Whether the side tables of the new model (`own`) may differ from those of the served one. For two bundles with
+ * tables of vectors the answer is yes, because those tables are stored among the weights and are not compared here. */
 static bool may_have_other_tables(const struct mtps_model *own, const struct mtps_model *served)
 {
     const size_t n = served->settings->data.n_joins;
@@ -281,8 +284,8 @@ static bool has_same_keys(const struct join_cfg *a, const struct join_cfg *b)
     return is_same;
 }
 
-/* Points the served model's joins at the candidate's files, which may have other names. `served` then borrows from
- * `own`. */
+/* Makes the served model join the same side table files as the new model (`own`), for each join with the same keys
+ * in both. The files' names may have changed. `served` then borrows from `own`. */
 static void use_newer_files(struct data_cfg *served, const struct data_cfg *own)
 {
     for (size_t j = 0; j < served->n_joins && j < own->n_joins; j++)
@@ -298,8 +301,8 @@ static enum status score_with_files(struct comparison *c, struct error *err)
     return agree(c, check_same_rows(c, err), err);
 }
 
-/* Compares the models again with the same side tables. The served model may not fit today's files, and the first
- * comparison then stands alone. */
+/* Compares the models a second time, with both reading the new model's side tables. If the served model cannot read
+ * those files, it warns, and only the first comparison counts, in which each model had its own tables. */
 static enum status compare_with_same_tables(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
@@ -363,9 +366,9 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
-    /* If the new model's counters were recomputed from the files only because the served model's were, its ranking
-     * quality is not kept as a reference for later tests. Those use its stored counter states, which are staler, so
-     * the model would seem to have got worse. */
+    /* Discards the measure of how well the new model ranks the labels, if its counters were recomputed from the
+     * files only to match the served model's. Later retrainings compare with that measure, but score this model with
+     * its stored counter states. Those are staler, so the model would seem to have got worse. */
     for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
@@ -462,8 +465,9 @@ static enum status find_served(const struct against_spec *spec, struct buffer *p
     return ST_OK;
 }
 
-/* Warns if a counter's stored state in the bundle is too old. A retraining also reports test metrics that it has
- * measured with counters updated after every row, and the bundle would not reach those. */
+/* Warns if a counter's state in the bundle is too old for the test rows. The test metrics that a retraining reports
+ * are measured with counters that are updated after every row, so the served bundle would do worse than they
+ * suggest. */
 static void warn_of_stale_counter(const struct side *s)
 {
     const char *warning = counter_ages_merged_warning(&s->outcomes.stale);

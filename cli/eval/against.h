@@ -23,9 +23,10 @@ enum { FACTS_TASKS = 64 };
  * time is NaN. */
 struct test_facts {
     uint64_t rows; /* the test's rows; a large one is sampled (worker/judge/sample.h); 0: all are compared */
-    /* The time of the last row that the models' counters cover, apart from rows whose clocks are ahead. */
+    /* The time at which the training log ends. It ignores a thin tail of later rows, which come from devices whose
+     * clocks are ahead. */
     double log_end;
-    bool has_learnt_rows; /* the model has learnt a few test rows, so those up to `old_until` are not tested */
+    bool has_learnt_rows; /* some test rows were trained on, so rows up to the time `old_until` are skipped */
     double old_until;
     double arrived[FACTS_TASKS]; /* the share of each task's labels that has arrived */
 };
@@ -41,9 +42,9 @@ struct against_spec {
     struct label_signal *signals;
 };
 
-/* Compares the candidate with the served bundle. Collective. The leader's *result is that of findings.h. If no
- * version is served yet, nothing is worse. ST_DATA if the test rows cannot decide: they are too few, or a bundle's
- * counters already include them. */
+/* Compares the new bundle (the candidate) with the served one on the test rows. Collective. The leader gets the
+ * verdicts in *result, as JSON (findings.h). If no version is served yet, the candidate cannot be judged worse.
+ * ST_DATA if the test rows are too few, or if a bundle's counters already include them. */
 enum status against_compare(const struct against_spec *spec, json_t **result, struct error *err) MUST_USE;
 
 #endif

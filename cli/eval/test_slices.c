@@ -42,7 +42,8 @@ static enum status list_ranges(struct test_slices *s, const struct source_cfg *s
     return out->differs ? test_slices_changed(err) : ST_OK;
 }
 
-/* Cuts each file range into slices of about one thread's share of the bytes, and keeps this worker's slices. */
+/* Cuts each byte range of the test files into slices, of at most the total size divided by the number of all
+ * workers' threads. It appends the slices that this worker will score to s->v. */
 static enum status take_own(struct test_slices *s, const struct listing *l, struct error *err)
 {
     double before = 0;

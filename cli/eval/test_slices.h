@@ -7,7 +7,7 @@
 struct test_slices {
     const struct team *team;
     size_t n_threads;      /* the threads of this worker */
-    bool has_fixed_ranges; /* the files are split in the same way for any number of workers and threads */
+    bool has_fixed_ranges; /* the files' byte ranges do not depend on the number of workers or threads */
     bool are_whole_files;  /* no file is split into ranges */
     struct raw_ranges all; /* the file ranges of all workers */
     /* [n] This worker's slices of the files, which follow those of the worker before it. */
@@ -20,7 +20,7 @@ struct test_slices {
 enum status test_slices_list(struct test_slices *s, const struct source_cfg *source, struct error *err) MUST_USE;
 void test_slices_close(struct test_slices *s);
 
-/* Sets the error for workers that have read different test files. */
+/* Sets the error which says that the test files have changed, so that the workers have not all read the same ones. */
 enum status test_slices_changed(struct error *err);
 
 #endif

@@ -15,8 +15,8 @@ struct typed_command {
 void shell_put_word(struct buffer *b, const char *word);
 /* Appends --set KEY=VALUE, where the value is any text. */
 void shell_put_set(struct buffer *b, const char *key, const char *value);
-/* Appends the command. `old` is NULL or an option's value, which points into argv, and
- * `replacement` takes its place. */
+/* Appends the command line that the user has typed, optionally with one option's value changed. `old` points to that
+ * value within c->argv, or is NULL, and `replacement` is written in its place. */
 void shell_put_typed(struct buffer *b, const struct typed_command *c, const char *old, const char *replacement);
 
 /* Replaces the hint with "PURPOSE, run: COMMAND", unless that would be cut off. Closes the

@@ -63,8 +63,8 @@ void input_format_adapt(struct source_cfg *source)
     if (*line == '{' || is_json || !(has_suffix(path, ".csv") || has_suffix(path, ".tsv"))) return;
     if (!is_delimited) set_format(source, has_suffix(path, ".tsv") ? SOURCE_TSV : SOURCE_CSV);
     if (!source->header || source->skip_lines || strstr(line, source->delimiter)) return;
-    /* The first line lacks the delimiter, and may be a title. As CSV, the file is searched for its header and its
-     * delimiter. */
+    /* The first line lacks the configured delimiter, so the file may use another one, or begin with a title. A .csv
+     * file gets the format CSV, whose reader searches for the header line and the delimiter. */
     const char *other = table_start_other_delimiter(raw_text_of(line), source->delimiter);
     if (has_suffix(path, ".csv")) source->format = SOURCE_CSV;
     if (other) source->delimiter = other;

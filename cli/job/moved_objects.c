@@ -81,8 +81,9 @@ static const struct source_cfg *find_other(const struct run_files *f, struct buf
         if (source != &data->train) {
             if (differ_from_former(f, file, why)) return source;
         } else if (!data->one_pass && run_files_lack_recorded(f)) {
-            /* A moved training file differs from the samples of its bytes that the run has recorded, so name it in
-             * `why`. With data.one_pass, fits_as_moved() in own_files.c has made this check already. */
+            /* A training file is gone, or its sampled bytes differ from those that the checkpoint records, so name
+             * it in `why`. With data.one_pass this check is skipped, since fits_as_moved() in own_files.c has made
+             * it already. */
             return run_files_explain(f, why);
         }
     }

@@ -15,11 +15,12 @@
  * not try all. */
 enum { MOST_GUESSES = 16 };
 
-/* The sets of files that are left out in turn, until the data has the checkpoint's digest. */
+/* The attempts to reopen exactly the data that a resumed run began with. Each skips another set of files, until the
+ * hash of the remaining data equals the one in the checkpoint. */
 enum attempt {
     WITHOUT_LIKELY, /* skips the probably new files: those unknown to the checkpoint, and unreadable ones */
-    WITHOUT_NONE,   /* skips no file: one unknown to the checkpoint may be an old file without rows */
-    WITHOUT_FOUND,  /* skips the files without which the data was found to give the checkpoint's digest */
+    WITHOUT_NONE,   /* skips no file: a file that seems new may be an old one that had no rows */
+    WITHOUT_FOUND,  /* skips the newest files, as many as a search found to make the hash match */
     NO_ATTEMPT
 };
 
@@ -29,7 +30,7 @@ struct search {
     const char *earlier; /* files that were already being left out before this search (left_out.h) */
     enum attempt attempt;
     size_t n_unreadable;
-    bool is_found; /* the data gives the checkpoint's digest without the files marked is_left_out */
+    bool is_found; /* without the files marked is_left_out, the data's hash matches the checkpoint's */
 };
 
 /* ---- guessing ---- */
@@ -91,7 +92,8 @@ static bool has_digest(const struct search *s, const struct dataset *d, const ch
     return st == ST_OK && *digest && !strncmp(digest, then, strlen(digest));
 }
 
-/* Whether the data would have the checkpoint's digest without the files with is_left_out. */
+/* Whether the training and validation data, without the files marked is_left_out, have the hashes that the
+ * checkpoint stores for them. */
 static bool fits(const struct search *s, const struct session *session)
 {
     const char *then = ckpt_meta(s->spec->ckpt)->data_digest, *valid = strchr(then, '+');
@@ -115,7 +117,7 @@ static int64_t time_of(const struct run_file *f, enum clock clock)
 struct suspect {
     struct run_file *file;
     int64_t time;
-    double gap; /* the time since the next older file, divided by that file's age */
+    double gap; /* time since the next older file, divided by the time from that file to the newest */
 };
 
 static int newest_first(const void *a, const void *b)
@@ -197,8 +199,8 @@ static void warn_of_new(const struct search *s)
     buffer_close(&names);
 }
 
-/* Refuses the resume, and names a file that differs from those that the run has read. *err has the mismatch of the
- * digests, which stays if nothing more is known. */
+/* Refuses the resume, and names a data file that differs from those that the run has read. On entry, *err says only
+ * that the data's hash differs from the checkpoint's. That message stays if no such file can be named. */
 static enum status refuse(const struct search *s, struct error *err)
 {
     const struct ckpt_meta *meta = ckpt_meta(s->spec->ckpt);
@@ -265,8 +267,8 @@ static bool fits_as_renamed(struct search *s, const struct session *session)
 
 static bool fits_as_moved(struct search *s, const struct session *session)
 {
-    /* With data.one_pass, the digest samples only some files and could miss a change. So every file that the
-     * checkpoint records must still be there. */
+    /* With data.one_pass, the data's hash covers samples of only some files, so a matching hash could hide a change.
+     * Hence each file that the checkpoint records is also checked to be still there, with the same sampled bytes. */
     if (s->files.now->data.one_pass && run_files_lack_recorded(&s->files)) return false;
     return (s->files.former.moved.n && fits(s, session)) || fits_as_renamed(s, session);
 }

@@ -17,7 +17,7 @@ struct own_files_spec {
     /* The checkpoint to resume from. Only the leader needs it. */
     struct ckpt *ckpt;
     bool refuses_new;         /* fails with ST_MISMATCH if a new data file has arrived, instead of skipping it */
-    struct stale_check stale; /* for a finished run: how to warn of changed inputs; else zeros */
+    struct stale_check stale; /* how to warn if a finished run's inputs have changed; zeroed: no check */
     /* Collective. Gives the job a session with the files that are listed now. */
     enum status (*open_data)(struct job *j, void *arg, struct error *err);
     void *arg;

@@ -35,8 +35,9 @@ static bool names(const struct source_cfg *source, const char *path)
     return false;
 }
 
-/* Whether data source i has the file patterns that the checkpoint has, perhaps under another directory. With
- * data.holdout, the test rows come from the training files. */
+/* Whether data source i has the same file patterns now as in the checkpoint's configuration, apart from their
+ * directory. With data.holdout, the test rows come from the training files, so the training patterns are compared
+ * for data.eval. */
 static bool has_like_patterns(const struct run_files *f, size_t i)
 {
     if (source_at(&f->now->data, i) == &f->now->data.eval && f->now->holdout) i = 0;

@@ -43,8 +43,9 @@ enum status run_files_open(const struct settings *now, struct ckpt *ckpt, struct
                            struct error *err) MUST_USE;
 void run_files_close(struct run_files *f);
 
-/* Pairs the files without is_left_out, in their order, with the paths that the checkpoint stores. `out` borrows
- * these, and stays empty if the checkpoint has none. */
+/* Maps the present data files to their former paths by position: the i-th file that is not marked is_left_out gets
+ * the i-th path that the checkpoint stores. `out` borrows those paths, and stays empty if the checkpoint stores
+ * none. */
 enum status run_files_pair_with_stored(const struct run_files *f, struct ckpt *ckpt, struct former_paths *out,
                                        struct error *err) MUST_USE;
 

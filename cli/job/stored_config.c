@@ -49,8 +49,9 @@ bool stored_config_has_old_counters(const char *run)
     return has;
 }
 
-/* Adds the keys that make a run's stored config.yaml mean the same in the current folder and release as it did to
- * the run. */
+/* Adds overrides that keep the meaning of a run's stored config.yaml. They resolve its relative data paths against
+ * the folder in which the run was started. If the run is from a release with other defaults for counters, they also
+ * set publish.with_counters. */
 static enum status add_keys_of_run(const char *config, const char *run, struct key_changes *keys, struct error *err)
 {
     char home[PATH_MAX];
@@ -96,7 +97,8 @@ static bool differ(const struct settings *a, const struct settings *b)
     return (st == ST_OK && n) || !same_place(a->follow.publish, b->follow.publish);
 }
 
-/* Whether the run in s->run_dir has neither the settings of `own_run` nor those of the command. */
+/* Whether s->run_dir already holds an unrelated run: one whose settings differ both from `s` and from those of
+ * `own_run`, the run whose config.yaml the command was given. */
 static bool has_other_settings(const struct settings *s, const char *own_run)
 {
     struct settings *other = load_stored(s->run_dir), *own = load_stored(own_run);

@@ -23,8 +23,9 @@ enum status stored_config_unpublish(struct common_args *args, struct arena *aren
 /* Whether the run's config.yaml has the former defaults of counters (common/upgrade/stored_counters.h). */
 bool stored_config_has_old_counters(const char *run);
 
-/* Loads the command's configuration. If that is a run's own config.yaml, its data paths start at the folder in which
- * the run was started (stored/run_home.h), and a stored default that has changed since becomes today's. */
+/* Loads the command's configuration. A config.yaml that a run has stored is adapted in two ways. Its relative data
+ * paths are resolved against the folder in which the run was started (stored/run_home.h). And a value that it stores
+ * only because it was the default of an older release is replaced by today's default. */
 enum status stored_config_load(const struct common_args *args, struct settings **out, struct error *err) MUST_USE;
 
 #endif

@@ -8,9 +8,9 @@
 #include "common/base/log.h"
 #include "common/base/os/memory_use.h"
 
-/* The memory need, in bytes, that the last notice has named. Another notice is logged only for a greater need. It
- * starts at three quarters of the smallest memory limit that `mtps plan` advises; the other quarter is for the
- * program's code and small buffers. */
+/* The bytes of memory that the last log line has said the command needs. Another line is logged only when it needs
+ * more. The first threshold is three quarters of the smallest memory limit that `mtps plan` ever advises, which
+ * leaves a quarter for the program's code and small buffers. */
 static _Atomic uint64_t said_bytes = (uint64_t)PEAK_MEMORY_HOST_MARGIN / 4 * 3;
 
 static void say(uint64_t bytes, const char *what, const char *path, const char *remark)

@@ -50,8 +50,8 @@ size_t table_ids_negatives(const struct session *s)
     return s->items ? item_rows_pool_size(s->items) : 0;
 }
 
-/* Counts the feature ids of the catalogue's items that can be drawn as negatives. Row i of the batch is item first +
- * i. */
+/* Counts the ids in the item features of `b`, a batch of catalogue items whose row i is item first + i. Items that
+ * training cannot sample as negatives are skipped. */
 static enum status add_drawable(const struct session *s, const struct batch *b, size_t first, struct table_ids *ids,
                                 struct error *err)
 {
@@ -155,8 +155,8 @@ struct key_counts table_ids_most(const struct session *s, const struct table_ids
     return rows;
 }
 
-/* Returns the expected number of distinct ids in a random `share` of the examples. An id that occurs n times in all
- * is missed with probability (1 - share)^n. */
+/* Returns the expected number of distinct ids in a random fraction `share` of the examples. An id with n occurrences
+ * in the whole data is absent from that sample with probability (1 - share)^n. */
 static uint64_t expected_ids(const struct table_ids *ids, double share)
 {
     double sum = 0;

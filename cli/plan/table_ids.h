@@ -27,20 +27,21 @@ struct table_ids {
 /* Reads the training rows and the catalogue once, and fills the zeroed ids[schema->n_tables]. Call
  * table_ids_drop_keys() for each, also after a failure. */
 enum status table_ids_count(const struct session *s, struct table_ids *ids, struct error *err) MUST_USE;
-/* Frees `keys` and `times`, and keeps the counts. */
+/* Frees the set of keys and each key's number of occurrences. The totals and the histogram `bins` stay valid. */
 void table_ids_drop_keys(struct table_ids *ids);
 
 /* The negatives of a step; 0 without a retrieval task. */
 size_t table_ids_negatives(const struct session *s);
 
-/* Some distinct keys of all the model's tables, and the floats of their embedding rows. */
+/* A number of distinct embedding keys, summed over all the model's tables, and the number of floats in their rows. */
 struct key_counts {
     uint64_t keys, floats;
 };
 /* Returns an upper bound on the distinct keys that so many lanes have in a step. It assumes that different lanes
  * share no id, up to the number of ids that each table has. */
 struct key_counts table_ids_most(const struct session *s, const struct table_ids *ids, size_t lanes);
-/* Returns the expected keys of so many examples that are drawn at random, with a step's negatives. */
+/* Returns the expected number of distinct embedding keys that `examples` random examples look up, including the keys
+ * of the negative items that one step samples. */
 struct key_counts table_ids_expected(const struct session *s, const struct table_ids *ids, uint64_t examples);
 
 #endif

@@ -1,5 +1,5 @@
-/* score_rows() reads the users in blocks and leaves out those that do not fit. Threads then take
- * slices of a block, each of which becomes a piece of the file. */
+/* Writes the recommendations for a file of users (list_file.h). score_rows() reads the users in blocks of rows, and
+ * skips bad rows. Each thread then recommends for a slice of the block, and formats its own piece of the output. */
 #include "cli/recommend/list_file.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ struct user_slice {
 struct recommending_thread {
     struct mtps_scorer *scorer;
     struct mtps_value *row;  /* [n_wide] the user's inputs from the current row */
-    struct mtps_value *item; /* [n_wide] the item's inputs, for related items */
+    struct mtps_value *item; /* [n_wide] the inputs of the row's item, when similar items are asked for */
 };
 
 struct listing {
@@ -99,8 +99,8 @@ static void put_list(const struct listing *l, const struct text *kept, const str
 
 /* ---- users ---- */
 
-/* Divides a row into the user's inputs and the item's, since the file may be a log, whose rows describe both.
- * Returns false if the row has nothing of an item. */
+/* Copies an input row's item columns to t->item, and all its other columns to t->row. The file may be a log, whose
+ * rows describe both a user and an item. Returns false if all item columns are missing. */
 static bool divide_row(const struct listing *l, size_t row, struct recommending_thread *t)
 {
     const struct mtps_model *m = l->spec->model;
@@ -124,8 +124,8 @@ static enum status make_list(const struct listing *l, size_t row, struct recomme
     struct mtps_related related = {.items = t->item, .n = 1};
     struct mtps_exploration how;
     struct list_order order = {&query, .related = spec->is_similar ? &related : NULL};
-    /* If the row has no value of an item, the item's id is set to "", which counts as an unknown item. The library
-     * would refuse an item without any value. */
+    /* If all item columns of the row are missing, the item's id is set to "", which counts as an unknown item.
+     * Otherwise the request would fail, since an item must have at least one value. */
     if (!divide_row(l, row, t)) t->item[mtps_find_item_input(spec->model)] = mtps_text("");
     query.user = t->row;
     related.is_for_user = id >= 0 && t->row[id].kind != MTPS_MISSING;

@@ -1,7 +1,7 @@
-/* Writes the file of `mtps recommend`. Each row of the input is a user with a context, and gets
- * one line for each of its items, best first: the kept columns, the item's id, its rank from 1,
- * its scores, and the probability of an explored list. With `is_similar`, a row is an item instead,
- * which may come with a user. The bytes do not depend on the number of threads. */
+/* Writes the output file of `mtps recommend`. Each input row is a user with a context, and gets one line for each
+ * recommended item, best first. A line has the input columns that are copied (`keep`), the item's id, its rank from
+ * 1, its scores and, with exploration, the probability of its draw. With `is_similar`, an input row is an item,
+ * perhaps with a user, and gets similar items. The file's bytes do not depend on the number of threads. */
 #ifndef MTPS_CLI_RECOMMEND_LIST_FILE_H
 #define MTPS_CLI_RECOMMEND_LIST_FILE_H
 

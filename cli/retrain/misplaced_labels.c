@@ -25,8 +25,8 @@ json_t *misplaced_labels_describe(const struct settings *s, const struct label_s
     return bounds;
 }
 
-/* Returns the lowest figure, over the recent tests, of how well the task's labels were ordered, or NaN if no test
- * has such figures. A test that lacks the task counts as 0. */
+/* Returns the lowest ranking quality (a lower bound of 2 AUC - 1) that the tests of recent retrainings have recorded
+ * for the task. It is NaN if none has recorded any. A test that has recorded only other tasks counts as 0. */
 static double least_signal(const json_t *tests, const char *task)
 {
     double least = NAN;

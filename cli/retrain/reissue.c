@@ -41,7 +41,8 @@ static enum status take_tables(struct reissue *g, const struct mtps_model *versi
     return served_tables_make(&spec, &g->tables, err);
 }
 
-/* Opens the served version. A model without side tables needs nothing from it, so it may then be damaged. */
+/* Opens the served version, to reuse its side tables in the new export. If the model has no side tables, nothing is
+ * needed from that version, so damage to it is no error. */
 static enum status open_served(struct reissue *g, bool removes, struct error *err)
 {
     const enum status st = from_bundle_open(g->runs->options->publish, MTPS_MMAP, &(struct common_args){0}, &g->served,
@@ -52,8 +53,8 @@ static enum status open_served(struct reissue *g, bool removes, struct error *er
     return take_tables(g, g->served, removes, err);
 }
 
-/* Returns the mark of the last erasure (`mtps forget`) that the version reflects, or 0. Only a version that was
- * exported again to remove ids records one. */
+/* Returns the number that identifies the last `mtps forget` whose ids were removed from this version, or 0. Only a
+ * version that was exported again to remove ids stores such a number. */
 static uint64_t erasure_of(const struct mtps_model *version)
 {
     uint64_t mark;

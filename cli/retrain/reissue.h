@@ -13,9 +13,9 @@
  * error, but the erasures are published all the same. */
 enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct error *err) MUST_USE;
 
-/* Exports the earlier versions that have erased ids again without them, under their own numbers, so that a rollback
- * still finds them. Those whose runs are gone are deleted. The leader calls it once this command has published the
- * version `newest`. */
+/* Removes erased ids (`mtps forget`) from the published versions before `newest`. Each version that has such ids is
+ * exported again under its own number, so that a rollback still finds it, or is deleted if its run is gone. The
+ * leader calls it after publishing `newest`. */
 void reissue_earlier(const struct run_series *r, uint64_t newest);
 
 /* At the leader: exports the served run into `dir` without the test rows that --count-test added to its counters. A

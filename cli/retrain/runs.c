@@ -99,8 +99,9 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
         runs_is_published_here(r, run) && !runs_has_todays_note(r, run) && older_run_has_settings(run, c);
     char path[PATH_MAX];
     if (!is_stale) return ST_OK;
-    /* A run that lacks the file train_bytes gets today's sizes. It then seems to have today's data, and the training
-     * finds out whether it really has. */
+    /* If the run lacks its file train_bytes, which records the size and number of its training files, the present
+     * values are written there. The run then seems to have the present data, and resuming it checks whether it
+     * really has. */
     if (!presence_may_exist(runs_path(path, run, "train_bytes")))
         TRY(run_note_write(run, "train_bytes", r->train_bytes, err));
     return run_note_write(run, "settings", r->settings, err);
@@ -249,8 +250,8 @@ enum status runs_begin(struct run_series *r, struct error *err)
     return runs_begin_another(r, err);
 }
 
-/* Whether the current run has failed before its first checkpoint. It must not push a trained run out of those that are
- * kept. */
+/* Whether the current run has failed before its first checkpoint. Such a run must not count towards --keep, or a
+ * trained run would be deleted to make room for it. */
 static bool is_abandoned(const struct run_series *r)
 {
     return !stored_run_may_have_checkpoint(r->current) && !presence_may_be_same(r->current, r->served) &&
@@ -424,7 +425,7 @@ enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *a
     return st;
 }
 
-/* A cache elsewhere may serve other jobs, so it is left alone. */
+/* Trims only the cache inside the folder of runs. One that data.cache puts elsewhere may be shared with other jobs. */
 void runs_trim_cache(const struct run_series *r)
 {
     struct error why;

@@ -37,7 +37,7 @@ struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* the served run's directory; empty if none has been published */
     /* The directory of the run that made the newest version still at --publish, or empty. If that run is damaged,
-     * this equals `source`. */
+     * this names the older run that a new one starts from instead (`source`). */
     char live[PATH_MAX];
     /* The run directory from which a new run inherits its erased ids, and with --hot its model. That is usually
      * `served`, but an earlier run after a rollback, or if `served` is damaged. */
@@ -48,7 +48,7 @@ struct run_series {
     struct retrain_config *config;         /* borrowed */
     uint64_t number;                       /* the current run's number */
     char settings[PATH_MAX + 80], train_bytes[48],
-        test_name[24];      /* what a new run writes into its files of these names */
+        test_name[24];      /* the texts that a new run stores in its files settings, train_bytes and test_name */
     char damaged[PATH_MAX]; /* a damaged run that would have been `source`, or empty */
     bool is_unverified;     /* `source` may be damaged: its embedding rows are checked only when loaded */
     bool has_lost_source;   /* the hot start has found the embedding rows of `source` damaged */
@@ -64,9 +64,11 @@ struct run_series {
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 
-/* Chooses the run to train: the last one if it seems to have today's settings and data files, and otherwise a new
- * one, after removing old runs. The training may still refuse that choice with ST_MISMATCH, if the run cannot resume
- * or its hot start's checkpoint is damaged. The caller then calls runs_begin(), unless *is_final is set. */
+/* Chooses the run directory to train in. The last run is resumed if it seems to have the present settings and data
+ * files. Otherwise old runs are removed and a new one is begun.
+ *
+ * The training may still fail with ST_MISMATCH, if the run cannot resume or its hot start's checkpoint is damaged.
+ * The caller then tries a new run with runs_begin(), unless *is_final says that this would not help. */
 enum status runs_choose(struct run_series *r, bool *is_final, struct error *err) MUST_USE;
 /* After a training has failed on a file: replaces r->source, the run to start from, by an older run if it is
  * damaged. Returns whether it has. */
@@ -119,8 +121,9 @@ bool runs_find_publisher(const struct run_series *r, const struct destination *d
  * that were only tested so far. */
 enum status runs_note_test(const struct run_series *r, double last, struct error *err) MUST_USE;
 double runs_tested_until(const struct run_series *r);
-/* runs_has_known_test(): whether today's test files seem to be those of an earlier run, and so have not been added
- * to the training log yet. runs_has_counted_test(): whether the served version's counters already include them. */
+/* runs_has_known_test() tells whether the present test files seem to be those that an earlier retraining was tested
+ * on. They have then not been moved into the training log yet. runs_has_counted_test() tells whether the served
+ * version's counters already include the rows of those files. */
 bool runs_has_known_test(const struct run_series *r);
 bool runs_has_counted_test(const struct run_series *r);
 

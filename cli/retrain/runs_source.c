@@ -60,13 +60,14 @@ enum status runs_check_erasures(struct run_series *r, struct error *err)
         st = runs_step_back(r, &number, err);
         if (st == ST_OK && number) st = check_erasures_of(runs_path_of(run, r, number), err);
     }
-    /* A refused retraining would publish the model of r->live again, so that is cleared. */
+    /* If a list of erased ids cannot be read, r->live, the run behind the served version, is cleared. Otherwise the
+     * failed retraining would export and publish that run's model again. */
     if (st != ST_OK) *r->live = '\0';
     return st;
 }
 
-/* Sets r->source, the run to start from, to the newest run that was published before the served version, if there is
- * one. This is the fallback if the run that made the served version has been deleted. */
+/* Sets r->source, the run that a new one starts from, to the newest run whose version is older than the served one,
+ * or to "" if there is none. It is used if the run that made the served version has been deleted. */
 static enum status find_ancestor(struct run_series *r, struct error *err)
 {
     for (uint64_t number = UINT64_MAX;;) {
@@ -91,7 +92,8 @@ enum status runs_choose_source(struct run_series *r, struct error *err)
     const bool takes_live = *r->live && (r->is_rolled_back || !*r->served);
     memcpy(r->source, takes_live ? r->live : r->served, PATH_MAX);
     if (r->is_rolled_back && !*r->live) TRY(find_ancestor(r, err));
-    /* A hot start verifies the embedding rows while it loads them, so they need not be read twice. */
+    /* With --hot, the source run's embedding rows are not checked for damage here. The hot start checks them while
+     * it loads them, which saves reading them twice. */
     r->is_unverified = r->options->hot && *r->source && stored_run_leaves_only_rows_to_verify(r->source);
     if (!r->is_unverified) TRY(avoid_damaged(r, err));
     return runs_check_erasures(r, err);

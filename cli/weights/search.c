@@ -18,8 +18,8 @@ enum {
 /* The second half of the search tries points near the best trial so far. Its first round reaches FIRST_REACH of each
  * parameter's range from that trial, and each later round multiplies the distance by REACH_DECAY. */
 static const double FIRST_REACH = 0.3, REACH_DECAY = 0.7;
-/* How far from the middle of a range the evenly spread trials lie, as a share of it. It is more than a half, so that
- * some lie on its ends. */
+/* The first half of the trials lie up to this far from the middle of each weight's range, as a fraction of the
+ * range. It exceeds 0.5 so that some trials fall outside, and are clamped to the range's exact ends. */
 static const double SPREAD_REACH = 0.55;
 static const double PROGRESS_S = 5;
 
@@ -98,8 +98,9 @@ static size_t choose(const struct search *s, size_t n, size_t fold)
     return chosen;
 }
 
-/* Cross-validates the choice of weights over the folds. Only the n_spread evenly spread trials take part, because
- * where the later ones lie depends on all folds. */
+/* Estimates the gain of the search on unseen data. For each fold, it picks the best trial on the other folds, and
+ * measures that trial on this one. Only the first n_spread trials, which are spread evenly, can be picked: the later
+ * ones were placed near the best trial on all folds, and so would leak. */
 static struct change cross_validate(const struct search *s, size_t n_spread)
 {
     struct change_sums unseen = {0};
@@ -110,8 +111,9 @@ static struct change cross_validate(const struct search *s, size_t n_spread)
 
 /* ---- placing trials ---- */
 
-/* Computes the steps whose multiples, modulo 1, fill a cube of d dimensions evenly for any number of points. They
- * are the negative powers of the root of x^(d + 1) = x + 1. */
+/* Computes w->steps, the increments of a low-discrepancy sequence: its n-th point is n * steps, modulo 1, and any
+ * number of points cover the search space evenly. With d weights to search, the increments are the negative powers
+ * of the root of x^(d + 1) = x + 1. */
 static void make_steps(struct searching *w)
 {
     enum { ITERATIONS = 40 };
@@ -125,8 +127,9 @@ static void make_steps(struct searching *w)
     }
 }
 
-/* Maps a point from 0 to 1 into the range. A weight acts by its order of magnitude, so points lie closer together
- * near an end at 0. */
+/* Maps a coordinate from 0 to 1 to a weight in the range `r`. If the range begins or ends at 0, the mapping is
+ * quadratic, so that small weights are tried more densely. That is because a weight's effect depends on its order of
+ * magnitude. */
 static double exact_value_at(const struct param_range *r, double point)
 {
     if (r->log) return r->low * fmath_exp(point * fmath_log(r->high / r->low));

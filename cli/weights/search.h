@@ -45,8 +45,8 @@ const double *search_params(const struct search *s, size_t trial);
 struct change search_change(const struct search *s, size_t trial, size_t measure);
 bool search_is_feasible(const struct search *s, size_t trial);
 
-/* How far a change stays inside the bound of a constraint, after `margin` standard errors.
- * It is negative outside. */
+/* Returns by how much a trial satisfies the constraint on metric `measure`, or a negative number if it violates it.
+ * `c` is the trial's change of that metric, which is first made worse by `margin` standard errors. */
 double search_slack(const struct search *s, size_t measure, struct change c, double margin);
 
 #endif

@@ -16,8 +16,9 @@ enum {
     PACES_IN_REACH = 3,
     PACES_REMEMBERED = 8,
     WITNESSES = 3, /* a time is trusted once so many deliveries have agreed on it */
-    /* When the times in a log jump, the clock follows only after the new times have advanced by 1 / PARTS_OF_JUMP of
-     * the jump's length. That wait is at least LEAST_PROOF_S and at most MOST_PROOF_S. */
+    /* When a log's times jump, the clock accepts the jump only once later deliveries have confirmed it. Their times
+     * must advance by the jump's length divided by PARTS_OF_JUMP, clamped between LEAST_PROOF_S and MOST_PROOF_S
+     * seconds. */
     PARTS_OF_JUMP = 8,
     LEAST_PROOF_S = 90 * 60,
     MOST_PROOF_S = 6 * HOUR_S,
@@ -50,9 +51,9 @@ struct time_span times_span(const double *sorted, size_t n, double slack)
     return (struct time_span){sorted[low], sorted[high]};
 }
 
-/* Cuts the tails of outlying times off a span. Evenly spread times end twice as far from their median as their
- * quartiles lie, so an end that lies much further out is cut back to there. The quartile nearer to the median is
- * used, because a tail pulls the other one outwards. */
+/* Cuts tails of outlying times off a span. Let q be the distance from the median to a quartile. Evenly spread times
+ * would end 2 q from the median, so an end beyond 3 q is cut back to 2 q. The nearer quartile gives q, because a
+ * tail pulls the other one outwards. */
 struct time_span times_bulk(const double *sorted, size_t n, struct time_span span)
 {
     if (n < LEAST_FOR_BULK) return span;
@@ -96,9 +97,9 @@ static double jump_to(const struct log_clock *c, const struct time_track *rival)
     return fabs(rival->first - c->believed.now);
 }
 
-/* Whether a delivery's time continues `rival`, a series of earlier deliveries whose times are far from the clock's.
- * The time must lie on the same side of the clock as the series. It may be ahead of the series by up to twice the
- * series' distance from the clock, because deliveries may have become rarer. */
+/* Whether a delivery's time fits `rival`, a series of earlier deliveries whose times are far from the log's clock.
+ * Both must be ahead of the clock, or both behind it. The time must be near the series' latest one, or later by at
+ * most twice the series' distance from the clock. The latter allows for a log whose deliveries have become rarer. */
 static bool continues(const struct log_clock *c, const struct time_track *rival, double time)
 {
     bool same_side = (time > c->believed.now) == (rival->now > c->believed.now);
@@ -119,8 +120,9 @@ static struct time_track *find_rival(struct log_clock *c, double time)
         nearest = distance;
         found = c->rivals[i = k];
     }
-    /* If the time is far ahead of the series of deliveries that it continues, it may itself be wrong. So the series
-     * is copied, and only the copy gets this time. The original stays in the list for later, correct times. */
+    /* If this delivery's time is far ahead of the earlier deliveries of its series, it may be wrong. So it is added
+     * to a copy of the series, which evicts the last entry of c->rivals. The original series stays, so that later
+     * deliveries with correct times can continue it. */
     if (nearest > reach_of(&found)) i = LOG_CLOCK_RIVALS - 1;
     memmove(c->rivals + 1, c->rivals, i * sizeof *c->rivals);
     c->rivals[0] = found;

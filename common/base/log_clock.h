@@ -59,7 +59,7 @@ struct time_spans {
 struct time_track {
     double first, now;
     double pace;    /* the longest recent advance from one delivery to the next, in seconds */
-    uint64_t steps; /* how many deliveries have advanced `now`; 0: the series is unused */
+    uint64_t steps; /* the deliveries that have advanced `now`; 0: this struct holds no series */
 };
 
 enum { LOG_CLOCK_RIVALS = 3 };
@@ -70,11 +70,11 @@ struct log_clock {
     /* Recent series of deliveries whose times are far from the clock's, the most recently seen first. They may have
      * wrong times, or the log may really have jumped. If one goes on for long enough, the clock switches to it. */
     struct time_track rivals[LOG_CLOCK_RIVALS];
-    double highest; /* the latest time that the clock has ever shown while several deliveries agreed */
+    double highest; /* the highest time that the clock has had while several deliveries confirmed it */
     /* A monotonic time for measuring ages. It advances with the clock, but never goes back. After the clock has
      * jumped back, the jump forward to where it was does not count as elapsed time. */
     double steady;
-    double unbroken; /* the time up to which deliveries have come without a gap; for log_clock_follows_on() */
+    double unbroken; /* the log time up to which deliveries have followed each other without a gap */
 };
 
 enum time_verdict {
@@ -99,13 +99,14 @@ bool log_clock_is_doubted(const struct log_clock *c);
 enum time_verdict log_clock_judge(const struct log_clock *c, double time);
 /* Tells the clock the time of a delivery that is accepted. NaN changes nothing. */
 enum time_verdict log_clock_advance(struct log_clock *c, double time);
-/* Advances the clock to the end of an accepted delivery's time span. If the span begins near the clock, its end is
- * not taken for a jump in time (the result is TIME_NEAR), even if the span is much longer than earlier ones, up to a
- * day and a half. */
+/* Advances the log's clock to the end of `period`, the time span of an accepted delivery's rows. If the span begins
+ * near the clock and lasts at most a day and a half, the result is TIME_NEAR. So an unusually long delivery is not
+ * mistaken for a jump in time. */
 enum time_verdict log_clock_advance_over(struct log_clock *c, struct time_span period);
-/* Advances the clock to the host's time of day, for a log whose rows have no times. If that time has jumped, either
- * the job was stopped for so long, or the host's clock was set. So c->steady, by which ages are measured, advances
- * by at most a day, or by log_clock_reach() if that is longer. */
+/* Advances the log's clock to the host's time of day, for a log whose rows have no times. A large jump may mean that
+ * the job was stopped for long, but also that someone has set the host's clock. So that a wrong clock cannot age
+ * everything at once, c->steady, by which ages are measured, advances by at most a day, or by log_clock_reach() if
+ * that is longer. */
 enum time_verdict log_clock_advance_by_host(struct log_clock *c, double time);
 
 /* Whether a delivery's time span continues those of the earlier deliveries, accepted or not, without a jump in time.

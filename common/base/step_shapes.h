@@ -15,9 +15,10 @@ struct step_shape {
     uint64_t batch_size, lanes, window_rows;
     uint64_t staleness, network_staleness;
     bool bf16; /* messages are in bf16 */
-    /* How many times an epoch goes through the log, reading another part of each block of rows each time, to shuffle
-     * better (data/prepared/stream/mixing.h). It is a power of two, or 0. It is chosen when the batch size, lanes or
-     * window_rows change, and is ignored in later entries that keep those three. */
+    /* The number of sweeps over the log in one epoch: a power of two, or 0. Each sweep reads another part of every
+     * block of rows, which shuffles better (data/prepared/stream/mixing.h). It is chosen anew only when the batch
+     * size, lanes or window_rows change. If a resume changes none of these, the earlier number still applies, and
+     * this member is ignored. */
     uint16_t sweeps;
 };
 
@@ -36,7 +37,7 @@ uint64_t step_shapes_last_cut(const struct step_shapes *s);
 
 /* Returns the number of data rows in the steps [first, end), assuming that all their batches are full. */
 uint64_t step_shapes_rows(const struct step_shapes *s, uint64_t first, uint64_t end);
-/* The number of steps, from `first` on, that so many rows take. */
+/* Returns how many steps it takes to train on `rows` rows, starting at step `first`. */
 uint64_t step_shapes_steps(const struct step_shapes *s, uint64_t first, uint64_t rows);
 
 /* ---- epochs of n > 0 rows ---- */

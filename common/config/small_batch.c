@@ -71,7 +71,7 @@ static const char *obstacle_of_hot_start(const struct settings *s, uint64_t rows
     if (!h->from && !s->pretrain.given) return NULL;
     for (size_t i = 0; i < h->n_freeze; i++)
         if (h->freeze[i].until < steps) return "hot_start.freeze would cover fewer rows";
-    if (n->only_new >= steps) return NULL; /* the run ends before hot_start.new_task.ramp and .open begin */
+    if (n->only_new >= steps) return NULL; /* new_task.ramp and .open start after only_new, so never */
     if (n->only_new) return "hot_start.new_task.only_new would cover fewer rows";
     /* hot_start.new_task.ramp raises a new task's loss weight over a number of steps. It rules out the smaller batch
      * only if it lasts the whole run with the usual batch, but would end early with the smaller one. A ramp that

@@ -16,8 +16,8 @@ struct small_batch {
     size_t wanted;
 };
 
-/* Lowers the batch for a small log. `shape` has the batch settings that shape_for() has given a new run on so many
- * rows. The new batch has at least `least` rows, unless that of `shape` has fewer. */
+/* Chooses a smaller batch for a log of only `rows` rows, so that an epoch has enough steps. `shape` has the batch
+ * settings that the run would otherwise get (shape_for()). The batch is never lowered below `least` rows. */
 struct small_batch small_batch_choose(const struct settings *s, uint64_t rows, size_t least, size_t workers,
                                       struct run_shape shape);
 

@@ -1,7 +1,7 @@
-/* Finds a date without quotes in an expression, where 2024-03-09 would be the number 2012.
+/* Finds a date without quotes in an expression: 2024-03-09 would be computed as a subtraction, and give 2012.
  *
- * The parser of expressions accepts it, because a stored model must keep its scores. So this check
- * belongs wherever a user's own text comes in. */
+ * The parser of expressions cannot refuse it, because a model that was stored with such an expression must still
+ * give the same scores. So call this check wherever an expression comes from the user. */
 #ifndef MTPS_CONFIG_UNQUOTED_DATE_H
 #define MTPS_CONFIG_UNQUOTED_DATE_H
 

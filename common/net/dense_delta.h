@@ -19,8 +19,9 @@ struct dense_delta {
     size_t n, n_patches;
     const int8_t *differences; /* [n] */
     const uint16_t *counts; /* [blocks] the number of elements in each block whose difference needs more than a byte */
-    /* [n_patches] corrections for the differences that do not fit in a byte, by block. The low byte is an index in
-     * the block, and the rest is added to that element. */
+    /* [n_patches] One correction for each element whose difference does not fit in a byte, in the order of the
+     * blocks. A correction's low byte is the element's index within its block. Its high byte is added to the high
+     * byte of that element's bfloat16 bits. */
     const uint16_t *patches;
 };
 

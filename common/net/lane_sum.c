@@ -23,9 +23,9 @@ ALWAYS_INLINE void round_if(bool bf16, floats *x)
     if (bf16) *x = (floats)((u + 0x7fffu + (u >> 16 & 1)) & 0xffff0000u);
 }
 
-/* Sums the floats [first, first + width) of all lanes' gradients in registers, along the binary tree over the lanes.
- * The width is a constant: PIECE, VECTOR, HALF or 1. A PIECE that would pass the row's end consists of two vectors
- * that overlap. */
+/* Sums the floats [first, first + width) of one embedding row's gradient over all lanes, in registers and in the
+ * fixed order of the lanes' binary tree. `width` is a compile-time constant: PIECE (two SIMD vectors), VECTOR, HALF
+ * (half of one) or 1. If a PIECE would pass the row's end, its second vector is moved back and overlaps the first. */
 ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t dim, size_t first, size_t width, bool bf16,
                              float *out)
 {

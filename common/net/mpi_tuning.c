@@ -11,7 +11,7 @@ void mpi_tuning_before_init(void)
      * buffer, a poll would also read a message's body together with its head, before we have posted a receive for
      * the body, and that costs yet another copy. */
     setenv("OMPI_MCA_btl_tcp_endpoint_cache", "0", 0);
-    /* By default, each poll makes the kernel look at the sockets of all peers. */
+    /* Makes Open MPI use epoll. With its default, each poll makes the kernel look at the sockets of all peers. */
     setenv("OMPI_MCA_opal_event_include", "epoll,poll", 0);
     /* A plug-in may load UCX, which would take over SIGHUP to turn on its debugging. */
     setenv("UCX_DEBUG_SIGNO", "0", 0);

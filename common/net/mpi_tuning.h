@@ -5,9 +5,9 @@
 /* Tunes Open MPI by environment variables, unless the user has set them. Call it before MPI_Init. */
 void mpi_tuning_before_init(void);
 
-/* Stops Open MPI from yielding the core; call it once the ranks have met. With more ranks than cores, Open MPI gives
- * up the core for a whole time slice at every poll that finds nothing. That suits its own waits at the start, but
- * the transport's waits sleep. */
+/* Stops Open MPI from yielding the core at each poll that finds nothing, which it does if there are more ranks than
+ * cores, and which costs a whole time slice. Call it once the ranks have connected. Until then yielding helps,
+ * because Open MPI waits by polling. Afterwards the transport sleeps by itself while it waits. */
 void mpi_tuning_stop_yielding(void);
 
 #endif

@@ -20,8 +20,8 @@ enum status transport_outbox(struct transport *t, int peer, enum channel ch, siz
  * message. */
 enum status wire_pack_early(const struct wire_pieces *p, struct transport *t, struct inbox to, struct copies *c,
                             unsigned char **packed, struct error *err) MUST_USE;
-/* Sends a message to a peer. `packed` is what wire_pack_early() has given, or NULL. The memory copies which that
- * function has queued must be finished. */
+/* Sends a message to a peer. `packed` is the send buffer into which wire_pack_early() has packed it, or NULL to pack
+ * it now. The memory copies that wire_pack_early() has queued must be finished. */
 enum status wire_send(const struct wire_pieces *p, struct transport *t, struct inbox to, const unsigned char *packed,
                       struct error *err) MUST_USE;
 

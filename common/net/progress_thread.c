@@ -67,7 +67,7 @@ static double interval_s(const struct transport *t)
 /* What the last poll found. */
 struct traffic {
     bool moving;    /* a message is partly transferred */
-    bool announced; /* whatever needs a poll will wake ops->listen(), so this thread may sleep there */
+    bool announced; /* any new traffic will wake ops->listen(), so the thread may block there */
     bool served;    /* the main thread was using the transport, so this thread did not poll */
 };
 
@@ -110,7 +110,8 @@ static bool nap(struct transport *t, struct traffic last)
     return !stopping;
 }
 
-/* Makes the progress thread poll by this time, even if no socket wakes it. The caller holds p->mutex. */
+/* Wakes the progress thread, so that it polls the transport at `time` at the latest, even if no data arrives on a
+ * socket. The caller holds p->mutex. */
 static void call(struct progress_thread *p, double time)
 {
     p->called = true;
@@ -155,8 +156,9 @@ void transport_async_progress(struct transport *t, bool on)
     if (!p->thread.running) return;
     pthread_mutex_lock(&t->mutex);
     const bool held = t->n_held > 0, moving = on && !held && t->ops->moving(t);
-    /* Asks whether the kernel's socket buffer can hold the whole awaited reply. The first poll can then come later,
-     * which is better, because each poll interrupts the threads that compute. */
+    /* If the kernel's socket buffer can hold the whole awaited reply, the progress thread need not drain it while it
+     * arrives. Its first poll can then come later, which helps because each poll interrupts the threads that
+     * compute. */
     const bool buffered = !moving && t->ops->buffered && t->ops->buffered(t);
     t->holds = false;
     pthread_mutex_unlock(&t->mutex);

@@ -11,8 +11,8 @@
 
 #include "common/net/wire.h"
 
-/* Flags, beside enum wire_flags, for a message or reply with only the dense or only the sparse half of a step. A
- * whole message has neither. */
+/* Flags that mark a step's message, or its reply, as carrying only the dense part or only the embedding rows. They
+ * share a word with enum wire_flags. A message that carries both has neither flag. */
 enum { WIRE_DENSE_HALF = 1 << 16, WIRE_ROWS_HALF = 1 << 17, WIRE_HALVES = WIRE_DENSE_HALF | WIRE_ROWS_HALF };
 
 /* Returns how many dense floats a step message with these flags carries: none if it is only the half with the

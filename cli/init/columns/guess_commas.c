@@ -54,7 +54,7 @@ static bool has_ids_of_three_digits(const struct guess_column *c, unsigned hints
     if (!p->triples || !guess_few(p->cells - p->triples, p->cells)) return false;
     if (hints & HINT_SEVERAL && !(hints & HINT_NUMBER)) return true;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM | HINT_ROW)) return false;
-    if (p->zero_led && !p->no_numbers) return false; /* only digits after a comma begin with 0 */
+    if (p->zero_led && !p->no_numbers) return false; /* valid numbers such as 101,005: no id begins with 0 */
     return l->most >= 3 && ((l->fewest < l->most && p->cells > SHOWN_TEXTS) || (p->cells >= MANY && !p->zero_led));
 }
 
@@ -72,8 +72,8 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     if (guess_few(all->lists[LIST_COMMA].rows, all->present)) return COMMAS_NONE;
     if (!guess_few(p->no_numbers, p->cells) && (!has_zero_led || 20 * p->no_numbers > p->cells)) return COMMAS_LIST;
     if (has_zero_led || all->usual_low < 0) return COMMAS_NUMBER;
-    /* If the digits around the commas vary widely, but no 0 ever follows a comma, the cells are lists. Of decimal
-     * numbers, a tenth would be like 12,05. */
+    /* The cells are lists of ids if their first and last parts take many different values, but no last part begins
+     * with 0. If they were decimal numbers, about a tenth of them would have such a 0, as in 12,05. */
     if (count_bits(p->tails) >= 50 && count_bits(p->heads) >= 30) return COMMAS_LIST;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM)) return COMMAS_NUMBER;
     /* A mix of cells such as 12,60 and 12,6 means lists. A program that writes decimals would keep the trailing zero
@@ -85,7 +85,8 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     return count_bits(p->heads) > 2 ? COMMAS_UNCLEAR : COMMAS_NUMBER;
 }
 
-/* Whether a task's label is the column itself, or compares it, as those of --each-class do. */
+/* Whether some task's label is the column's whole value, or a comparison of that value such as `genre == 3`. The
+ * option --each-class writes such labels. */
 static bool is_whole_label(const struct guess *g, const struct guess_column *c)
 {
     const size_t n = strlen(c->name);

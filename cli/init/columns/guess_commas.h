@@ -14,7 +14,7 @@ struct comma_profile {
     uint64_t point_zero;            /* cells such as 12,0 */
     uint64_t triples;               /* cells whose parts all have three digits: 101,205,330 */
     uint64_t widths[4];             /* cells whose last part has 1, 2, 3 and more digits */
-    unsigned __int128 heads, tails; /* which of 00 to 99 have begun a cell's first part, and its last, as bit sets */
+    unsigned __int128 heads, tails; /* bit sets of the first two digits seen: of a cell, and after its last comma */
 };
 
 enum comma_meaning { COMMAS_NONE, COMMAS_LIST, COMMAS_NUMBER, COMMAS_UNCLEAR };

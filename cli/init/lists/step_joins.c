@@ -57,8 +57,8 @@ static const char *kind_is_not(struct step *s, const char *kinds)
     return guess_print(s->g, strchr(kinds, ',') ? "%s not in [%s]" : "%s != %s", s->event, kinds);
 }
 
-/* Checks that the condition reads only `columns`, and returns NULL if it does not. Otherwise it returns the
- * condition's text for use inside a larger expression, with a bare column name quoted if necessary. */
+/* Returns the condition's text for use inside a larger expression, or NULL if it reads a column that is not in
+ * columns[n]. A condition that is just a column's name is quoted if necessary. */
 static const char *read_with(struct step *s, const struct text_cfg *condition, const char *const *columns, size_t n)
 {
     struct expr *e;
@@ -87,8 +87,8 @@ static enum status place_condition(struct step *s, const struct text_cfg *text, 
                        text->text, s->q->actions.files.v[0]);
 }
 
-/* Excludes the events that only report an item's display from a condition such as `event != "like"`, which was
- * written for a log without them. */
+/* Narrows the condition *where, if necessary, so that it rejects the events that only say that an item was shown. A
+ * condition such as `event != "like"` was written for a log without such events, and would wrongly match them. */
 static enum status leave_out_displays(struct step *s, const char **where, struct error *err)
 {
     uint64_t n;
@@ -117,7 +117,9 @@ static const char *add_join(struct step *s, struct step_join join)
     return join.flag;
 }
 
-/* Translates the old feed's condition on an event into an expression on a recommended item. */
+/* Translates a condition of the existing feed, which is about a row of the event log, into an expression about a row
+ * of the log of recommended items. The expression reads the flag of a join with the event log, which is added if
+ * necessary. */
 static enum status translate(struct step *s, const struct text_cfg *text, const char *name, const char **out,
                              struct error *err)
 {
@@ -140,8 +142,9 @@ static enum status keep_filter(struct step *s, struct error *err)
 {
     const struct data_cfg *data = &s->feed->data;
     struct condition c;
-    /* Drops data.train.where if training and evaluation share their files. That filter only splits off the newest
-     * rows for testing, and so would exclude the recommended lists, which are newer still. */
+    /* The existing feed's data.train.where is not carried over if its training and test rows come from the same
+     * files. The filter then only splits off the newest rows for testing. It would also exclude the logged
+     * recommendations, which are newer still. */
     if (data->eval.files.n && guess_contains(data->train.files.v, data->train.files.n, data->eval.files.v[0]))
         return ST_OK;
     TRY(place_condition(s, &data->train.where, &c, err));

@@ -31,9 +31,9 @@ struct item_ages {
     const struct log_reading *l;
     const struct event_groups *items;
     double *seconds;
-    /* Each item's age counted in rows of the log, divided by the age that it would have if its rows were spread
-     * evenly over the whole log. This is near 1 for a long-lived item. Its age in seconds could mislead: a rare
-     * item's first row may come late by chance. */
+    /* The ages in relative form: the share of the log's earlier rows that came after the item's start, divided by
+     * the share expected for an item whose rows are spread evenly over the whole log. This is near 1 for a
+     * long-lived item. An age in seconds could mislead, because a rare item's first row may come late by chance. */
     double *relative;
     _Atomic size_t n; /* only medians are taken, so threads may append in any order */
 };
@@ -119,8 +119,8 @@ static double share_had_before(struct log_reading *l, const uint32_t *rows, size
     return earlier && items ? (double)again / (double)items : (double)NAN;
 }
 
-/* Returns the mean of share_had_before() over the users, or NaN if none has rows both before and after the time
- * `cut`. */
+/* Returns the mean, over the users, of the share of their items after the time `cut` that they also had before it.
+ * It is NaN if no user has rows on both sides of `cut`. */
 static double mean_had_before(struct log_reading *l, double cut)
 {
     const struct event_groups *users = event_table_group(&l->table, l->user.c);
@@ -136,9 +136,10 @@ static double mean_had_before(struct log_reading *l, double cut)
     return n > 0 ? sum / n : (double)NAN;
 }
 
-/* Measures the share of a user's recent items that the user has had before. The recent rows are the log's newest
- * tenth. But hardly any session spans that cut, so if the users are sessions, or share no clock, they are the last
- * tenth of each user's own rows. */
+/* Measures how often users return to items: the share of a user's recent items that the user has had before. Rows
+ * are recent if they are in the log's newest tenth. If the users are really sessions, or their times are not
+ * comparable, few users have rows both in and before that tenth. The last tenth of each user's own rows is then
+ * taken instead. */
 static double measure_returns(struct log_reading *l, const struct guess_retrieval *r)
 {
     double share = (double)NAN;

@@ -39,8 +39,8 @@ struct log_reading {
     bool user_is_session;
     bool has_labels; /* the log has labels, so guess_tasks() and guess_kinds() have run */
     struct log_role list, position;
-    /* A synthetic list id, for a log that has no column for it: one value for each pair of visitor and time, since
-     * such rows were shown together. Its `column` is NULL. */
+    /* A made-up column that identifies the lists of items shown together, for a log without such an id. Rows get the
+     * same value if they have the same visitor and time. Its member `column` is NULL. */
     struct event_column moments;
     struct log_spellings spellings[GUESS_BEHAVIOURS]; /* indexed by the code of the kind of event */
     /* The columns that mark dislikes and failures, apart from `event`. */
@@ -82,7 +82,9 @@ bool log_decides(struct log_reading *l, const struct event_column *owner, const 
 
 /* ---- log_lists.c ---- */
 
-/* Finds the columns of the shown list and of the position in it, and the ids that such lists help to identify. */
+/* Finds the column that identifies a list of items shown together, and the column of an item's position in that
+ * list. It then chooses the item's column again, as one whose values differ within a list, and looks for the
+ * remaining id columns. */
 enum status log_find_lists(struct log_reading *l, struct error *err) MUST_USE;
 
 /* ---- log_order.c ---- */
@@ -94,7 +96,8 @@ void log_find_clock(struct log_reading *l);
 /* Finds the columns that are positions within another column's groups, and sets is_position and is_numbered. The
  * table must have the order of the files. */
 void log_find_positions(struct log_reading *l);
-/* Whether a column numbers the sessions of each user. */
+/* Whether some third column counts each user's sessions, 1, 2, 3 and so on, given the columns of the user and the
+ * session. */
 bool log_numbers_sessions(struct log_reading *l, const struct event_column *user, const struct event_column *session);
 /* Makes the final choice of the column that orders the events (l->time), once the user and the item are known. */
 void log_find_order(struct log_reading *l);
@@ -130,12 +133,12 @@ enum status log_read_usable(struct log_reading *l, struct guess_retrieval *r, st
 
 /* ---- log_failures.c ---- */
 
-/* An expression that is true unless the column has one of these values. */
+/* Returns an expression that is true unless column `c` has one of the values in `constants`, a comma-separated list. */
 const char *log_is_none_of(struct guess *g, const struct event_column *c, const char *constants);
 /* Whether the column holds the status of events, of which some have failed. */
 bool log_is_status(const struct event_column *c);
-/* Finds the columns that mark dislikes and failures (l->verdicts), and begins the expression r->label with tests
- * that exclude those. */
+/* Finds the columns that mark an event as negative, such as a low rating or a cancelled order, and stores them in
+ * l->verdicts. It begins the feed's label expression, r->label, with conditions that exclude such events. */
 void log_find_failures(struct log_reading *l, struct guess_retrieval *r);
 /* Whether one of the columns l->verdicts marks the row as a dislike or a failure. */
 bool log_has_failed(const struct log_reading *l, size_t row);

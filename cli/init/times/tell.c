@@ -35,7 +35,8 @@ static bool has_digits_of_date(const char *text)
     return n >= 5;
 }
 
-/* A value that keeps a column of times from being read as such, or NULL. */
+/* For a column that seems to hold times but was not recognised as such, returns a value that could not be read as a
+ * time. Otherwise NULL. */
 static const char *obstacle(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;

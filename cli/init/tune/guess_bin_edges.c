@@ -322,16 +322,17 @@ static void keep_edges(struct booster *t, size_t column, enum guess_pieces kind,
     }
 }
 
-/* Chooses up to n edges of the column's piecewise-linear encoding, at quantiles of the trees' split points, each
- * weighted by the square root of its gain. A split that takes several quantiles marks a jump in the label. It also
- * gets the edge of the bin before it, which makes a narrow, steep piece. */
+/* Chooses the edges of the column's piecewise-linear encoding. They are n quantiles of the boosted trees' split
+ * points, with each split weighted by the square root of its gain. If several quantiles fall on one split, the label
+ * jumps there. The previous histogram bin's edge is then added too, which gives a narrow, steep piece. */
 static void choose_edges(struct booster *t, size_t column, size_t n, bool fine)
 {
     const double *gains = t->gains[column];
     const float *bins = t->edges[column];
     size_t n_inner = 0, n_bins = t->n_bins[column];
     double total = 0, passed = 0, inner[GUESS_EDGES];
-    /* Split 0 separates the missing values, which get their own indicator. */
+    /* The loops skip the split after bin 0. That bin holds the missing values, which need no edge, because the model
+     * gets a separate indicator for them. */
     for (size_t b = 1; b + 1 < n_bins; b++) total += sqrt(gains[b]);
     for (size_t b = 1, k = 0; total > 0 && b + 1 < n_bins; b++) {
         size_t before = k;

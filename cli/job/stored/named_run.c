@@ -40,7 +40,8 @@ const char *named_run_config(struct arena *arena, const char *folder)
     return arena_printf(arena, "%s/" RUN_CONFIG, folder);
 }
 
-/* The run directory above `path`, if the path's end matches the pattern, which has so many parts. Otherwise NULL. */
+/* If the real path of `path` matches the glob `pattern`, returns the run directory that lies n_parts levels above
+ * it. NULL if it does not match, or if that folder is no run directory. */
 static const char *run_above(struct arena *arena, const char *path, const char *pattern, int n_parts)
 {
     char real[PATH_MAX];
@@ -108,8 +109,9 @@ static enum status refuse_other_path(const struct named_run *r, struct error *er
                       "configuration file; a bundle cannot be trained further");
 }
 
-/* Refuses a run that belongs to another run, to `mtps compare` or to `mtps retrain`, which only their own commands
- * keep consistent. */
+/* Refuses a run that must not be trained by itself: the holdout or pretraining inside another run, a run of `mtps
+ * retrain`, or a run of `mtps compare` that the command would change. Only the command that made such a run keeps it
+ * consistent. */
 static enum status check_owner(const struct named_run *r, const struct common_args *typed, struct error *err)
 {
     const char *whole = run_above(r->arena, r->folder, "*/" RUN_HOLDOUT, 1);
@@ -155,8 +157,8 @@ static const char *original_of(const struct named_run *r, const struct settings 
     return path && !same_place(path, r->folder) && has_state(path) ? path : NULL;
 }
 
-/* Refuses to let a copied run publish over the versions of its original, or take its mirror. `s` has the command's
- * keys too. */
+/* Refuses to train a copied run that would write to the same follow.publish or checkpoint.mirror as its original,
+ * unless the command line sets that key. `s` has the stored settings with the command line's overrides. */
 static enum status check_outputs(const struct named_run *r, const struct settings *s, const struct common_args *typed,
                                  const char *original, const struct run_home *home, struct error *err)
 {
@@ -185,7 +187,7 @@ struct opening {
     const struct named_run *run;
     const struct common_args *typed;
     const char *config;
-    struct settings *stored, *wanted; /* without and with the keys of the command line */
+    struct settings *stored, *wanted; /* the run's settings without, and with, the command line's overrides */
     struct run_home home;
     struct key_changes keys;
 };

@@ -22,8 +22,9 @@ struct named_run {
     bool tells;          /* whether to log warnings */
 };
 
-/* Gives `args` the run's configuration, before the keys of the command line. *home is the folder to train in, or NULL for
- * the current one. It refuses a command that would train or replace anything but this run. */
+/* Prepares `mtps train RUN`: makes `args` load the run's stored config.yaml, which the command line's keys then
+ * override. *home gets the working directory to train in, or NULL for the current one. It refuses a command that
+ * would train or overwrite anything other than this run. */
 enum status named_run_open(const struct named_run *run, struct common_args *args, const char **home,
                            struct error *err) MUST_USE;
 

@@ -35,7 +35,7 @@ enum {
     KEY_SORT_MOST_BYTES = 64,
     KEY_SORT_FEW = 12, /* up to so many items are sorted by insertion */
     KEY_SORT_LEAST_BITS = 4,
-    KEY_SORT_MOST_BITS = 12 /* limits the bins, so that they stay in the cache */
+    KEY_SORT_MOST_BITS = 12 /* at most 2^12 bins, so that they fit the processor's cache */
 };
 
 struct key_sort_type {
@@ -79,9 +79,9 @@ ALWAYS_INLINE struct key_sort_bins key_sort_choose_bins(struct key_sort_type t, 
         if (key < low) low = key;
         if (key > high) high = key;
     }
-    /* The number of bins: two for each item, so that an insertion sort can finish the work. With too many items for
-     * that, each bin needs a recursive call anyway. Then fewer bins are used, so that each has enough items to be
-     * worth that call. */
+    /* Aims at two bins for each item, so that few items share a bin and an insertion sort can finish. If the items
+     * far outnumber the most bins allowed, each bin must be sorted by a recursive call anyway. The bins are then
+     * made large enough to be worth such a call. */
     const size_t wanted = n >> KEY_SORT_MOST_BITS < 2 ? 2 * n : n >> (KEY_SORT_MOST_BITS - 1);
     const int range_bits = 64 - __builtin_clzll((high - low) | 1);
     int bits = KEY_SORT_LEAST_BITS;

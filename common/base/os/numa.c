@@ -22,7 +22,7 @@ void numa_read_list(const char *path, cpu_set_t *out)
 void numa_read(const char *root, const cpu_set_t *allowed, struct numa_nodes *out)
 {
     char path[PATH];
-    cpu_set_t online; /* numbers of nodes, which may have gaps */
+    cpu_set_t online; /* used here as a set of NUMA node numbers, not of processors */
     snprintf(path, sizeof path, "%s/sys/devices/system/node/online", root);
     numa_read_list(path, &online);
     out->n = out->n_processors = 0;

@@ -20,8 +20,8 @@ struct numa_nodes {
     cpu_set_t processors[NUMA_MAX_NODES];
 };
 
-/* Reads the host's NUMA nodes. root is "", or in tests a folder with a copy of /sys. No nodes are found if it does
- * not account for every allowed processor. */
+/* Reads the host's NUMA nodes from ROOT/sys. `root` is "", except in tests. *out gets no nodes if some processor in
+ * `allowed` belongs to none of those that are listed there. */
 void numa_read(const char *root, const cpu_set_t *allowed, struct numa_nodes *out);
 
 /* The processors on which thread i of a pool of n should stay, or NULL to leave it to the

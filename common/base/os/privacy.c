@@ -43,8 +43,8 @@ void privacy_note_folder(const char *path)
     note_folder(path, &readers);
 }
 
-/* Notes who may enter the folders that lead to a file. Those above the working directory are left out, or a closed
- * home would make every model private. */
+/* Restricts `r`, the users who can read an input file, to those who may enter the folders on its path. The working
+ * directory and the folders above it are ignored. Otherwise a private home directory would make every model private. */
 static void note_folders_above(const char *file, struct readers *r)
 {
     char path[PATH_MAX], here[PATH_MAX];

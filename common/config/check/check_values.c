@@ -27,8 +27,9 @@ static void link_source(struct source_cfg *source, const struct settings *s)
     source->n_features = s->n_features;
 }
 
-/* Finds the settings that a source belongs to, from its pointer to their member data.values, which link_source() has
- * set. A source without a `key` does not come from a configuration, and gives NULL. */
+/* Returns the settings that contain this data source. source->values points to the member data.values of those
+ * settings, so their address follows by subtracting that member's offset. It is NULL for a source without a `key`,
+ * which does not come from a configuration. */
 const struct settings *source_settings(const struct source_cfg *source)
 {
     if (!source->key || !source->values) return NULL;

@@ -19,7 +19,7 @@
 
 #define HASH_BEGIN "hash(concat("
 #define HASH_END ")) % 1000000 < "
-#define FINDINGS "the data"      /* stands for a file's name in the origin of values that were inferred from the data */
+#define FINDINGS "the data"      /* what messages name, in place of a file, as the source of an inferred value */
 #define AS_NUMBER "%s_as_number" /* names an added feature that reads a column of possible ids as a quantity */
 enum { HASH_PARTS = 1000000 };
 
@@ -411,9 +411,9 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
     return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
 }
 
-/* Appends the feature NAME_as_number to `list`, if `source` has such a feature. It reads the column of the feature
- * `name` a second time, as a quantity. `source` maps names to features: those of the checkpoint or those inferred
- * from the data, whichever has decided the kind of `name`. */
+/* Appends the feature NAME_as_number to `list`, if `source` has it and `taken` does not. That feature reads the
+ * column of the feature `name` a second time, as a quantity. `source` maps names to features. It is the checkpoint's
+ * map if the kind of `name` came from there, and otherwise the map inferred from the data. */
 static enum status add_number(const struct filling *f, const char *name, const struct node *source,
                               const struct node *taken, struct node *list)
 {
@@ -544,8 +544,9 @@ static enum status fill_share(const struct filling *f, struct node *root)
     return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
 }
 
-/* Sets data.decimal to comma if the checkpoint has that, or without a checkpoint if the data suggests it. A model
- * with data.match_spelling is left as it is. */
+/* Sets `data.decimal: comma` if the configuration leaves that key out and the checkpoint's configuration has this
+ * value. Without a checkpoint, it does so if the data's numbers were found to have decimal commas. Nothing is set if
+ * data.match_spelling is on. */
 static enum status fill_decimal(const struct filling *f, struct node *data)
 {
     const struct node *from = child(f->earlier ? f->earlier : f->found, "data");

@@ -28,9 +28,9 @@ bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
 bool open_keys_has_repeats(const struct settings *s);
 /* Whether some feature's kind or task's loss has been inferred from the data already. */
 bool open_keys_are_noted(const struct settings *s);
-/* Whether a second feature, NAME_as_number, may be added to read the column of feature `name` as a quantity. That is
- * so only if the section `model` neither lists its inputs nor mentions the feature, since the model then reads all
- * features, and so the added one too. */
+/* Whether mtps may add a feature NAME_as_number, which reads the column of the feature `name` a second time, as a
+ * quantity. It may only if the section `model` has no list of inputs and does not mention `name`. Such a model reads
+ * all features, so it will read the added one. */
 bool open_keys_may_add_number(const struct settings *s, const char *name);
 /* Whether data.decimal is left to be inferred from the data: the file leaves it out, and the model does not read
  * values by their spelling. */
@@ -46,7 +46,8 @@ const struct origin *open_keys_share(const struct settings *s);
  * {bucketize: 32}. The reason goes to the run's decisions. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys, const char *reason,
                                    struct error *err) MUST_USE;
-/* Adds the feature NAME_as_number, which reads the same column with these keys. */
+/* Adds the feature NAME_as_number, which reads the column of the feature `name` a second time, as a quantity. `keys`
+ * has its settings as YAML, such as {bucketize: 32}. */
 enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, struct error *err) MUST_USE;
 /* Sets data.decimal to comma. */
 enum status open_keys_note_comma(struct settings *s, struct error *err) MUST_USE;

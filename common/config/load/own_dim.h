@@ -13,8 +13,8 @@
  * quickly learn which ids matter to it, whereas a single bias for each id is too little. */
 enum { OWN_DIM_ADDED = 4 };
 
-/* Gives each task with `own_dim: auto` the value of the task of its name in the stored settings `then`. Without such
- * a task, or if `then` is NULL, it gets 0. */
+/* Resolves `own_dim: auto`, the width of a task's own embeddings, to the width that the task of the same name has in
+ * `then`, a checkpoint's settings. It becomes 0 if there is no such task, or if `then` is NULL. */
 enum status own_dim_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* Settles each task's own_dim for a hot start, given the checkpoint's configuration `config`. Old tasks keep their

@@ -5,7 +5,8 @@
 #include "common/config/presets/presets.h"
 #include "common/config/table/option_rows.h"
 
-/* The state of unmet_find(). The arena remembers a failed allocation, and is asked at the end. */
+/* The state of one search for configuration keys without effect (unmet_find()). Allocations are not checked one by
+ * one: the arena records a failure, which is checked at the end. */
 struct search {
     struct arena *arena;
     const struct settings *s;
@@ -31,7 +32,7 @@ struct key {
     const struct node *map, *value;
     const char *section; /* the path of the mapping around the key, as in struct need_site */
     struct place place;
-    enum need shared_need; /* a condition for having an effect that the key has only in this section */
+    enum need shared_need; /* an extra condition for the key to have an effect, set by its section */
 };
 
 static const char *joined(const struct search *x, const char *outer, const char *inner)
@@ -43,9 +44,9 @@ static const char *joined(const struct search *x, const char *outer, const char 
 
 /* ---- messages ---- */
 
-/* Returns the most specific key to name in a warning about a mapping. If the user has set just one key inside it, it
- * descends into that key, and so on. A key counts as set if its source (enum writer), such as the command line,
- * ranks at least `least`. */
+/* Returns the most specific key to name in a warning about the mapping `k`. If the user has set exactly one key
+ * inside it, that key is taken instead, and so on downwards. Only keys from the source `least` or a more explicit
+ * one count as set; the command line is more explicit than a file (enum writer). */
 static struct key narrowed(const struct search *x, struct key k, enum writer least)
 {
     if (k.value->kind != NODE_MAP || !k.o->group) return k;
@@ -107,8 +108,9 @@ static bool lacks(struct search *x, const struct key *k, enum need need)
     return true;
 }
 
-/* For a key that chooses an alternative, such as an optimiser, returns the option table's row for the chosen one,
- * such as `adam`; else NULL. If that alternative has no effect, the whole key has none. */
+/* If the key selects one of several alternatives, such as an optimiser, returns the option table's row for the
+ * selected one, such as `adam`; else NULL. The caller reports the key as having no effect if the conditions in that
+ * row do not hold. */
 static const struct option *chosen_row(const struct key *k)
 {
     if (k->o->type != OPTION_CHOICE) return NULL;

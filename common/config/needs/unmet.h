@@ -1,5 +1,6 @@
-/* Finds the values of a configuration that have no effect: those whose row in the option table has a need that
- * does not hold (need.h), or is for other model types. Values that equal their defaults are left out. */
+/* Finds the keys of a configuration that are set but have no effect. The option table says for each key which model
+ * types use it, and under which conditions (its *needs*, need.h). Keys that are set to their defaults are not
+ * reported. */
 #ifndef MTPS_CONFIG_NEEDS_UNMET_H
 #define MTPS_CONFIG_NEEDS_UNMET_H
 

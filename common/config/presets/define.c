@@ -9,7 +9,8 @@
 #include "common/config/table/option_rows.h"
 #include "common/config/tree/flow.h"
 
-/* The state of preset_define(). The arena remembers a failed allocation, and is asked at the end. */
+/* The state of building the list of blocks for a model type (preset_define()). Allocations are not checked one by
+ * one: the arena records a failure, which is checked at the end. */
 struct writer {
     struct arena *arena;
     const struct model_cfg *model;
@@ -21,7 +22,7 @@ struct writer {
     struct error *err;
 };
 
-/* An entry of model.blocks, before it is added to the definition. */
+/* The description of one block, with the keys of an entry of model.blocks, before it is added to the model's blocks. */
 struct entry {
     const char *name, *kind;
     const char *options; /* the block's options as a YAML flow mapping without its braces; NULL: none */
@@ -234,9 +235,9 @@ static enum status add_pairs(const struct writer *w)
     return add(w, (struct entry){"interaction_pairs", "pairs", .of = features});
 }
 
-/* Makes each task's logit the output of the block `network`, plus a weighted sum of the feature pairs' products if
- * there is model.interactions. Those weights start at 1. The embeddings start near 0, so with weights of 0 neither
- * they nor the weights would get a gradient. */
+/* Makes each task's logit the output of the block `network`. With model.interactions, a weighted sum of the products
+ * of feature pairs is added to it. The weights of that sum start at 1. If they started at 0, neither they nor the
+ * embeddings, which start near 0, would get a gradient. */
 static enum status set_logits(const struct writer *w, const char *network)
 {
     if (!has_interactions(w)) return set_outputs(w, NAMES(w, network));
@@ -350,7 +351,8 @@ static enum status define_wide_deep(const struct writer *w)
     return set_outputs(w, NAMES(w, "dnn", "wide"));
 }
 
-/* DeepFM (Guo et al. 2017). Cross layers change the input of the network alone. */
+/* Defines DeepFM (Guo et al. 2017). Cross layers, if there are any, feed only the deep network, and not the FM or
+ * the wide part. */
 static enum status define_deepfm(const struct writer *w)
 {
     TRY(add_fm(w, "vectors: vector"));
@@ -378,7 +380,8 @@ static enum status define_mmoe(const struct writer *w)
     return add_levels(w, (struct level){.n_shared = w->model->expert_count, .task_gates = true}, 1);
 }
 
-/* Tang et al. 2020 (PLE), sec. 4.1 to 4.3. CGC is the case of one level. */
+/* Adds PLE's extraction networks: n_levels levels of shared and task-specific experts with their gates (Tang et al.
+ * 2020, sec. 4.1 to 4.3). CGC is the case of one level. */
 static enum status add_extraction(const struct writer *w, size_t n_levels)
 {
     struct level l = {.n_shared = w->model->expert_shared, .has_own = true, .task_gates = true};
@@ -496,8 +499,9 @@ static enum status add_score(const struct writer *w, size_t task, const char *ow
     return ST_OK;
 }
 
-/* Adds the blocks that predict an item's popularity. The softmax sends no gradient to them, since they have a loss
- * of their own. *bias names the items' learnt biases or is NULL, and afterwards names their sum with the prediction. */
+/* Adds the blocks that predict an item's popularity from its features. They have a loss of their own, so the
+ * retrieval task's softmax sends them no gradient. On entry, *bias names the items' learnt bias, or is NULL. On
+ * return, it names the block that gives the prediction plus that bias. */
 static enum status add_popularity(const struct writer *w, const struct popularity_cfg *p, const char **bias)
 {
     const char *content = "retrieve/content", *input = "retrieve/content/direction", *fixed = "retrieve/predicted",
@@ -513,8 +517,8 @@ static enum status add_popularity(const struct writer *w, const struct popularit
     return own ? add(w, (struct entry){*bias, "add", .of = NAMES(w, own, term)}) : ST_OK;
 }
 
-/* Adds the blocks of a retrieval task after the first. It has a user vector of its own, and adds its item biases to
- * `shared`, those of the first task. */
+/* Adds the blocks of a second or later retrieval task. It gets its own user vector, and shares the first task's item
+ * vectors. Its item bias is that of the first task, named by `shared`, plus its own if it has one. */
 static enum status add_later_retrieval(struct writer w, size_t task, const char *shared)
 {
     const struct retrieve_cfg *r = &w.tasks[task].retrieve;
@@ -525,9 +529,9 @@ static enum status add_later_retrieval(struct writer w, size_t task, const char 
     return add_score(&w, task, own, bias);
 }
 
-/* Adds the blocks of retrieval (Covington et al. 2016, Yi et al. 2019). They come before those of the model type,
- * whose names could hide a feature. model/blocks/retrieval.c finds the user's and the item's tower by the form of
- * the score. */
+/* Adds the blocks of the retrieval tasks (Covington et al. 2016, Yi et al. 2019). They are added before the model
+ * type's blocks, because one of those could have a feature's name, and would hide that feature from later blocks.
+ * model/blocks/retrieval.c finds the two towers from the way that the score's block is wired here. */
 static enum status add_retrieval(struct writer w, size_t n_all_tasks)
 {
     const struct retrieve_cfg *r = &w.tasks[w.n_tasks].retrieve;

@@ -4,7 +4,7 @@
 
 #include "common/config/sections/basics.h"
 
-enum { MOST_TOP_K = 8, TOP_NAME_BYTES = 32 /* room for "recall@K" */ };
+enum { MOST_TOP_K = 8, TOP_NAME_BYTES = 32 /* bytes of a metric's name, such as "recall@100" */ };
 
 struct metrics_cfg {
     struct sizes_cfg top_k; /* each K of the metrics NAME@K: at most MOST_TOP_K, all different */

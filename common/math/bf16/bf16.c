@@ -114,9 +114,10 @@ void bf16_run_part(const struct bf16_product *p, struct bf16_part part)
     run_strips(p, part, sums, needs_sums(p) ? FEW_COLUMNS : part.n);
 }
 
-/* Computes a product without skipping zeros. The result's columns are computed in ranges, and an f32 left matrix is
- * rounded to bf16 again for each range. To make the ranges few, their partial sums are kept in the scratch space if
- * there is one, which holds far more columns than the stack. */
+/* Computes a matrix product without skipping the zeros of the left matrix. The result is computed in ranges of
+ * columns, and an f32 left matrix must be rounded to bf16 again for each range, so wide ranges are faster. Their
+ * width is limited by the room for partial sums. So these go into the scratch space if there is one, which is far
+ * larger than the stack. */
 static void run_all_terms(const struct bf16_product *p)
 {
     const struct bf16_part all = {.m = p->g->m, .n = p->g->n};

@@ -6,8 +6,8 @@
 #include "common/base/parallel.h"
 
 enum {
-    MAX_PARTS = 64,             /* parallel parts of a table */
-    PART_ROWS = CKPT_CHUNK_ROWS /* the fewest rows of a parallel part: fewer take longer to open than to read */
+    MAX_PARTS = 64,             /* the most ranges of a table's rows that are hashed in parallel */
+    PART_ROWS = CKPT_CHUNK_ROWS /* the fewest rows of such a range; less is not worth opening the file */
 };
 
 static size_t count_parts(uint64_t rows)
