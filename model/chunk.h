@@ -18,9 +18,10 @@ struct level_chunk {
     struct arena arena;
     size_t n, max;       /* rows now, and at most */
     float **act, **grad; /* [n_buffers] */
-    /* [n_buffers] The activations and gradients in bf16, used in place of `act` and `grad` for layers whose outputs
-     * are stored as bf16 (weights.h); NULL for other buffers. The buffer NET_Y may use both forms: the model's first
-     * layer then has its outputs and their gradients here, and the buffer's other columns stay in `act` and `grad`. */
+    /* [n_buffers] The activations and gradients in bf16, for the buffers of layers whose outputs are stored as bf16
+     * (weights.h). They replace `act` and `grad` there, and are NULL for other buffers. Only the buffer NET_Y, the
+     * first layer's output, may use both forms: the columns that this layer computes are here, and its other columns
+     * are in `act` and `grad`. */
     uint16_t **act16, **grad16;
     float **pre;                /* [n_buffers] values before the activation; NULL where not needed */
     const uint64_t *keys;       /* [n] the rows' random keys for dropout; NULL: no dropout, as in scoring */
@@ -28,7 +29,7 @@ struct level_chunk {
     struct mix_rows *rows;      /* scratch: [most experts that one gate mixes] */
     struct mix_expert *experts; /* scratch: [net.n_experts] */
     struct mix_use *uses;       /* scratch: [the experts of each gate, summed over the gates] */
-    float *scratch;             /* [net.scratch] for ops */
+    float *scratch;             /* [net.scratch] temporary floats, which any op of the net may overwrite */
     /* The batch, from which attention reads its lists in place, so that a list may have any length. The chunk's rows
      * begin at example `first` of the batch. */
     const struct batch *batch;
@@ -37,7 +38,7 @@ struct level_chunk {
     const struct item_grads *item_grads; /* [net.n_attentions]; NULL in scoring */
     const struct weights *weights;       /* the caller's packed weights; NULL: none */
     struct surgery *surgery;             /* the caller's, for pcgrad and mgda; NULL: none */
-    bool is_scoring;                     /* true also if the chunk has gradients for the health statistics */
+    bool is_scoring; /* the rows are scored, not trained on, even if gradients are computed for statistics */
 };
 
 /* Allocates zeroed activations for `rows` rows, so that padding stays 0. It leaves out NET_Y, the first layer's

@@ -1,5 +1,5 @@
-/* Moves buckets of embedding rows between servers. The leader sends these requests
- * between steps, while no message is in flight and no checkpoint is being written
+/* Moves embedding rows between servers, in whole buckets (hash ranges of keys). The leader sends the requests below,
+ * shown as {request} -> {reply}, between steps, while no message is in flight and no checkpoint is being written
  * (worker/step/rebalance.h):
  *
  *   WIRE_LOADS       {} -> {memory held, memory left, traffic in bytes since the last
@@ -9,9 +9,9 @@
  *                    to other servers. An empty reply means that all have left.
  *   WIRE_MOVE_IN     {rows}; adds the rows that belong to this server
  *
- * A row travels as the index of its store, its usage and its bytes. The stores are the
- * tables, followed by each table's ids that wait for admission, and then by its copies.
- * A store that a table does not need is NULL. */
+ * A row is sent as the index of the *store* that holds it, its usage statistics and its bytes. The first stores are
+ * the embedding tables. Then comes one for each table with the ids that wait for admission, and one for each table
+ * with its saved copies of rows. A store that a table does not need is NULL. */
 #include <assert.h>
 #include <string.h>
 
@@ -24,8 +24,9 @@ static size_t float_bytes(const struct server *s)
     return s->spec.bf16 ? sizeof(uint16_t) : sizeof(float);
 }
 
-/* Adds a pull's keys to the traffic of their buckets (hash ranges of keys). Every pulled row gets its gradient
- * pushed a step later, so a pull counts for both directions. */
+/* Adds the network bytes that a pull of these keys causes to the statistics of their buckets (hash ranges of keys),
+ * by which the servers are balanced. Each row's floats count twice, because its gradient is pushed back a step
+ * later. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n)
 {
     size_t bytes = WIRE_KEY_BYTES + 2 * s->tables[table].dim * float_bytes(s);
@@ -57,7 +58,7 @@ enum status bucket_move_boundaries(struct server *s, struct wire_reader *r, stru
         return error_set(err, ST_PEER,
                          "cannot rebalance the servers: the new bucket ranges are invalid, or a "
                          "step is in progress");
-    server_save_stop(s); /* our save may still run if it has failed to start at another server */
+    server_save_stop(s); /* if a checkpoint failed to start at another server, this one may still be saving */
     memcpy(s->boundaries, boundaries, (n + 1) * sizeof *boundaries);
     s->buckets = (struct range){boundaries[s->spec.index], boundaries[s->spec.index + 1]};
     for (size_t i = 0; i < s->spec.n_shards; i++) {

@@ -20,7 +20,7 @@
 enum {
     FIRST_EARLY_REPORT = 8,
     LAST_EARLY_REPORT = 1024
-}; /* the steps of the first and the last early progress report */
+}; /* extra progress reports come at the powers of two between these steps */
 
 /* ---- periods of time ---- */
 
@@ -47,8 +47,9 @@ static uint32_t due_by_time(const struct train_run *r)
     if (!leads(r)) return 0;
     uint32_t due = 0;
     if (r->spec->session->valid && elapsed(&s->train.eval_every, r->last_valid_s)) due |= WIRE_VALIDATE;
-    /* No checkpoint is requested while the last one is still being written or prepared for. A full checkpoint may
-     * take many intervals, and training would have to wait for it. */
+    /* No checkpoint is requested while the previous one is still being written, or while counter files are being
+     * copied for the next. Writing a full checkpoint may take much longer than checkpoint.every, and training would
+     * have to wait for it before it could begin another. */
     const bool is_busy = r->saving || spares_are_on_their_way(r->spares);
     if (!is_busy && elapsed(&s->checkpoint.every, r->last_commit_s)) due |= WIRE_CHECKPOINT;
     if (elapsed(&s->log.every, r->reported_s)) due |= WIRE_REPORT;
@@ -76,8 +77,9 @@ static void count_skipped(struct train_run *r)
 static enum status take_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
-    /* A request, such as for a checkpoint, is sent in a step's flags, and may take some steps to come back from the
-     * servers. r->asked keeps it from being sent again meanwhile. */
+    /* A request that is due, such as for a checkpoint, is sent to the servers as a flag of this step. It takes
+     * effect when their reply returns it, which may be some steps later. r->asked has the flags that are under way,
+     * so that they are not sent twice. */
     uint32_t due = due_by_time(r) & ~r->asked;
     *flags = signals_take() | due;
     r->asked |= due;
@@ -101,8 +103,8 @@ static enum status rebalance_servers(struct train_run *r, struct error *err)
     TRY(trainer_settle(r->trainer, err));
     TRY(rebalance_plan(r->spec->client, r->spec->crew, steps, &plan, err));
     if (!plan.moves) return ST_OK;
-    /* Embedding rows must not move between servers while they are being saved. Once they have moved, the next
-     * checkpoint cannot build on the one before. */
+    /* Waits for any checkpoint that is being written, because embedding rows must not move between servers
+     * meanwhile. After the move, the next checkpoint cannot be an increment of the last one, so r->base is cleared. */
     TRY(run_settle(r, err));
     r->base = (struct saver_base){0};
     return rebalance_move(r->spec->client, r->spec->crew, &plan, err);

@@ -30,7 +30,7 @@ struct loop_feed {
     void *arg;
 };
 
-/* Makes r->trainer for the session's training data, from the run's step on. */
+/* Creates r->trainer, which trains on the session's training data from the run's current step up to feed->end_step. */
 enum status loop_open(struct train_run *r, const struct loop_feed *feed, struct error *err) MUST_USE;
 /* Trains until the data ends, the run stops early, or a callback of `feed` fails. At the end of the data the servers
  * have done all steps. */

@@ -13,12 +13,12 @@
 enum {
     FEW_VALUES = 30,  /* a feature's statistics are unreliable if they rest on fewer values */
     MORE_VALUES = 10, /* unreliable statistics are refitted on so many times more new values */
-    /* A feature has drifted if its scale, such as its standard deviation, grows or shrinks by this factor, or if its
-     * center moves by so many scales. */
+    /* A numeric feature has drifted if its spread, such as its standard deviation, has grown or shrunk by this
+     * factor since the old model. It has also drifted if its center has moved by this many times the spread. */
     MOVED_SCALES = 10,
     MOVED_RANGES = 100, /* like MOVED_SCALES, for `minmax`, whose range one outlier can decide */
     MOVED_BUCKETS = 4,  /* a feature has drifted if each old bucket spans so many new ones, on average */
-    SPAN_REACH = 2,     /* widen_span() keeps a range for a value up to so many widths outside it */
+    SPAN_REACH = 2,     /* a range is widened only for a value more than so many range widths outside it */
     FEW_EXTREMES = 10   /* a deviation that fewer values account for is blamed on outliers */
 };
 
@@ -42,7 +42,8 @@ static struct fit_column *column(const struct fit *f, size_t feature, size_t j)
     return &f->columns[feature_of(f, feature)->place + j];
 }
 
-/* Returns why the old model's statistics rest on too few values, compared with the new ones; or NULL. */
+/* Checks whether a feature had too few values in the old model's data for its statistics to be trusted, and has far
+ * more in the new data. Returns "no values" or "very few values" for the message, and otherwise NULL. */
 static const char *poor_values(const struct fit_observed *old, const struct fit_observed *now)
 {
     if (old->count == FIT_COUNT_UNKNOWN || now->count == 0) return NULL;
@@ -53,18 +54,19 @@ static const char *poor_values(const struct fit_observed *old, const struct fit_
 
 /* ---- one value for each run ---- */
 
-/* Whether a number was constant within each earlier run of incremental training, and is so again, like a discount
- * that changes daily. Its statistics are then fitted to the lowest and the highest of these constants, which are
- * stored as if they were its only two values. */
+/* Whether a numeric feature is constant in the new data, and was constant within each earlier run of incremental
+ * training too, like a discount that changes daily. Such a feature's statistics are fitted to the range of all its
+ * constants so far. The checkpoint stores that range as if the feature had just two values, so a count of 2 marks
+ * it. */
 static bool continues_span(const struct fit_observed *old, const struct fit_observed *now)
 {
     return now->count > 0 && now->low == now->high && old->count > 0 && (old->count == 2 || old->low == old->high);
 }
 
-/* Widens the range of a number that is constant within each run, such as a daily discount. If the new constant lies
- * far outside the range of the earlier ones, it sets `now` to a range that covers both, and returns the reason for a
- * message. Otherwise it returns NULL. A new range restarts the feature's weights. That is rare, since the range at
- * least triples each time. */
+/* For a numeric feature that is constant within each run, such as a daily discount: if the new constant lies far
+ * outside the range of the earlier ones, sets `now` to a range that covers them all. It then returns the reason, for
+ * a message, and otherwise NULL. A new range means that the feature's weights are learnt from scratch. That is rare,
+ * because the range at least triples each time. */
 static const char *widen_span(const struct fit_observed *old, struct fit_observed *now)
 {
     const double x = now->low, reach = SPAN_REACH * (old->high - old->low);
@@ -171,8 +173,9 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     return constant && !same ? "a constant" : NULL;
 }
 
-/* Returns why the old model's scale of the feature's column j must be replaced, or NULL if it can stay. For a number
- * that is constant within each run, it also fits the new scale to the range of those constants. */
+/* Returns why a hot start must replace the old model's scaling (`standardize` or `minmax`) of column j of a numeric
+ * feature, or NULL if it can keep it. If the feature is constant within each run, such as a daily discount, the new
+ * scaling is also fitted here, to the range of all its constants so far. */
 static const char *refit_column(const struct fit_pair *p, size_t j, bool keep)
 {
     struct fit_column *now = column(p->now, p->feature, j);
@@ -250,7 +253,9 @@ static size_t distinct_buckets(const float *boundaries, size_t n)
     return buckets;
 }
 
-/* Whether most new values lie outside the old ones, or the old ones filled few of the buckets. */
+/* Whether a bucketized feature has drifted so far that it needs new boundaries. That is so if the median of its new
+ * values lies outside the range of the old values, or if the old boundaries give far fewer distinct buckets than new
+ * ones would. */
 static bool buckets_are_outdated(const struct fit_pair *p)
 {
     const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
@@ -271,17 +276,16 @@ static const char *unfounded_buckets(const struct fit_pair *p)
     const char *poor = poor_values(then, values);
     if (poor || values->low == values->high) return poor;
     if (then->count != FIT_COUNT_UNKNOWN) return then->low == then->high ? "a constant" : NULL;
-    /* The checkpoint does not record the range of the old values, but if all its bucket boundaries are equal, the
-     * number was probably constant. They are then replaced, unless they still split the new values in two, and new
-     * boundaries would be all equal too. */
+    /* The checkpoint does not record the range of the old values, so a feature counts as having been constant if all
+     * its old bucket boundaries are equal. Those boundaries are then replaced. They stay only if they still split
+     * the new values in two, and the new boundaries are all equal too, so that replacing them gains nothing. */
     bool one = old[0] == old[n - 1];
     bool useless = old[0] <= (float)values->low || now[0] != now[n - 1];
     return one && useless ? "a constant" : NULL;
 }
 
-/* Whether the new bucket boundaries are close to the old model's: new boundary i must be nearer to old boundary i
- * than to the old ones before and after it. With many buckets, it is compared with those a twentieth of the buckets
- * away. */
+/* Whether the bucket boundaries fitted to the new data are close to the old model's. Each new boundary i must be at
+ * least as near to old boundary i as to the old boundaries i - k and i + k. k is 1, plus 1 for every 20 boundaries. */
 static bool are_similar_buckets(const struct fit_pair *p)
 {
     const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
@@ -366,7 +370,7 @@ static enum status append_levels(const struct fit_pair *p, const struct key_set 
         if (key_set_find(old, now.keys[i]) != SET_NONE) continue;
         if (n < f->cfg->max_levels)
             keys[n++] = now.keys[i];
-        else /* no room; only frequent levels are reported, since rare ones change every day */
+        else /* max_levels is reached; rare values change daily, so only frequent ones are reported */
             out->full_levels += 2 * i < f->cfg->max_levels;
     }
     p->now->levels[f->place] = keys;
@@ -452,8 +456,9 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task)
 {
     now->label_scales[task] = old->label_scales[old_task];
-    /* The cap on a task's loss weight follows from the size of its loss. That cannot be measured if the new labels
-     * are missing or all equal, so the task then keeps the old model's cap. */
+    /* A task with standardized labels has an upper limit on its loss weight, which is computed from the spread of
+     * its labels. If the new labels are missing or all equal, they have no spread, so the task keeps the old model's
+     * limit. */
     if (now->label_facts[task].distance <= 0 && now->schema->settings->tasks[task].standardize)
         now->weight_caps[task] = old->weight_caps[old_task];
 }

@@ -14,8 +14,9 @@ struct fit_pair {
 /* Whether the new values have such a different center or spread that the old statistics
  * do not describe them. Ask before fit_carry(). */
 bool fit_has_moved(const struct fit_pair *p);
-/* Whether the new values of a number with `default: mean` have about the range of the old model's. If such a number
- * is mostly missing, its deviation is so small that fit_has_moved() misjudges it. Ask before fit_carry(). */
+/* For a numeric feature with `default: mean`, whether its values in the new data have about the same range as in the
+ * old model's. fit_has_moved() is unreliable for such a feature if it is mostly missing, because the filled-in means
+ * make its standard deviation tiny. Call it before fit_carry(). */
 bool fit_keeps_range(const struct fit_pair *p);
 /* Whether the values have moved so that the old statistics would ruin the feature, and the new
  * ones would not. Ask before fit_carry(). */
@@ -35,7 +36,7 @@ struct fit_carried {
     const int *inputs;
     /* Why the old model's statistics were useless and are refitted, such as "no values"; or NULL. */
     const char *unfounded;
-    bool informative;   /* some input that is kept was not constant in the old model's data */
+    bool informative;   /* some input keeps its old statistics, and varied in the old model's data */
     bool other_buckets; /* the boundaries have changed, so the old embedding rows do not fit */
     size_t new_levels;  /* new one-hot levels that get an input */
     size_t full_levels; /* frequent new values that get no input, because of max_levels */

@@ -1,13 +1,13 @@
-/* The rules of a user's list. Evaluation and the guard search the model of a running job
- * (worker/eval/recall.h), and everything else searches a bundle (serve/infer/recommend). Both go by
- * these:
+/* The rules for the list of items that is recommended to a user. Two implementations follow them, and so give the
+ * same lists. Evaluation and the guard search the model of a running job (worker/eval/recall.h), and everything else
+ * searches a bundle (serve/infer/recommend).
  *
- *   - The items are those of the catalogue, or those that the current table of items has.
+ *   - The items are those of the catalogue, or those that the current side table of items has.
  *   - The items that the user has seen are left out (common/config/seen.h).
- *   - A user is *unknown* if the user's side reads personal features, and none of the user's ids in
- *     them has been learnt. Such a user's candidates are the items that are popular lately.
- *   - The first named score orders the candidates, or else the retrieval task does. Only a bundle
- *     can rank, so evaluation asks one for such lists (worker/publish/served_recall.h). */
+ *   - A user is *unknown* if the user tower reads features that are specific to a user, and training has learnt none
+ *     of this user's ids in them. Such a user's candidates are the items that are popular lately.
+ *   - The candidates are ordered by the first named score or, without one, by the retrieval task's score. Only a
+ *     bundle can order them by a named score, so evaluation then uses one (worker/publish/served_recall.h). */
 #ifndef MTPS_DATA_FEATURE_LIST_RULES_H
 #define MTPS_DATA_FEATURE_LIST_RULES_H
 

@@ -38,13 +38,13 @@ struct feature_plan {
     struct schema_expr expr;
     size_t cross[2]; /* FROM_CROSS: the two crossed features */
     enum feature_store store;
-    size_t at;    /* its index among the features of its kind of storage; for numbers, of the first */
+    size_t at;    /* its index among the features with the same `store`; of a vector, its first number's */
     size_t width; /* STORE_NUMBER: how many numbers it has */
-    int owner;    /* the index in data.joins of the side table that alone decides the value, or -1 */
+    int owner;    /* the join whose side table supplies all of the feature's inputs, or -1 */
     /* The ids that a list skips (data/feature/missing_items.h), or NULL. */
     const struct named_items *skipped;
-    /* Whether this list skips the positions that the list feature `leader` skips, to stay aligned with it. Its value
-     * then also depends on that feature's inputs. */
+    /* Whether this list feature drops its elements at the positions where the list feature `leader` drops missing
+     * ids, so that the two lists stay aligned. Its value then also depends on the columns that `leader` reads. */
     bool follows;
     size_t leader;
 };
@@ -75,7 +75,7 @@ struct schema_plan {
     size_t n_known;
     struct schema_index *index; /* finds names (data/feature/schema_index.h) */
     const char *text;           /* the schema as a text (schema_describe()); part of the cache key */
-    const char *lists_warning;  /* a warning about lists that keep their missing items, or NULL */
+    const char *lists_warning;  /* a warning of lists that read missing markers as ids (keep_missing_items), or NULL */
     struct expr **exprs;        /* all parsed expressions, to be destroyed */
     size_t n_exprs;
 };
@@ -92,7 +92,8 @@ enum status schema_link_features(struct schema *s, struct error *err) MUST_USE;
 bool schema_column_is_list(const struct schema *s, size_t column);
 /* Whether the schema reads the counter of this name, and the data has no such column. */
 bool schema_computes(const struct schema *s, const char *counter);
-/* Returns the list counter without a `time` that the schema computes for this feature, or NULL. */
+/* If the feature's column is a list counter without a `time`, such as all of a user's items, returns that counter.
+ * NULL otherwise, and also if the data files supply the column, so that it is not computed. */
 const struct counter_cfg *schema_untimed_list(const struct schema *s, size_t feature);
 /* Whether a counter that the schema computes may read the event log data.joins[join]. */
 bool schema_counts_events(const struct schema *s, size_t join);

@@ -10,8 +10,8 @@ static inline void value_warnings_give(UNUSED void *arg, const char *line)
     read_warn((struct read_warning){.subject = line}, "%s", line);
 }
 
-/* Turns on the warnings about misread values for the expressions evaluated with this scratch, which may be NULL.
- * They come when it is flushed or destroyed. */
+/* Makes expressions that are evaluated with the scratch memory `s`, which may be NULL, warn of values that they
+ * probably misread. The warnings are given when `s` is flushed or destroyed. */
 static inline void value_warnings_watch(struct expr_scratch *s)
 {
     expr_watch(s, value_warnings_give, NULL);

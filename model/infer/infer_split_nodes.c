@@ -85,9 +85,9 @@ static struct net_columns mix_input(const struct net *net, const struct net_mix 
     return columns_at(e->buf, e->col, e->width);
 }
 
-/* Decides whether each mixture of experts in this level of the net runs for the user, the item or the pair.
- * Consecutive mixtures with the same answer run as one step, so that their experts' outputs are still in the cache
- * for each. */
+/* Decides whether each mixture of experts in this level of the net is computed once for the user, once for each
+ * item, or for each user-item pair. Consecutive mixtures of the same kind are put into one step of the computation,
+ * so that the experts' outputs, which they share, stay in the processor's cache. */
 static void sort_mixes(const struct sorting *g, const struct net_level *level)
 {
     struct net_level *step = NULL;
@@ -108,9 +108,10 @@ static void sort_mixes(const struct sorting *g, const struct net_level *level)
     }
 }
 
-/* Decides whether op i runs for the user, the item or the pair. What its first output depends on counts too. An op
- * that pools a list by attention reads the list from the batch and not through an input, so the list's dependence
- * was marked on that output beforehand. */
+/* Decides from its inputs whether op i is computed once for the user, once for each item, or for each user-item
+ * pair. An op that pools a list by attention reads that list from the batch, so it is not among the inputs. Whether
+ * the list is the user's or the item's was therefore marked on the op's first output beforehand, and that mark
+ * counts like an input. */
 static void sort_op(const struct sorting *g, size_t i)
 {
     const struct net_op *op = &g->net->ops[i];

@@ -12,7 +12,8 @@
 /* Threads divide a weight gradient dw into stripes of columns, and each stripe into units of GROUP rows. Stripes are
  * wide, because products skip zeros faster then. */
 enum { GROUP = GEMM_ROWS, PANEL = GEMM_COLUMNS, STRIPE = 2 * PANEL, LINE = 16 };
-/* The cycles to fetch a cache line that follows the last one, and one that lies a row apart. */
+/* The estimated cycles to fetch a cache line, for dividing the work among threads: FETCH if memory is read in
+ * sequence, and FETCH_STRIDED if each line is in another row of a matrix. */
 enum { FETCH = 3, FETCH_STRIDED = 24 };
 /* The rows and columns of dy that are packed as bf16 at once. More rows save passes over dw, and more columns save
  * passes over x. */
@@ -138,7 +139,8 @@ static void multiply_bf16(const struct sums *s, const struct product_sum *p, str
     }
 }
 
-/* Copies a piece of w->gradient to the rows of the parameters that it stands for. */
+/* For a weight matrix whose rows are scattered among the parameters: copies the rows `in` and columns `out` of its
+ * gradient from the scratch w->gradient to their real positions in s->grad. */
 static void copy_to_rows(struct sums *s, const struct matrix *w, struct range in, struct range out)
 {
     for (size_t i = in.first; i < in.end; i++)
@@ -201,8 +203,9 @@ static void sum_single_output(struct sums *s, const struct product_sum *p)
 static void take_stripes(struct sums *s, const struct product_sum *p, struct share *share)
 {
     const struct matrix *w = p->w;
-    /* dw is divided into stripes of columns. Where this thread gets the same rows of adjacent stripes, it computes
-     * them in one product. `in` and `out` are the rows and columns collected so far. */
+    /* The weight gradient dw is divided into stripes of columns, and this thread gets some rows of each stripe. If
+     * it gets the same rows of adjacent stripes, it computes them in a single matrix product. `in` and `out` are the
+     * rows and columns gathered for the next product. */
     struct range in = {0, 0}, out = {0, 0};
     for (size_t j = 0, n; j < w->out; j += n) {
         n = w->out - j < STRIPE + PANEL ? w->out - j : STRIPE;

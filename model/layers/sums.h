@@ -10,7 +10,7 @@
 #define SUMS_NO_BIAS ((size_t)-1)
 
 enum {
-    SUMS_ROUND = GEMM_TERMS,        /* a lane's examples come in multiples of this, except for its last ones */
+    SUMS_ROUND = GEMM_TERMS, /* a lane's examples are passed in multiples of this many, except in the last call */
     SUMS_SCRATCH = SUMS_ROUND * 512 /* 32-bit words of a thread's scratch */
 };
 
@@ -38,8 +38,9 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
 /* The sums of the columns of dy[rows, n], at grad + at. */
 void sums_columns(struct sums *s, size_t at, size_t rows, size_t n, struct sums_rows dy);
 
-/* Sums the rows of dy[rows, n] by their one-hot level (or ONE_HOT_NONE) into [n_levels, ld] at grad + at. The caller
- * has claimed this work for its thread from s->share, and gives all rows of the lane. */
+/* Computes the weight gradient of a one-hot input: adds each row of dy[rows, n] to row level[row] of the matrix
+ * [n_levels, ld] at s->grad + at. Rows whose level is ONE_HOT_NONE are skipped. One thread does all of this, so the
+ * caller must have claimed it from s->share, and must pass all the lane's rows. */
 void sums_levels(struct sums *s, size_t at, size_t ld, size_t n_levels, const uint32_t *level, size_t rows, size_t n,
                  const float *dy, size_t ldy);
 

@@ -54,7 +54,9 @@ static double slope(size_t metric, struct metric_totals *totals, double *of)
     return (above - below) / (2 * step);
 }
 
-/* Computes the error from each example's influence, which is its weight times a * value + b * label + c. */
+/* Computes a metric's standard error by the delta method. a, b and c are the metric's derivatives by the weighted
+ * sums of the values, of the labels and of 1. An example thus changes the metric by its weight times (a * value + b
+ * * label + c), and the variance is the sum of the squares of these changes. */
 double metric_example_error(size_t metric, struct metric_totals totals, struct metric_moments values,
                             struct metric_moments labels, double products)
 {
@@ -148,9 +150,10 @@ void metric_placements_join(struct metric_placements *all, const struct metric_p
     all->last = rest.last;
 }
 
-/* Computes the AUC's standard error. An example has the weights p as a positive and n as a negative, and below it
- * lie negatives of weight x and positives of weight y. Once x and y are centred, its influence is p x - n y, divided
- * by the weight of all pairs. */
+/* Computes the AUC's standard error. Each example counts as a positive with the weight p, and as a negative with the
+ * weight n. x is the total weight of the negatives with lower scores, and y that of the positives. After x and y
+ * have been centred on their means, the example changes the AUC by (p x - n y) divided by the weight of all pairs.
+ * The variance is the sum of the squares of these changes. */
 double metric_auc_error(struct metric_placements all, double auc)
 {
     if (isnan(auc)) return (double)NAN;
@@ -256,8 +259,8 @@ static enum status measure_sample(struct xauc_sample *x, const struct buffer *ro
 
 struct drawing {
     const struct metric_share *share;
-    uint64_t limits[2];   /* an example is drawn if its 63-bit hash is below limits[has_zero_label()] */
-    struct buffer *drawn; /* [threads] */
+    uint64_t limits[2];   /* sample an example if its 63-bit hash is below this; [1] is for the label 0 */
+    struct buffer *drawn; /* [threads] the examples that each thread has sampled */
 };
 
 static void draw_rows(void *drawing, size_t thread)

@@ -48,8 +48,8 @@ struct metric_tie {
 struct metric_placements {
     struct metric_tie last; /* the examples with the highest score so far, not yet in the sums below */
     double p, n;
-    struct metric_moments x, y;   /* moments of the negatives (x) and positives (y) below, weighted by p^2 and n^2 */
-    double pn, pn_x, pn_y, pn_xy; /* sums of positive times negative weight, times 1, x, y, x y; 0 for hard labels */
+    struct metric_moments x, y;   /* moments of each example's x, weighted by p^2, and of its y, weighted by n^2 */
+    double pn, pn_x, pn_y, pn_xy; /* sums of p n, p n x, p n y and p n x y; all 0 if every label is 0 or 1 */
 };
 
 /* The sums for the AUC's error over one range of the examples in order of score. The examples with its lowest score,
@@ -66,9 +66,9 @@ double metric_auc_error(struct metric_placements all, double auc);
 
 /* ---- XAUC ---- */
 
-/* Estimates the standard error of the XAUC from a sample that depends on the examples' positions alone. The n_zeros
- * examples with the label 0 are sampled apart from the others, which may be rare. Collective; only the leader gets
- * *out. */
+/* Estimates the standard error of the XAUC from a pseudo-random sample of the examples, which is chosen by their
+ * positions, and so is the same for any layout. The n_zeros examples with the label 0 are sampled separately from
+ * the others, so that rare nonzero labels are represented. Collective; only the leader gets *out. */
 enum status metric_xauc_error(const struct metric_share *s, uint64_t n_zeros, double *out, struct error *err) MUST_USE;
 
 #endif

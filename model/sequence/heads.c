@@ -36,7 +36,8 @@ VECTOR_CLONES static void transpose(size_t rows, size_t n, const float *from, si
         }
 }
 
-/* Queries that are computed together. The matrices here have a column for each query, and then zeros up to `ld`. */
+/* A group of consecutive queries whose attention is computed together: n of them, from `first` on. The matrices q,
+ * dq, result, p and dp have one column for each of these queries, and are padded with zeros to `ld` columns. */
 struct group {
     size_t first, n, ld;
     size_t first_key, n_keys; /* the range of keys that these queries attend to; not all keys if causal */
@@ -53,7 +54,8 @@ size_t heads_scratch(size_t width, size_t n_keys)
     return (3 * width + 2 * n_keys) * GROUP + 2 * width * padded(n_keys);
 }
 
-/* Transposes the group's rows of x[n_queries, width]. */
+/* Copies the rows of x[n_queries, width] that belong to this group of queries into to[width, g->ld], transposed, so
+ * that each query is a column. */
 static void take_columns(const struct heads *h, const struct group *g, const float *x, float *to)
 {
     if (g->n < g->ld) memset(to, 0, h->width * g->ld * sizeof *to);
@@ -103,7 +105,8 @@ static void dots(const struct heads *h, const struct group *g, size_t col, const
                               .ldc = g->ld});
 }
 
-/* out[:, query] = the sum of weights[key, query] rows[key, :] */
+/* For each query of the group, computes a weighted sum of one head's keys or values, `rows`: out[:, query] = the sum
+ * over the keys of weights[key, query] * rows[key, :]. The head's columns begin at `col`. */
 static void sum_over_keys(const struct heads *h, const struct group *g, size_t col, const float *weights,
                           const float *rows, float *out)
 {
@@ -116,8 +119,9 @@ static void sum_over_keys(const struct heads *h, const struct group *g, size_t c
                               .ldc = g->ld});
 }
 
-/* out[:, key] = the sum of weights[key, query] columns[:, query] over this group's queries, added to the sum of the
- * earlier groups */
+/* Accumulates the gradient of one head's keys or values: out[:, key] += the sum over this group's queries of
+ * weights[key, query] * columns[:, query]. The first group of queries overwrites `out` instead. The head's rows
+ * begin at `col`. */
 static void sum_over_queries(const struct group *g, size_t col, const float *weights, const float *columns, float *out)
 {
     float *sums = out + col * g->ld_keys + g->first_key;

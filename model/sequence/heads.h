@@ -13,7 +13,7 @@
 struct heads {
     size_t width, n_heads;
     size_t n_queries, n_keys; /* both are at least 1 */
-    bool causal;              /* query i sees only the keys from i on, which are the older ones */
+    bool causal;              /* query i attends only to keys i and later; sequences have the newest item first */
     const float *q;           /* [n_queries, width] */
     const float *k, *v;       /* [n_keys, width] the keys and the values, with row stride ld */
     size_t ld;

@@ -108,9 +108,9 @@ static void add_list(const struct list_loss_lane *lane, size_t first, size_t n)
         exponentiate(lane, &list);
         differentiate(lane, &list);
         add_to_head(lane, &list, m->net.heads[k]);
-        /* The bias tower has saved the loss's gradient without its own output, and keeps the model calibrated by the
-         * difference from the gradient with it (bias_tower.h). The listwise gradient is added to both, so that it
-         * does not change that difference. */
+        /* With a bias tower, each logit has two gradients: one with the tower's output added to the logit, and a
+         * saved one without it. The tower uses their difference to keep the model calibrated (bias_tower.h). So the
+         * listwise gradient is added to the saved one too, which leaves that difference unchanged. */
         if (m->net.bias.heads != NULL) add_to_head(lane, &list, m->net.bias.heads[k]);
     }
 }

@@ -1,16 +1,16 @@
-/* The loss within a list (tasks.TASK.list_weight). A list is a run of neighbouring rows of a
- * lane that have one group. With logits z, targets y >= 0 and row weights w, it costs
+/* The listwise softmax loss (tasks.TASK.list_weight). A list is a run of neighbouring rows of a
+ * lane that have the same data.group. With logits z, targets y >= 0 and row weights w, it costs
  *
  *   -sum_i w_i y_i log p_i,   where p_i = u_i exp(z_i) / sum_j u_j exp(z_j).
  *
- * u is w, so a row of weight 2 counts as two rows. Sampled negatives are the exception.
- * Sampling only shortens a list, and does not change which of the remaining rows is likely to be
- * the positive one. Their larger weights would act as a margin and stretch the logits, so u gives
- * the positive rows the same factor.
+ * Normally u_i = w_i, so a row of weight 2 counts as two rows. If negatives are sampled, w includes a factor that
+ * makes up for the dropped ones. Inside the softmax, that factor would act as a margin and stretch the logits. It is
+ * not needed there, since dropping negatives does not change which of the remaining rows is likely to be the
+ * positive one. So u multiplies the positive rows by the same factor, which cancels it.
  *
  * Rows without a label or with the weight 0 are left out, and do not end their list. A list whose
- * targets are all equal adds nothing. Only the gradient is computed, because every reported loss
- * is the task's own. */
+ * targets are all equal adds nothing. Only the gradient is computed, because reports show only the
+ * task's ordinary loss. */
 #ifndef MTPS_MODEL_TRAIN_LIST_LOSS_H
 #define MTPS_MODEL_TRAIN_LIST_LOSS_H
 
@@ -26,7 +26,7 @@ struct list_loss_lane {
     /* The activations of all rows of the lane. They hold the logits, with the bias tower's output added, and the
      * logits' gradients from the tasks' own losses. */
     const struct level_chunk *rows;
-    const double *scale, *factor; /* [K] both multiply each task's gradients, as in chunk_losses() */
+    const double *scale, *factor; /* [n_tasks] the gradients of task k are multiplied by scale[k] * factor[k] */
     float *scratch;               /* [LIST_LOSS_SCRATCH * B], which all threads share */
 };
 enum { LIST_LOSS_SCRATCH = 3 };

@@ -21,7 +21,8 @@ struct sender {
     struct wire_pieces pieces;
 };
 
-/* Opens a sender. The caller sets the first five fields and zeroes the rest. Close the sender even if opening fails. */
+/* Opens the server's end of the connection to one worker or relay. The caller sets the first five fields of *s, and
+ * zeroes the rest. Close *s even if this fails. */
 enum status sender_open(struct sender *s, const struct server_spec *spec, struct error *err) MUST_USE;
 void sender_close(struct sender *s);
 
@@ -33,8 +34,9 @@ enum channel sender_answer_channel(const struct sender *s);
 enum status sender_receive(struct sender *s, size_t n_dense, struct wire_step *out, struct error *err) MUST_USE;
 void sender_release(struct sender *s);
 enum status sender_answer(struct sender *s, const struct wire_answer *a, struct error *err) MUST_USE;
-/* sender_answer() in two steps, so that the replies to many ranks can be copied in parallel. sender_pack() adds this
- * reply's memory copies to `c`. The caller runs all of those, and then calls sender_send(). */
+/* Together, these two send a reply as sender_answer() does, but let the replies to many ranks be copied in parallel.
+ * sender_pack() adds to `c` the memory copies that put the reply into its send buffer. The caller carries out all
+ * copies in `c`, and then calls sender_send(). */
 enum status sender_pack(struct sender *s, const struct wire_answer *a, struct copies *c, struct error *err) MUST_USE;
 enum status sender_send(struct sender *s, struct error *err) MUST_USE;
 

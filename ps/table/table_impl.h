@@ -10,7 +10,8 @@
 #include "ps/table/table.h"
 
 enum {
-    /* Rows of slab block 0; block b has twice as many as b - 1, up to the largest size. */
+    /* A table's rows are allocated in blocks. The first has 2^FIRST_BLOCK_LOG2 rows, and each further one has twice
+     * as many as the one before, up to 2^LARGEST_BLOCK_LOG2. */
     FIRST_BLOCK_LOG2 = 6,
     LARGEST_BLOCK_LOG2 = 10,
     N_GROWING = LARGEST_BLOCK_LOG2 - FIRST_BLOCK_LOG2 + 1,
@@ -19,13 +20,14 @@ enum {
 
 struct index_slot {
     uint32_t
-        /* The lower half of the key's hash gives the home slot and rules out most other
-         * keys. */
+        /* The lower 32 bits of the key's hash. They give the slot at which a search for the key starts, and let it
+         * skip most other keys without reading their rows. */
         hash;
     uint32_t row; /* number of the row + 1; 0 = free */
 };
 
-/* One hash table of the index. */
+/* One open-addressing hash table from keys to row numbers. An embedding table's index has one of these, or one for
+ * each hash range of keys. */
 struct index_part {
     struct index_slot *slots; /* has SLOT_WINDOW - 1 free slots of padding, which a search may read */
     uint32_t n_slots, n_rows;
@@ -61,7 +63,7 @@ struct table {
     bool holds_copies;
 
     struct spill spill;
-    uint32_t *removed; /* numbers of the rows removed during a snapshot; their gaps are filled later */
+    uint32_t *removed; /* rows removed while the table is being saved; other rows fill their gaps afterwards */
     size_t n_removed, max_removed;
     struct removals removals;
     struct changed_keys changes;

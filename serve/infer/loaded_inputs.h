@@ -29,9 +29,9 @@ struct loaded_column {
      * settled their decimal sign. */
     struct column_kind doubted;
     bool trim;
-    bool trims_sent;   /* blanks are trimmed from a request's text, even if `trim` is false */
-    bool list;         /* the column is from the `slot` file format, and may have any number of texts */
-    bool is_counted;   /* the column is a counter, so its values are plain numbers even if they are sent */
+    bool trims_sent;   /* trim blanks from texts that requests send, though not from stored ones (`trim`) */
+    bool list;         /* the model read the column in the `slot` file format, where each cell is a list */
+    bool is_counted;   /* a counter fills the column, so even values sent for it are read as plain numbers */
     bool vector;       /* the column is read only as a vector of numbers */
     bool is_only_sent; /* an optional input that the bundle does not fill (sent_vectors.h) */
 };
@@ -45,7 +45,8 @@ struct loaded_join {
     struct side_table table;
     const char **names;         /* [table.n_cells] the names of the table's columns */
     struct loaded_column *keys; /* [n_keys] the key's columns; they have no names until the table is used */
-    /* If the table is used: itself, and each side table that supplies a column of its key, directly or not. */
+    /* [n_chain] The side tables that must be looked up to get a row of this one: this table itself, each table that
+     * supplies a column of its key, and so on. It is set only if the model reads this table. */
     const struct loaded_join **chain;
     size_t n_chain;
 };
@@ -57,33 +58,36 @@ struct loaded_inputs {
     struct mtps_input *v; /* [n_places] the inputs, in the order of a request's values */
     size_t n, n_wide;     /* the number of inputs, without and with the optional ones */
     size_t n_places;
-    size_t first_time;             /* the inputs from here on are only read for the row's time */
+    size_t first_time;             /* inputs [first_time, n) feed no feature, and only give the row's time */
     bool *is_left_out;             /* [n] the export has left out the input's side table or counter states */
     struct loaded_column *columns; /* [columns of the schema] */
     size_t *vector_of;         /* [n_features] the column that may replace the feature's embedding row, or SIZE_MAX */
     struct loaded_join *joins; /* [data.n_joins] the side tables; NULL: requests carry their columns */
 };
 
-/* These mark further columns of the schema in `columns`. loaded_choose_groups() adds the columns that the marked
- * counters group by (their `of`). loaded_choose_clocks() adds the columns that give a row's times. */
+/* `columns` has a flag for each column of the schema, and both functions set further flags. loaded_choose_groups()
+ * flags the columns by which the flagged counters are grouped (their `of`). loaded_choose_clocks() flags the columns
+ * that give a row's times. */
 struct mtps_model;
 void loaded_choose_groups(const struct mtps_model *m, bool *columns);
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
-/* Sets is_read[i] for each value i of a request's row that the marked columns need: their own, and the keys of their
- * side tables. */
+/* Finds which inputs of a request are needed to compute the schema's columns that are flagged in `columns`. It sets
+ * is_read[i] if input i supplies such a column, or the key of a side table from which one comes. */
 void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read);
 
 /* Where the values of one input come from, if the rows are read from files. */
 struct loaded_origin {
-    const struct source_cfg *source; /* the source whose reader has delivered the values, or NULL */
+    const struct source_cfg *source; /* the data source, such as data.eval, that the values were read from; or NULL */
     bool is_counted;                 /* the input is a counter, whose values were computed from the files */
 };
-/* Makes the model parse all further rows with the settings of these data sources, as a run does. Without this call,
- * the settings of the training files apply. origins[n] is for the first n inputs. No thread may be scoring. */
+/* For scoring rows from files: makes the model parse each of the first n inputs with the settings of the data source
+ * that origins[i] names, as a training run would. Without this call, the settings of the model's training files
+ * apply. No thread may be scoring. */
 enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *origins, size_t n,
                               struct error *err) MUST_USE;
-/* Declares that later texts come from a reader of files, so that one such as 2.375 is no longer refused as ambiguous.
- * loaded_read_files() implies it. No thread may be scoring. */
+/* Tells the model that its input texts will come from a file reader, which has already settled whether the decimal
+ * sign is a point or a comma. A text such as 2.375 is then no longer refused as ambiguous. loaded_read_files() does
+ * this too. No thread may be scoring. */
 void loaded_trust_spelling(struct mtps_model *m);
 /* Replaces the model's missing-value markers (`missing`), for its training files and its side tables, by those in
  * `data`. They apply to the cells of the bundle's side tables, and to the elements of lists of numbers. No thread

@@ -23,7 +23,7 @@ struct loaded_named {
     struct mtps_param *params; /* [ranking.n_params] */
     /* The following members describe the columns of a row that the named scores read. */
     size_t *columns;        /* [ranking.n_columns] the scores' columns, among the schema's */
-    bool *is_column;        /* [columns of the schema] a named score reads it, or needs it as a key */
+    bool *is_column;        /* [columns of the schema] named scores need the column, perhaps as a join's key */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
     size_t first_own_column;        /* no feature reads the schema's columns from this one on */

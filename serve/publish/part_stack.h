@@ -9,8 +9,8 @@
 
 enum {
     PART_STACK_MAX = 32,
-    /* A smaller side table, catalogue or dense part is never published as changes. It is written whole, in the form
-     * that servers of all releases read. */
+    /* The least size from which a side table, a catalogue or the dense parameters may be published as changes to an
+     * earlier version. Smaller ones are always written whole, in the form that servers of all releases can read. */
     PART_STACK_LEAST_BYTES = 256 << 10
 };
 
@@ -19,15 +19,15 @@ struct part_stack {
     size_t n;
 };
 
-/* Writes a part on top of the first `n_kept` of the stack, and drops the others. After a failure the stack is
- * unchanged. */
+/* Writes a new part file, which holds the changes to the first `n_kept` parts of the stack, or with 0 the whole
+ * contents. The stack then consists of those parts and the new one. After a failure the stack is unchanged. */
 enum status part_stack_put(struct part_stack *s, size_t n_kept, struct contents part,
                            const struct version_folder *folder, struct error *err) MUST_USE;
 /* Reads part i into memory and verifies it. */
 enum status part_stack_open(const struct part_stack *s, size_t i, const struct version_folder *folder,
                             struct bundle **out, struct error *err) MUST_USE;
-/* Fills an empty stack with those parts of the published version `m` that have this section, so that the next
- * version can build on them. */
+/* Fills an empty stack with the part files of the published version `m` that contain the bundle section `section`.
+ * The next version can then be published as changes to those parts. */
 void part_stack_adopt(struct part_stack *s, const struct mtps_model *m, const char *section);
 
 #endif

@@ -11,9 +11,10 @@
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/own_items.h"
 
-/* Indexes of the lists whose hits are counted for each query: the model's list with the user's past items allowed,
- * the baseline of those past items, the model's list without them, and the baseline of other popular items. From
- * FIRST_SERVED on come the served lists, one for each task and each K. */
+/* The lists whose hits are counted for each query. BUY_AGAIN is the model's list if it may repeat the user's past
+ * items, and OWN_ITEMS, just those past items, is its baseline. DISCOVER is the model's list without the past items,
+ * and POPULAR_OTHERS, the popular items that the user has not had, is its baseline. From FIRST_SERVED on come the
+ * lists as they are served, one for each task and each length K. */
 enum slot { BUY_AGAIN, OWN_ITEMS, DISCOVER, POPULAR_OTHERS, FIRST_SERVED };
 
 struct measuring {
@@ -22,7 +23,7 @@ struct measuring {
     size_t n_tasks, n_slots;
     struct user_pasts *pasts; /* the users' earlier items; NULL: repeats are not measured */
     bool knows_all_seen;      /* the bundle stores every item that a user has had */
-    enum slot served_as;      /* BUY_AGAIN or DISCOVER if the served list equals that one, saving a request */
+    enum slot served_as;      /* BUY_AGAIN or DISCOVER, if that list is the served one and needs no request */
     struct list_hits *hits;   /* [queries.n, n_slots] */
     bool *is_target;          /* [n_threads, items] whether each item of a list is one that the user went on to have */
     struct arena arena;
@@ -88,9 +89,9 @@ static struct mtps_query query_for_new(const struct measuring *m, struct own_ite
     return (struct mtps_query){.top_k = m->top_k.v[0], .excluded = had.v, .n_excluded = had.n};
 }
 
-/* Counts one query's hits for the model's lists with the user's past items (buy again) and without them (discover),
- * and for the baseline of each. `list` is the served list at the first K, which the scorer's next request
- * overwrites. */
+/* Counts one query's hits in four lists: the model's list that may repeat the user's past items (buy again), its
+ * list without them (discover), and the baseline of each. `list` is the list as it is served, with the first length
+ * in metrics.top_k. It is valid only until the scorer's next request. */
 static enum status compare(const struct measuring *m, const struct list_turn *turn, struct id_list list,
                            struct error *err)
 {

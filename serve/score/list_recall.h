@@ -21,8 +21,8 @@ enum { LIST_MOST_TASKS = 64 };
  * retrieve.keep_seen, any repeat is enough. */
 #define LIST_LEAST_REPEATS 0.05
 
-/* The largest share of test rows that may be older than the newest training rows without counting as an overlap. So
- * few may simply have been logged late. */
+/* If a larger share of the test rows than this is older than the newest training row, a warning says that the test
+ * overlaps with the training. A smaller share may just have been logged late. */
 #define LIST_MOST_EARLY 0.1
 
 struct list_recall_spec {
@@ -32,13 +32,13 @@ struct list_recall_spec {
     size_t task; /* the task whose positive rows are the requests, among all tasks */
     const struct source_cfg *source;
     uint64_t one_in; /* only the users whose hash is divisible by this are measured */
-    /* How many of the tasks after `task` are measured too. Their positive rows also become requests, for a sample of
-     * the users that later_one_in gives for each. */
+    /* The number of further retrieval tasks, following `task`, whose recall is measured too. Their positive rows
+     * become requests as well, but for the i-th of them only those of one in later_one_in[i] users. */
     size_t n_later;
     uint64_t later_one_in[LIST_MOST_TASKS - 1];
-    /* The settings of the run that trained the model. Its training files tell which items each user has had; with
-     * NULL, the recalls on repeated and on first-time items are not measured. The model knows no row after
-     * trained_until, unless its counters include later rows. */
+    /* The settings of the run that trained the model. Its training files tell which items each user has had before,
+     * so that recall can be measured separately for repeated and first-time items. With NULL, it is not.
+     * trained_until is the time up to which the model has seen the log, though its counters may include later rows. */
     const struct settings *trained;
     double trained_until;
     size_t n_threads;
@@ -53,7 +53,7 @@ struct list_recall {
     struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
     double error; /* the standard error of the recall in served[0][0] */
     struct metric_repeats repeats;
-    double early; /* the share of the rows that are older than the end of the bundle's counters */
+    double early; /* the share of the test rows that are older than the last row in the bundle's counters */
 };
 
 enum status list_recall_measure(const struct list_recall_spec *spec, struct list_recall *out,

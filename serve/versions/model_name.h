@@ -24,7 +24,8 @@ bool model_name_is_valid(const char *name);
 /* The argument NAME=PLACE of `mtps serve`, which serves a folder or an address under this name. */
 struct shell_word model_name_argument(const char *name, const char *place);
 
-/* Finds the newest version in a folder that can be read. `known` is one that need not be read again. */
+/* Finds the newest readable version in the folder `dir`, and returns its number and model name. If that version has
+ * the number of `known`, an earlier result, `known` is returned without reading the file again. */
 struct named_version model_name_in_folder(const char *dir, const struct named_version *known);
 /* Finds the newest bundle at an address, and downloads only its header. */
 struct named_version model_name_in_store(const struct bucket_index *index);

@@ -1,8 +1,9 @@
-/* Fits a calibration map to points by Newton's method, with a prior map that it stays close to.
+/* Fits a piecewise linear calibration map to labelled logits by Newton's method, with a penalty for leaving a prior
+ * map.
  *
- * The unknowns x describe the difference d from the prior map: x[j] is its slope between
- * knots j and j + 1, and x[LEVEL] its value at the centre. So d(z) = x . basis(z), and a
- * map rises if each slope is above a bound of its own. */
+ * The unknowns x describe d, the fitted map minus the prior map. x[j] is the slope of d between knots j and j + 1,
+ * and x[LEVEL] is the value of d at the points' mean logit. So d(z) is the dot product of x and basis(z). The fitted
+ * map must be increasing, which gives each x[j] a lower bound. */
 #include "worker/calibrate/map_fit.h"
 
 #include <math.h>

@@ -21,9 +21,9 @@ struct map_point {
 /* The prior of a fit: the difference d(z) between the fitted map and `map` has these precisions (1 / variance). */
 struct map_prior {
     struct calibration_map map;
-    double level; /* precision of the fitted map's difference from `map` at the rows' mean logit */
-    double slope; /* precision of the fitted map's slope around that of `map`, in each piece */
-    double bend;  /* precision of the change of slope from piece to piece */
+    double level; /* the penalty for shifting away from `map`, measured at the rows' mean logit */
+    double slope; /* the penalty for each linear piece's slope differing from that of `map` */
+    double bend;  /* the penalty for bending differently from `map` between neighbouring pieces */
 };
 
 /* Fits a calibration map to points[n]. They must have some weight, and the prior's precisions must be above 0. */

@@ -217,8 +217,8 @@ static bool makes_item_frequent(const struct dominant_ids *d, const struct pair 
     return 2 * p->rows > of_item && items_with_more(d, of_item) < FREQUENT_ITEMS;
 }
 
-/* Warns of each user who has one item so often that this alone makes the item popular. repeats[users] must be zeros,
- * and gets each user's largest number of rows with one item. */
+/* Warns of each user who has so many positive rows with one item that they alone make the item popular. `repeats`
+ * has a zero for each user on entry, and gets the most rows that each user has with any one item. */
 static void warn_of_repeats(struct dominant_ids *d, uint32_t *repeats)
 {
     for (size_t i = 0; i < d->pair_keys.n; i++) {

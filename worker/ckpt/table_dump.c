@@ -65,7 +65,7 @@ struct chosen {
     struct table_dump *dump;
     struct keyed_rows rows; /* a key for each id, and with keeps_order also its embedding row */
     bool *found;            /* [n ids] with keeps_order: whether the checkpoint has a row for each id */
-    size_t next;            /* the next index in rows.places */
+    size_t next;            /* the next wanted key to look for, as an index into the sorted rows.places */
 };
 
 static enum status put_id(struct table_dump *d, size_t id, const struct keyed_row *uses, const float *weights,

@@ -1,11 +1,12 @@
-/* Sends a step in two halves (common/net/step_halves.h), in place of client_step_begin(). It needs
- * remote servers and a depth of more than 1. All workers must halve the same steps.
+/* Sends a step's message in two halves (common/net/step_halves.h), in place of client_step_begin(), so that the new
+ * dense parameters come back sooner. The servers must be other processes, and the client must allow more than one
+ * message in flight. All workers must send the same steps in halves. The calls are:
  *
  *   client_send_dense   as soon as the dense gradients are summed
- *   client_send_rows    with the same message, once its runs are summed too
- *   client_step_end     waits for the dense parameters alone
+ *   client_send_rows    with the same message, once its embedding gradients are summed too
+ *   client_step_end     waits only for the dense parameters
  *
- * The rows of that answer may be read after the next client_send_rows(), client_step_begin() or
+ * The embedding rows in that reply may be read only after the next client_send_rows(), client_step_begin() or
  * client_await_rows(). */
 #ifndef MTPS_WORKER_CLIENT_CLIENT_HALVES_H
 #define MTPS_WORKER_CLIENT_CLIENT_HALVES_H

@@ -33,8 +33,9 @@ void counted_files_close(struct counted_files *c)
     *c = (struct counted_files){0};
 }
 
-/* Whether a run keeps a list of the files that its counters have counted. It cannot if data.command may give other
- * rows each time, or if an event log may have lost the events of old rows whose files remain. */
+/* Whether a run keeps a list of the files that its counters have counted. That list is useful only if reading the
+ * same files again gives the same counts. So it is not kept with data.command, which may give other rows each time,
+ * nor if a joined event log may no longer have the events of old rows. */
 static bool keeps_list(const struct data_cfg *data)
 {
     return counters_read_earlier_rows(data) && !data->train.command.n && !stand_in_may_lack_events(data);

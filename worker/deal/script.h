@@ -1,10 +1,10 @@
-/* Fixed shares of lanes, which replace the measured ones. The leader reads them from the
- * variable MTPS_LANE_SHARES:
+/* Fixes the proportions in which the workers divide the lanes, which otherwise follow their measured speeds. The
+ * leader reads them from the environment variable MTPS_LANE_SHARES:
  *
  *   1                    All workers have the same share, and no lane ever moves.
- *   3,1/20:0,1/35:1      Two workers have 3 : 1, from step 20 on 0 : 1, and then equal shares.
+ *   3,1/20:0,1/35:1      Two workers have 3 : 1 at first, 0 : 1 from step 20 on, and equal shares from step 35 on.
  *
- * A list is repeated for further workers. If that leaves no share above 0, all are equal. */
+ * If there are more workers than numbers, the numbers repeat. If every worker gets 0, all have equal shares. */
 #ifndef MTPS_WORKER_DEAL_SCRIPT_H
 #define MTPS_WORKER_DEAL_SCRIPT_H
 

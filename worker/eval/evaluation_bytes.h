@@ -5,7 +5,8 @@
 
 #include "worker/session/session.h"
 
-/* The bytes of recall_measure() on a worker with so many queries and targets, without its scorer and its examples. */
+/* Estimates the bytes that recall_measure() allocates on a worker for `queries` retrieval queries with `targets`
+ * test items in all. The memory of the scorer and of the examples is not included. */
 uint64_t recall_bytes(const struct session *s, uint64_t queries, uint64_t targets, size_t threads);
 
 /* The memory that item_rate_compare() needs to read so many rows, of which `measured` are evaluated. */

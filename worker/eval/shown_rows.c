@@ -54,7 +54,8 @@ static enum status visit_batches(const struct visitor *to, struct scan *scan, st
     }
 }
 
-/* Passes each of these rows to the visitor. It visits nothing if the data set lacks the columns of the time. */
+/* Calls to->take for each of the data set's rows in the range `rows`. If the data set lacks a column that the time
+ * expression reads, it visits no row, and that is no error. */
 static enum status visit_rows(const struct visitor *to, struct dataset *d, const struct fit *fit, struct range rows,
                               struct error *err)
 {

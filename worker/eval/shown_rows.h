@@ -27,8 +27,9 @@ struct shown_rows {
     struct arena arena;
 };
 
-/* Finds the columns of the time and of the item, from the first rows of data.eval. out->item.column is NULL if one
- * of them is missing, or if the groups are not lists of items shown together. Close `out` also after a failure. */
+/* Finds which columns hold a row's time and its item, from the first rows of data.eval. out->item.column is NULL if
+ * either is not found, or if the rows with one data.group do not look like a list of items shown together. Close
+ * `out` also after a failure. */
 enum status shown_rows_open(const struct session *s, struct shown_rows *out, struct error *err) MUST_USE;
 /* Reads each row's item, time and labels, once shown_rows_open() has found the item's column. */
 enum status shown_rows_read(const struct session *s, struct shown_rows *r, struct error *err) MUST_USE;

@@ -86,9 +86,10 @@ static enum status remove_vectors(const struct vector_fill *fill, struct error *
     return ST_OK;
 }
 
-/* Tells whether every centred table of vectors already has its mean. The first vectors in a table fix that mean for
- * good. So they must come with a learnt pass, and not with a version that only borrows the table, or publishing
- * would change training. */
+/* Tells whether every table of vectors with `center` already has the mean that is subtracted from its vectors. That
+ * mean is computed from the first vectors that are loaded, and never changes. If vectors that are loaded only to
+ * publish a version came first, publishing would thus change the training. So they may be loaded only if this gives
+ * true. */
 static enum status has_all_means(const struct vector_fill *fill, struct arena *arena, bool *out, struct error *err)
 {
     static const uint64_t mean_key = VECTOR_MEAN_KEY;
@@ -109,8 +110,10 @@ static enum status has_all_means(const struct vector_fill *fill, struct arena *a
     return ST_OK;
 }
 
-/* Changes the servers' vectors from those of the files `held` to those of `next`. `whole` has all files of `next`.
- * The job's copies of the files that are dropped may have been deleted. */
+/* Updates the servers, which have the vectors of the side table's files `held`, to those of the files `next`. If
+ * files have only been added or only been removed, it tries to read just those. Otherwise it loads the whole table,
+ * which `whole` describes. It also does so if the removed files cannot be read, since the job may have deleted its
+ * copies of them. */
 static enum status change_files(const struct vector_fill *whole, const struct held_files *held, struct held_files *next,
                                 struct error *err)
 {
@@ -131,9 +134,12 @@ static enum status change_files(const struct vector_fill *whole, const struct he
     return vectors_put(whole, &counts, err);
 }
 
-/* Puts the vectors of join j's side table on the servers. Vectors that seem to come from another encoder model are
- * no error here: the journal has their files already, so a restart would only fail on them again. They pass the
- * earlier validation only after a hot start, or as many small changes. */
+/* Puts the vectors of join j's side table on the servers. `learns` says that they are for training, and not just for
+ * publishing.
+ *
+ * Vectors that seem to come from another encoder model get only a notice. An error would stop the job for good,
+ * since the journal records their files, and every restart would load them again. Such files are normally refused
+ * when they arrive, unless that is after a hot start, or the vectors change in many small updates. */
 static enum status set_join(struct follow_run *f, const struct data_cfg *tables, size_t j, bool learns,
                             struct error *err)
 {
@@ -146,8 +152,8 @@ static enum status set_join(struct follow_run *f, const struct data_cfg *tables,
                                      .is_whole = true,
                                      .new_encoder = &new_encoder};
     bool may_change = true;
-    /* When publishing, load nothing if the job's copies of the side table are lost. The paths then name the original
-     * files, which have not been validated. */
+    /* If the vectors are only for publishing, and the job has lost its validated copies of the side table's files,
+     * nothing is loaded. The paths then name the original files, which may have changed since they were checked. */
     if (!fill.files->source.as_listed && !learns) return ST_OK;
     enum status st = learns ? ST_OK : has_all_means(&fill, &next.arena, &may_change, err);
     if (st == ST_OK && may_change) st = note_files(&fill.files->source.files, &next, err);

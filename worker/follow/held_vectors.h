@@ -14,9 +14,11 @@
 /* Sets up f->vectors, which tracks what the servers' tables of vectors hold. The leader calls it before the first
  * pass of each stage, that is, whenever the job begins with a configuration. */
 enum status held_vectors_open(struct follow_run *f, struct error *err) MUST_USE;
-/* Collective. Gives the servers' tables of vectors the side tables of the pass that is about to be learnt. */
+/* Collective. Updates the tables of vectors on the servers, so that they match the side tables of the pass that is
+ * about to be learnt. */
 enum status held_vectors_learn(struct follow_run *f, struct error *err) MUST_USE;
-/* At the leader. Puts the vectors of a version's side tables on the servers, until held_vectors_take_back(). */
+/* For publishing a version whose side tables, `tables`, are newer than the last learnt pass: puts their vectors on
+ * the servers for the time being, until held_vectors_take_back(). Only the leader calls it. */
 enum status held_vectors_borrow(struct follow_run *f, const struct data_cfg *tables, struct error *err) MUST_USE;
 /* Collective. Restores the vectors of the newest learnt pass on the servers, after held_vectors_borrow() has
  * replaced them for publishing. */

@@ -37,8 +37,10 @@ static const char *assign(struct arena *arena, const char *key, const char *valu
     return set;
 }
 
-/* Parses a stage's recorded configuration. Its config.yaml is printed from the result, and `mtps passes` starts the
- * job from that file. So it must name the folder of versions and the mirror that the user asks for. */
+/* Parses a configuration that the journal or a checkpoint has recorded, but takes follow.publish and
+ * checkpoint.mirror from `wanted`, the user's present settings. The run's config.yaml is written from the result,
+ * and `mtps passes` starts the job from that file. With the recorded values, that job would publish and mirror to
+ * the old places. */
 static enum status parse_config(const char *config, const struct settings *wanted, struct settings **out,
                                 struct error *err)
 {
@@ -70,7 +72,7 @@ enum status stage_settings(const char *config, const struct settings *wanted, st
     return ST_OK;
 }
 
-/* Whether some table of `a` has another evict.unseen in `b`. */
+/* Whether some embedding table that the settings `a` list has a different evict.unseen in the settings `b`. */
 static bool evicts_otherwise(const struct settings *a, const struct settings *b)
 {
     for (const struct table_cfg *t = a->tables; t < a->tables + a->n_tables; t++)
@@ -78,8 +80,9 @@ static bool evicts_otherwise(const struct settings *a, const struct settings *b)
     return false;
 }
 
-/* Gives the first key that differs among those that change the arithmetic, or NULL. An ordinary
- * run may change these when it resumes, but a replay could not follow. */
+/* Returns the first key that differs between two settings and changes the results of training, such as
+ * train.precision, or NULL. A run that is not followed may change these keys when it resumes. A followed job may
+ * not, because a replay of its journal would then give other results. */
 static const char *changed_numerics(const struct settings *a, const struct settings *b)
 {
     if (a->train.precision != b->train.precision) return "train.precision";
@@ -104,10 +107,10 @@ struct differences {
     char *text; /* how the two configurations differ, other than in the lanes (mem_free); NULL if not */
     bool only_shape;
     bool loses_tables; /* a hot start would load no embedding table */
-    bool loses_all;    /* only one of the two models is `lr`, so a hot start would load nothing at all */
+    bool loses_all;    /* the model changes from or to `lr`, so a hot start would load no weights at all */
     struct needed_resize resize;
-    /* If the configurations differ only in how they spell the same files, this has "KEY: PATTERNS" as the run spells
-     * them. Else it is empty. */
+    /* If the two configurations differ only in writing the paths of the same files differently, this has the run's
+     * own spelling as "KEY: PATTERNS", for a hint. Otherwise it is empty. */
     char old_spelling[320];
 };
 
@@ -220,9 +223,10 @@ struct rewriting {
     bool configured;
 };
 
-/* Adapts a journal record to a replay with another configuration, and returns whether it is kept. Decisions about
- * the replayed run's model are dropped. The first pass gets the new configuration, and each pass gets lanes that
- * divide the new batch size. The model is new, so it is built by this release's rules. */
+/* Adapts one record of another run's journal to a replay with a different configuration, and returns whether to keep
+ * it. Records that are about that run's model, such as its published versions, are dropped. The first pass gets the
+ * new configuration, and each pass gets a number of lanes that divides the new batch size. The start record gets
+ * this program's build, since this release creates the new model. */
 static bool rewrite_record(void *rewriting, struct journal_record *record)
 {
     struct rewriting *w = rewriting;
@@ -327,7 +331,8 @@ static void warn_skipped(UNUSED void *arg, const char *text)
     log_line(LOG_WARN, "ckpt", "%s", text);
 }
 
-/* Notes whether there are checkpoints that a rollback has undone, or deletes them. */
+/* Looks for the run's checkpoints that a rollback has undone. With `deletes`, it deletes them. Otherwise it sets
+ * p->facts.has_undone_checkpoint if there is one. */
 static enum status find_undone(struct planning *p, bool deletes, struct error *err)
 {
     struct kept_checkpoint *kept;
@@ -394,8 +399,8 @@ static enum status compare_config(struct planning *p, struct error *err)
         p->facts.config = CONFIG_SAME;
     else
         p->facts.config = is_the_undone_one ? CONFIG_UNDONE : CONFIG_CHANGED;
-    /* A change of only the batch settings is allowed without hot_start in the user's configuration, unless a
-     * rollback has just undone that very change. */
+    /* A changed configuration is normally accepted only if it has a `hot_start` section. One that changes only the
+     * batch settings needs none, unless a rollback has just undone that same change. */
     p->facts.hot_start = wanted->hot_start.given || (p->differences.only_shape && !is_the_undone_one);
     mem_free(from_undone.text);
     return ST_OK;
@@ -413,8 +418,9 @@ static enum status find_erasure(const struct stage *s, const struct journal_reco
     return st;
 }
 
-/* Applies the erasure of this record to the stage's checkpoint. The result is a checkpoint of this run, also if the
- * stage has borrowed that of another run. */
+/* Removes the ids that the journal record lists as erased (`mtps forget`) from the checkpoint that the stage starts
+ * from. The result is saved as a checkpoint in this run's directory, even if the original belongs to another run
+ * that is being replayed. */
 static enum status erase(struct planning *p, const struct journal_record *record, struct error *err)
 {
     struct stage *s = p->stage;
@@ -430,8 +436,9 @@ static enum status erase(struct planning *p, const struct journal_record *record
     return take_own_checkpoint(p, err);
 }
 
-/* Calls start_decide() until its outcome begins a stage or ends the job. Any other outcome is carried out, which
- * removes its cause. So each occurs only once, or once for each erasure. */
+/* Decides how the job goes on, by calling start_decide() until that says to begin a stage or to end the job. Its
+ * other outcomes ask for a preparation, such as deleting rolled-back checkpoints or erasing ids, which is carried
+ * out before the next call. The loop ends, because each preparation is needed only once, or once for each erasure. */
 static enum status decide_start(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -495,7 +502,8 @@ static enum status check_refusal(const struct planning *p, struct error *err)
     }
 }
 
-/* Tells the user, and the thread that prepares passes, what becomes of a changed configuration. */
+/* If the user has changed the configuration, logs whether the change applies from the next pass on, or is postponed.
+ * A postponed change is recorded in p->request->change, for the thread that prepares passes. */
 static void announce_change(const struct planning *p)
 {
     struct postponed_change *c = p->request->change;
@@ -570,7 +578,8 @@ void stage_close(struct stage *s)
 
 /* ---- starting ---- */
 
-/* Packs the texts as columns, each ending with a zero. */
+/* Parses the columns that a journal record lists as texts. It joins the texts, each ending with a zero byte, into
+ * the form that raw_columns_unpack() reads. */
 enum status stage_columns(struct text_list texts, struct raw_columns *out, struct error *err)
 {
     struct buffer packed = {0};
@@ -633,9 +642,9 @@ enum status stage_count_pass(struct stage *s, struct error *err)
     return join_state_count(s->log.joins, err);
 }
 
-/* Gives the thread that prepares passes the journal's passes that this stage repeats. It restores the rows of those
- * that may be trained on, and replays every pass's changes of side tables and events. Passes before the stage's
- * first are not trained on, but their changes are applied here. */
+/* Lists in `spec` the journal's passes that this stage repeats, for the thread that prepares passes. That thread
+ * restores the rows of the passes that may be trained on, and replays the changes of side tables and events of all
+ * of them. Passes from before the stage's start are not repeated, so their changes are applied here instead. */
 static enum status hand_out_passes(struct stage *s, struct intake_spec *spec, struct error *err)
 {
     struct pass_record *recorded, *later;

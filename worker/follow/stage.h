@@ -16,13 +16,13 @@
 struct follow_request {
     const struct settings *settings;
     size_t lanes;
-    bool lanes_auto; /* the lanes are `auto`, so a job keeps its own unless it has fewer than workers */
+    bool lanes_auto; /* `lanes` is only a default: a job keeps its lanes unless workers outnumber them */
     size_t n_workers;
-    const char *build;                  /* identifies the build of this program */
-    const char *replay;                 /* the run directory whose journal is replayed, or NULL */
-    struct postponed_change *change;    /* a postponed change of the configuration, which outlives a stage */
-    bool follows;                       /* new files are wanted after the journal's end */
-    bool requests_only;                 /* the job ends once it has served the user's requests (requests.h) */
+    const char *build;               /* identifies the build of this program */
+    const char *replay;              /* the run directory whose journal is replayed, or NULL */
+    struct postponed_change *change; /* a postponed change of the configuration, which outlives a stage */
+    bool follows;                    /* new files are wanted after the journal's end */
+    bool requests_only;              /* the job only carries out the pending requests of `mtps passes`, and then ends */
     struct first_file_check first_file; /* checks whether the log's first file changes a new run's inferred settings */
 };
 
@@ -49,7 +49,7 @@ struct stage {
      * sets it. */
     uint64_t first_pass;
     struct intake_item first_item;
-    struct held_rows held; /* the rows that were waiting for a pass at the last stage_idle_reason() */
+    struct held_rows held; /* why rows were waiting, when stage_idle_reason() was last called */
 };
 
 /* Plans the next stage, a stretch of passes with one configuration and one number of lanes. Deletes the checkpoints
@@ -75,21 +75,24 @@ enum status stage_start(struct stage *s, const struct follow_request *r, const s
  * and the prepared rows of s->first_pass are available, or that no pass will come (s->first_item is INTAKE_END). */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds, bool *ready,
                         struct error *err) MUST_USE;
-/* Tells the joins and counters about a pass that the guard has judged. If the pass is `trained` on, its rows are
- * added to the counters only by the later call of stage_count_pass(), and no further pass is prepared until then. */
+/* Reports the guard's verdict on a pass to the joins and counters. `trained` says that the pass will be trained on.
+ * The caller must then call stage_count_pass() later, which adds the pass's rows to the counters. No further pass is
+ * prepared until that call. */
 enum status stage_note_pass(struct stage *s, const struct journal_record *record, bool trained,
                             struct error *err) MUST_USE;
 enum status stage_count_pass(struct stage *s, struct error *err) MUST_USE;
-/* Whether to stop waiting for the first pass of a changed configuration, because a request of `mtps passes`
- * (requests.h) is pending. The job then serves that under its old configuration. */
+/* After its configuration has changed, a job waits for the first new pass. Returns whether it should stop waiting,
+ * because a request of `mtps passes` is pending (requests.h). The job then carries out that request under its old
+ * configuration. */
 bool stage_yields(const struct stage *s, const char *run_dir);
 /* Says why an idle job has rows but no pass yet, or gives "". Returns whether that has changed since the last call. */
 bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
 /* Whether follow.stop_when_idle asks for the end. */
 bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
 
-/* Changes s->hot_start to load the whole model if only the batch settings differ from `own`, the job's checkpoint.
- * The user's hot_start settings are meant for other changes, and might discard weights. */
+/* If the settings `s` differ from those of the job's checkpoint `own` only in the batch settings, overrides
+ * s->hot_start so that all weights, optimiser states and statistics are kept. The user's hot_start settings are
+ * meant for changes of the model, and might discard some of these. */
 enum status stage_adapt_hot_start(const struct ckpt *own, struct settings *s, struct error *err) MUST_USE;
 
 /* Whether a job whose stored configuration is `config` can continue under the settings `now` without a hot start. */

@@ -11,7 +11,7 @@
 #include "common/math/fmath.h"
 
 static const double MINUTE = 60, HOUR = 3600, DAY = 24 * 3600;
-static const double LEAST_SHORTFALL = 0.5; /* the least -log(rows / expected rows) that is reported: 40 % are missing */
+static const double LEAST_SHORTFALL = 0.5; /* least reported -log(rows / expected rows); 0.5 is 40 % missing */
 enum { LEAST_PERIODS = 3, LEAST_ROWS = 30, REMEMBERED = 72 };
 
 static size_t n_kept(const struct periods *p)
@@ -47,9 +47,10 @@ static uint64_t name_writing(const char *path)
     return hash_bytes(path, strlen(path), folder);
 }
 
-/* Without data.time: whether a pass belongs to the current period, judging by when its file was written. Files
- * written in a burst may be a copy of many hours of the log, so for them the paths decide instead. A file is in no
- * burst if the period began after a pause, or if it came a minute or more after the previous file. */
+/* For a log without data.time: whether a pass belongs to the current period, judging by when its file was written.
+ * That time misleads if many files were written in one burst, which may be a copy of many hours of the log. So it is
+ * trusted only if the period began after a pause, or if the file came at least a minute after the previous one.
+ * Otherwise the file's path must show that the same batch job or partition wrote it. */
 static bool is_written_with(const struct periods *p, const struct pass_origin *from)
 {
     if (from->written >= p->end || from->written < p->end - 2 * HOUR) return false;
@@ -157,9 +158,10 @@ static double begun_ago(const struct periods *p, size_t ago)
     return p->begun[(p->n - 1 - ago) % PERIODS_KEPT];
 }
 
-/* Counts the periods that are missing before the current one: those that would fit between it and the last period
- * with at least a tenth of its rows. A period's length is estimated as the shorter of the two intervals before that
- * last one, since either may contain a gap too. */
+/* Counts the periods of the log that are missing just before the current one. It finds the last earlier period that
+ * has at least a tenth as many rows as the current one, and counts how many periods would fit between the two. For
+ * the length of a period, it takes the starts of that earlier period and of the two before it, and uses the shorter
+ * distance between them, since the longer one may include another gap. */
 static uint32_t count_missing(struct periods *p)
 {
     size_t ago = 1;
@@ -189,8 +191,8 @@ struct period_news periods_add(struct periods *p, const struct pass_origin *from
     p->written = from->written;
     p->writing = name_writing(from->path);
     news.gap = count_missing(p);
-    /* A period's number of rows is checked when the next period begins, or earlier if it has its usual number of
-     * passes. */
+    /* The check for missing rows normally runs when the next period begins. To report sooner, it already runs once
+     * the current period has as many passes as each of the two before it. */
     if (p->n < LEAST_PERIODS || from->has_more) return news;
     bool has_usual_passes = open->passes >= period_ago(p, 1)->passes && open->passes >= period_ago(p, 2)->passes;
     if (has_usual_passes) check_row_count(p, "its period", &news);

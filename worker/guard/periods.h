@@ -33,7 +33,7 @@ struct periods {
     double end;             /* the end of the current period, in data.time or else in the files' modification times */
     double written;         /* when the current period's last pass was written */
     uint64_t writing;       /* a hash of the partition or batch job that wrote the current period's files, or 0 */
-    uint64_t follows_pause; /* the current period's first file came after a pause of minutes, not in a burst */
+    uint64_t follows_pause; /* whether minutes passed between the period's first file and the file before it */
     uint64_t counted;       /* periods whose number of rows has been checked */
     double shortfall;       /* the mean square of log(rows / expected rows), counting only shortfalls */
     double begun[PERIODS_KEPT]; /* when each period began: its earliest data.time, or when its first file was written */
@@ -41,7 +41,7 @@ struct periods {
 
 struct period_news {
     bool begins;      /* the pass is the first of a period */
-    uint32_t gap;     /* how many periods just before this pass's have no rows, or hardly any */
+    uint32_t gap;     /* how many periods with no rows, or hardly any, precede the one that this pass is in */
     const char *rule; /* the broken rule: "missing_rows", "time_gap" or NULL */
     char why[160];
 };

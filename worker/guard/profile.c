@@ -54,8 +54,8 @@ struct task_profile {
 
     /* The task's rows in the sample. */
     struct task_row *rows;
-    bool is_scored;    /* a model that is known to be good has scored the task */
-    struct tally high; /* of the positive or above-mean labels; unweighted, to favour rare positives */
+    bool is_scored;    /* the sampled rows have logits from a model that is trusted for this task */
+    struct tally high; /* counts labels that are positive or above the mean; unweighted, so rare ones weigh more */
     struct reading leak;
 };
 
@@ -75,7 +75,7 @@ struct profile {
     double rows;
     size_t n;                   /* rows in the sample */
     float factors[SAMPLE_ROWS]; /* how many rows each sampled row stands for */
-    uint64_t *groups;           /* the groups of the sample's rows if they come in lists; else NULL */
+    uint64_t *groups;           /* each sampled row's data.group, if the model is trained on lists; else NULL */
     struct readings readings;
     struct demand demand;
     struct known_ids known;
@@ -128,8 +128,9 @@ static void describe_feature(struct profile *p, size_t feature)
     if (own->checked) ARENA_WITH(mem_array, &p->arena, own->values, SAMPLE_ROWS);
 }
 
-/* Sets the hash of a task's name and definition, which identifies its measurements. The labels of a task without
- * weight reach the model only through a funnel, so without one they are not checked. */
+/* Prepares the measuring of a task. It sets the hash of the task's name and definition, under which the guard keeps
+ * its measurements, and whether its labels are checked. Those of a task with the loss weight 0 are not, since they
+ * cannot affect the model, unless the model has a funnel. */
 static void describe_task(struct profile *p, size_t task)
 {
     const struct task_cfg *t = &p->settings->tasks[task];
@@ -379,7 +380,7 @@ static bool has_odd_labels(const struct profile *p, size_t task, uint32_t code)
     if (own.w == 0 || !(usual.wx > 0 && usual.wx < usual.w)) return false;
     double seen = own.wx / own.w, expected = usual.wx / usual.w;
     double up = seen * (1 - expected), down = expected * (1 - seen);
-    bool is_far = up > 6 * down || down > 6 * up; /* up / down is the ratio of the odds */
+    bool is_far = up > 6 * down || down > 6 * up; /* the seen and expected odds differ sixfold */
     return is_far && effective_rows(own) * share_divergence(seen, expected) >= 6;
 }
 
@@ -402,12 +403,14 @@ static double explained_by_bins(struct profile *p, const struct task_profile *t)
         all += b->squares;
         if (b->n < 2) continue;
         paired += b->squares;
-        /* This sums each row's deviation times the mean deviation of the bin's other rows. */
+        /* For each row of the bin, this multiplies the deviation of its label from the overall mean by the mean
+         * deviation of the bin's other rows, and sums the products. Leaving the row itself out keeps it from
+         * explaining its own label. */
         explained += (b->sum * b->sum - b->squares) / (b->n - 1);
     }
-    /* A row that is alone in its bin has nothing to be compared with, so it is left out of the variance to explain
-     * (`paired`). The divisor is still at least half of the whole variance, so that a few pairs of rows cannot give
-     * a large share. */
+    /* Returns the explained share of the labels' variance. The divisor, `paired`, is the variance of only the rows
+     * that share their bin with another row, since a row that is alone cannot be predicted from others. But it is at
+     * least half of the whole variance, so that a few pairs of rows cannot give a large share. */
     return all > 0 ? explained / fmax(paired, all / 2) : 0;
 }
 
@@ -449,7 +452,7 @@ static void read_known(struct profile *p, struct reading r)
     if (known.w > 1 && p->known.has_passes) add_mean(p, r, RULE_KNOWN, known);
 }
 
-/* Measures how often two rows have the same id. */
+/* Measures how concentrated a feature's ids are, as the share of all pairs of sampled rows that have the same id. */
 static void read_pairs(struct profile *p, struct reading r)
 {
     double rows = 0, alike = 0;
@@ -463,8 +466,8 @@ static void read_pairs(struct profile *p, struct reading r)
     if (pairs > 0) add_reading(p, r, RULE_PAIRS, alike / pairs, pairs);
 }
 
-/* Measures one feature: how often it has a value, how often another than its most frequent, the size of its numbers,
- * and the share of its most frequent id. */
+/* Takes four measurements of one feature: the share of rows that have a value, the share of those values that differ
+ * from the most frequent one, the magnitude of its numbers, and the share of rows with its most frequent id. */
 static void read_values(struct profile *p, const struct feature_profile *f, struct reading r)
 {
     struct tally filled = {0}, varied = {0}, flood = {0}, sizes = {0};
@@ -584,8 +587,9 @@ static void read_labels(struct profile *p, size_t task, struct reading r)
             tally_add(&scores, fmath_sigmoid((double)row->logit), (double)row->weight);
         r.predicted = scores.w > 0 ? scores.wx / scores.w : 0;
     }
-    /* If the sampling of negatives goes by this task's label, it keeps all of its positives. So if the pass has
-     * none, the dropped rows had none either, and they add to the sample size behind the rate of 0. */
+    /* If this task's label decides which rows the sampling of negatives drops, no positive row is ever dropped. So
+     * if the pass has no positives, the dropped rows were negatives too, and the rate of 0 rests on more rows than
+     * were kept. The sample size n is raised accordingly. */
     double n = effective_rows(positive);
     if (positive.wx == 0 && is_decisive(negatives, task)) n *= (double)negatives_training_weight(negatives);
     r.all_equal = t->sums.low == t->sums.high;
@@ -667,8 +671,9 @@ static double share_known_as(const struct profile *p, const struct feature_profi
     return known / (double)p->n;
 }
 
-/* Tells whether two features are swapped. Small numbers are ids of many features, so it takes evidence in both
- * directions. */
+/* Tells whether this feature's column seems to be swapped with another feature's. Its ids must be known from earlier
+ * passes as that feature's, and that feature's ids as this one's. One direction alone proves little, because small
+ * numbers are valid ids of many features. */
 bool profile_is_swapped(const struct profile *p, size_t feature)
 {
     const struct feature_profile *a = &p->features[feature];

@@ -23,10 +23,12 @@ uint64_t profile_task_subject(const struct task_cfg *t);
 enum status profile_measure(struct profile *p, const struct dataset *pass, struct sample *sample,
                             struct error *err) MUST_USE;
 
-/* Gives the pass's measurements for the guard's rules, except those that guard.ignore names. They are valid until
- * the next call. `search` tells which of the pass's rows were learnt before. The model's logits [sample rows,
- * n_tasks] and `recall` are used only for tasks on which the guard found the model good before the pass, as
- * records[n_tasks] say. */
+/* Gives the measurements of the pass that the guard's rules check, except for the features and tasks that
+ * guard.ignore names. They are valid until the next call. `search` tells which of the pass's rows were learnt
+ * before.
+ *
+ * `logits` [sample rows, n_tasks] and `recall` are the model's results on the pass. They are used for a task only if
+ * records[task] shows that the model was good at it before this pass. */
 enum status profile_read(struct profile *p, const struct pass_search *search, const float *logits,
                          const struct task_record *records, struct point recall, struct readings **out,
                          struct error *err) MUST_USE;

@@ -8,8 +8,9 @@
 /* Labels count as delayed only if the share that has arrived is between these bounds. A share above MOST_SHARE is
  * within the usual change from day to day. One below LEAST_SHARE is taken for a change of the label's unit. */
 static const double MOST_SHARE = 0.9, LEAST_SHARE = 0.05;
-/* An earlier test is ignored if its mean label at the time was at least so many times that of the same rows now.
- * Rows that have lost so many labels since are broken, and say nothing about delays. */
+/* Delays are estimated by comparing the mean label of an earlier retraining's test rows at that time with their mean
+ * label now. The comparison is ignored if the mean then was at least this many times the mean now. Late labels only
+ * raise the mean, so rows that have lost so many are broken. */
 static const double MOST_RATIO = 1.5;
 
 /* Sorts the values between 0 and `most` to the front, and returns their number. */
@@ -32,10 +33,10 @@ static double compensation(struct label_arrival *a)
     return factor * MOST_SHARE > 1 ? factor : 1;
 }
 
-/* Estimates the share of the test's labels that has arrived. A day whose labels were logged twice looks like one
- * whose late labels have come in, and would falsely suggest a delay. So of the two middle values of a median it
- * takes the one that suggests less delay, and it needs more evidence than one earlier test and one stretch of the
- * log. */
+/* Estimates the share of the current test's labels that has arrived. A day whose labels were logged twice would
+ * falsely suggest a delay, since it looks like a day whose late labels have come in. So the estimate is cautious in
+ * two ways. A median of an even number of values takes the middle one that suggests less delay. And the earlier
+ * tests and the stretches of the training log that it compares with must be at least three in all. */
 double arrival_share(struct label_arrival *a)
 {
     const size_t n_parts = sort_known(a->parts, a->n_parts, INFINITY);

@@ -40,8 +40,9 @@ static void insert_line(json_t *lines, json_t *line, bool truncates)
     json_array_insert(lines, n, line);
 }
 
-/* Adds a line of any kind. A train or valid line shows where the run is, so later steps are obsolete. An eval line
- * does not: it is written last, but carries the step of the best checkpoint. */
+/* Adds a line of metrics.jsonl to the curves, if it is a train, valid or eval line. A train or valid line also
+ * removes the lines of later steps, which are left over from before a resume. An eval line must not: it is written
+ * at the end of the run, but has the step of the best checkpoint, which may be earlier. */
 static void add_any(void *lines, const struct run_log_line *line)
 {
     bool truncates = !strcmp(line->kind, "train") || !strcmp(line->kind, "valid");
@@ -68,10 +69,10 @@ static double pass_of(const json_t *line)
     return json_number_value(json_object_get(line, "pass"));
 }
 
-/* Whether a pass's line in metrics.jsonl makes an earlier line obsolete, because a restart or a rollback has taken
- * the job back. It does if the earlier line has a later step. At the same step, a learnt pass always does, because
- * learning advances the step. A set-aside pass takes no step, so at the same step it replaces only set-aside passes
- * with the same or a higher number. */
+/* Whether `line`, a pass's line in metrics.jsonl, makes the line `earlier` obsolete, because a restart or a rollback
+ * has taken the job back in between. That is so if `earlier` has a later step. It is also so if both have the same
+ * step and `line` is a learnt pass, since learning would have advanced the step. A set-aside pass does not advance
+ * it, so at the same step it replaces only set-aside passes whose number is not below its own. */
 static bool undoes(const json_t *line, const json_t *earlier)
 {
     if (step_of(earlier) != step_of(line)) return step_of(earlier) > step_of(line);

@@ -20,7 +20,7 @@ enum {
     MIN_ROWS = 20,       /* in fewer rows a column may be empty by chance */
     FEW_OUTLIERS = 10,   /* fewer outliers than this can dominate a feature's standard deviation */
     RARE_OUTLIERS = 200, /* at most one value in this many is an outlier */
-    FAR_OUTLIER = 1000   /* an outlier's least distance from the mean; nearer values may be the 1s of a rare flag */
+    FAR_OUTLIER = 1000   /* an outlier lies at least this far from the mean, which the 1s of a rare flag do not */
 };
 
 /* Whether one of the bad rows that are shown to the user has a value such as 11.0.1 or 3.1-beta in place of a
@@ -90,8 +90,9 @@ static bool has_steady_mean(const struct task_cfg *t, const struct weighted_labe
     return l->weighted_mean > 0 && l->sum > 3 * sqrt(l->variance * l->rows);
 }
 
-/* Warns if row_weight moves a task's mean label. The sampling of negatives may rightly have lowered the weighted
- * mean by up to the factor `sampling`. */
+/* Warns if a task's mean label, weighted by row_weight, differs from its unweighted mean by a factor of 1.25 or
+ * more. Weights that undo a sampling of negatives lower the weighted mean on purpose, so a fall by a further factor
+ * of up to `sampling` is accepted. */
 static void warn_moved_mean(const struct task_cfg *t, const struct weighted_labels *l, double sampling,
                             const char *what)
 {

@@ -24,9 +24,9 @@ void warn_outliers(const struct fit *fit, const struct schema *schema);
 /* Reports evaluated rows whose data.group is missing. results has n_scores entries. */
 void warn_ungrouped(const struct settings *s, const struct metric_result *results, const char *what);
 
-/* Warns of tasks whose row_weight correlates with the label, which biases their scores away from the unweighted rate
- * of positives. No metric shows that bias, since metrics and calibration use the weight too. A training needs no
- * such call, because warn_labels() has checked its rows. */
+/* Warns of tasks whose row_weight correlates with the label in the evaluated rows. That biases a task's scores away
+ * from the unweighted rate of positives, and no metric shows it, because metrics and calibration use the same
+ * weights. Commands that train need not call this, since warn_labels() makes the same check on the training rows. */
 void warn_class_weights(const struct settings *s, const struct metric_result *results, const char *what);
 
 /* Says how to get a GAUC, if the configuration has a user but no group. */

@@ -11,8 +11,8 @@
 #include "common/net/wire.h"
 
 enum {
-    MAX_NODES = 2 * 32, /* a range of lanes has at most two maximal subtrees on each of 32 levels */
-    PIECE = 1024,       /* floats that go through all additions while they are in the cache */
+    MAX_NODES = 2 * 32, /* the most partial sums at a time: two for each of the 32 levels of the lanes' tree */
+    PIECE = 1024,       /* gradients are summed in pieces of so many floats, which fit the processor's cache */
     LINE_FLOATS = 16
 };
 

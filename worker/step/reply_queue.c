@@ -12,9 +12,9 @@ struct reply_queue {
     struct step_reply *ring; /* [depth] */
     size_t depth;
     uint64_t n_sent, n_received;
-    uint64_t next_pull, end; /* the steps [next_pull, end) still need their rows pulled */
+    uint64_t next_pull, end; /* the embedding rows of the steps [next_pull, end) are not requested yet */
     struct step_reply
-        *restored_rows; /* [n_restored] stand-ins for replies, with the stale rows that the checkpoint stores */
+        *restored_rows; /* [n_restored] the first steps' embedding rows after a resume, from the checkpoint */
     size_t n_restored;
     struct arena arena;          /* owns the arrays */
     struct arena restored_arena; /* owns what restored_rows point to */
@@ -24,8 +24,9 @@ static enum status fill(struct reply_queue *q, struct error *err)
 {
     struct staleness *s = &q->spec.staleness;
     const struct stale_state *restored = q->spec.restored;
-    /* A checkpoint that was written without staleness has no older parameters for the next steps to use. So all
-     * steps before the resumed one are treated as the warm-up, which runs without staleness. */
+    /* With staleness, a step needs older parameters than the newest. A checkpoint that was written without staleness
+     * does not store any. So the warm-up, the first steps of a run that have no staleness, is extended up to the
+     * resumed step. */
     if (q->spec.start > s->warmup && !restored) s->warmup = q->spec.start;
     q->n_restored = q->spec.start > s->warmup ? restored->n_steps : 0;
     q->next_pull = q->spec.start + q->n_restored;
@@ -65,8 +66,9 @@ void reply_queue_end_at(struct reply_queue *q, uint64_t end)
 
 /* ---- messages ---- */
 
-/* Chooses the step whose embedding rows to pull. They are pulled with the message after which the servers have
- * applied exactly the updates that the step must see. */
+/* Returns the step whose embedding rows the next message should pull, or NO_STEP. Staleness fixes how many updates a
+ * step's rows must include. So they are pulled by the one message whose reply comes after exactly that many,
+ * `updates`. */
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates)
 {
     const struct staleness *s = &q->spec.staleness;
@@ -80,9 +82,10 @@ uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates)
     return end < q->end ? end : q->end;
 }
 
-/* Frees the older parameters that the resumed checkpoint has stored for staleness, unless `step` or a later one
- * still needs them. Its embedding rows, which are those of all workers, are freed at once, because this worker has
- * copied the ones that it needs. */
+/* Frees the stale parameters that were loaded from the resumed checkpoint, once they are no longer needed. The
+ * checkpoint's list of all workers' embedding rows is freed at the first call, because this worker has copied its
+ * own rows from it. Those copies and the stale dense parameters are freed once neither `step` nor a later step uses
+ * them. */
 static void free_restored(struct reply_queue *q, uint64_t step)
 {
     const struct staleness *s = &q->spec.staleness;
@@ -97,7 +100,7 @@ void reply_queue_push(struct reply_queue *q, const struct wire_step *m, uint64_t
 {
     const struct staleness *s = &q->spec.staleness;
     assert(q->n_sent - q->n_received < q->depth);
-    /* The steps before m->step have been computed, so what only they needed is freed. */
+    /* All steps before m->step have been computed, so the stale parameters that only those steps used can be freed. */
     if (q->spec.restored) free_restored(q, m->step);
     client_retire_dense(q->spec.client, staleness_version(m->step, s->network, s->warmup));
     q->ring[q->n_sent++ % q->depth] =
@@ -122,8 +125,9 @@ enum status reply_queue_receive(struct reply_queue *q, const struct step_reply *
 
 /* ---- parameters of a step ---- */
 
-/* Returns the newest reply that has the embedding rows of step x, or without `rows` the parameters after x updates;
- * NULL if there is none. */
+/* Searches the received replies, newest first. With `rows`, it returns the one that has the embedding rows pulled
+ * for step x. Otherwise it returns the one with the dense parameters as they were after x updates. NULL if there is
+ * none. */
 static const struct step_reply *find(const struct reply_queue *q, bool rows, uint64_t x)
 {
     uint64_t oldest = q->n_sent > q->depth ? q->n_sent - q->depth : 0;

@@ -88,7 +88,7 @@ static enum status send_lists(struct sending *s, const struct stale_state *state
     for (size_t i = 0; i < count_lists(state); i++) wire_put(&s->piece, state->rows[i].n);
     for (size_t i = 0; i < count_lists(state); i++) TRY(send_list(s, state->rows[i], dim_of(state, i), err));
     TRY(send_piece(s, err));
-    TRY(await_receipts(s, 1, err)); /* the last piece is not acknowledged */
+    TRY(await_receipts(s, 1, err)); /* the receiver sends a receipt for all pieces but the last */
     return transport_flush(s->crew->net, err);
 }
 
@@ -112,8 +112,7 @@ static enum status send_to(const struct stale_state *state, const struct crew *c
 /* The embedding rows that one worker sends: a sorted list for each coming step and table. */
 struct row_stream {
     struct wire_reader piece;
-    /* For each list (one for each coming step and table), how many embedding rows have yet to arrive, not counting
-     * those in `run`. */
+    /* For each coming step and table, how many of this worker's embedding rows have not been received yet. */
     size_t *unread;
     /* The embedding rows that have arrived for the step and table being merged, and are not merged yet. */
     struct stale_rows run;
@@ -187,8 +186,8 @@ static enum status receive_run(struct merging *m, size_t worker, size_t list, st
     return s->piece.bad || !s->run.n || s->run.n > s->unread[list] ? malformed(worker, err) : ST_OK;
 }
 
-/* Fetches the next stretch of embedding rows from each worker that has more of this list, and begins to merge these
- * stretches. */
+/* Receives more embedding rows of `list`, which stands for one step and table, from each worker whose received rows
+ * are all merged and that has more to send. It then restarts the merge by key over the rows at hand of all workers. */
 static enum status refill(struct merging *m, size_t list, struct error *err)
 {
     for (size_t w = 0; w < m->n; w++) {

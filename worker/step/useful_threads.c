@@ -4,15 +4,16 @@
 
 #include "common/base/partition.h"
 
-/* Amounts of work that each keep a thread busy for 50 to 150 us. */
+/* The amounts of a step's work that justify one more thread. Each keeps a thread busy for 50 to 150 microseconds. */
 enum {
-    THREAD_PRODUCTS = 2 << 20, /* examples times dense parameters */
+    THREAD_PRODUCTS = 2 << 20, /* multiply-adds, estimated as examples times dense parameters */
     THREAD_PARAMS = 32 << 10,  /* dense parameters to pack, sum or update */
     WORKER_KEYS = 512,
     SERVER_KEYS = 2048
 };
 
-/* The distinct keys of a lane, for each of its examples. A wide embedding row counts as several keys. */
+/* Estimates the cost of the embeddings for one example, in keys: a lane's distinct keys divided by its examples.
+ * Each key counts once, plus once for every FLOATS_PER_KEY floats in its embedding rows. */
 static double keys_per_example(const struct session *s)
 {
     enum { FLOATS_PER_KEY = 32 };
@@ -29,7 +30,7 @@ static double keys_per_example(const struct session *s)
  * most work decides. */
 size_t useful_worker_threads(const struct session *s, size_t n_lanes)
 {
-    if (s->items) return SIZE_MAX; /* a retrieval task has no limit: its work on negatives grows with the catalogue */
+    if (s->items) return SIZE_MAX; /* retrieval can use any number of threads, to score its negative items */
     const double rows = (double)session_lane_rows(s->spec.settings);
     const double params = (double)model_n_params(s->model);
     const double by_params = fmax(rows * params / THREAD_PRODUCTS, params / THREAD_PARAMS);

@@ -1,4 +1,5 @@
-/* The stages that understand a log, with or without labels, and what they share:
+/* The stages in which `mtps init` works out what a log's columns mean, and the state that they share. The table says
+ * when each stage runs, its file, and what it finds:
  *
  *   on the first rows     log_roles.c       runs the next three, for every draft
  *                         log_order.c       the time, or the position that orders a user's events
@@ -12,8 +13,9 @@
  *                         log_context.c     the uses of the other columns
  *                         log_holdout.c     the rows to evaluate on
  *
- * The values tell which columns can have a role (log_patterns.h), and names choose among those. The
- * stages on the first rows leave the guess unchanged, because a label may still turn up. */
+ * A column's values tell whether it can have a *role*, such as the user or the item (log_patterns.h), and the names
+ * of the columns decide among those that can. The stages on the first rows do not change the draft yet, because the
+ * log may still turn out to have a label. */
 #ifndef MTPS_CLI_INIT_LOG_LOG_READING_H
 #define MTPS_CLI_INIT_LOG_LOG_READING_H
 

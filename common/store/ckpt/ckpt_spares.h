@@ -22,8 +22,8 @@ bool ckpt_attachments_are_large(const struct ckpt_attachment *v, size_t n);
 /* Whether a file of counters' states must be copied in advance, because the next checkpoint could not hard-link it.
  * s->folder must exist. */
 bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a);
-/* Copies a file of counters' states in advance, for the next checkpoint. The copy gets its name once it is verified
- * and synced. Setting *stop ends the copying with ST_STOPPED. */
+/* Copies the file of counter states `a` into s->folder, so that the next checkpoint need not wait for that copy. The
+ * copy gets its final file name only once it is verified and synced. Setting *stop ends the copying with ST_STOPPED. */
 enum status ckpt_spare_make(const struct ckpt_spares *s, const struct ckpt_attachment *a, const atomic_bool *stop,
                             struct error *err) MUST_USE;
 /* Moves the copies of these files that ckpt_spare_make() has put in `folder` into the checkpoint that is being

@@ -249,7 +249,7 @@ enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX], 
 
 enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err)
 {
-    enum { END_ADDRESS = 28 }; /* the offset of the end address in HDF5's superblock of version 3 */
+    enum { END_ADDRESS = 28 }; /* the byte at which an HDF5 superblock (version 3) stores where the data ends */
     uint64_t hdf5_end = 0, last_word = 0;
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return ST_OK;

@@ -13,7 +13,8 @@ struct sums {
     uint64_t first, second;
 };
 
-/* One's complement reduction: only a sum of 0 gives 0. */
+/* Reduces a sum modulo MODULUS as one's complement addition would: a nonzero multiple of MODULUS gives MODULUS, and
+ * only 0 gives 0. */
 static uint64_t reduce(uint64_t sum)
 {
     return sum ? (sum - 1) % MODULUS + 1 : 0;

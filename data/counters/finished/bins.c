@@ -206,7 +206,9 @@ static enum status take_state(void *worker, const struct counter_group *group, s
     return group_table_put(&w->made, index_of(w, group), counter, (struct marked_state){.state = state}, err);
 }
 
-/* Counts the groups whose rows are all later than the stored states. Each simply continues from its newest states. */
+/* Counts the rows of the groups, such as users, whose rows are all later than the counter states that earlier runs
+ * have stored. None of these rows can have been counted before, so they are simply added to each group's newest
+ * stored state. */
 static enum status run_later(struct bin_worker *w, struct spool *spool, size_t bin, struct error *err)
 {
     const struct counter_rows_spec rows = {.family = w->f->family,
@@ -281,8 +283,9 @@ static enum status settle(struct bin_worker *w, size_t counter, struct marked_st
     TRY(counter_state_cut(&w->walk, cfg, s->state, w->job->cut, room, err));
     s->state = (struct text){room->text, room->n};
     if (!s->n_marks) return ST_OK;
-    /* A state lists its latest events one by one (pending), each with its row's fingerprint. The oldest of them have
-     * just been added into the state's totals, so their fingerprints are dropped. */
+    /* A counter state stores its latest events one by one (`pending`), and s->marks has the fingerprint of each
+     * one's row. The oldest of these events have just been merged into the state's totals, so their fingerprints are
+     * dropped here. */
     const size_t n_left = counter_layout_of(cfg, s->state).head->n_pending;
     s->marks += s->n_marks - n_left;
     s->n_marks = n_left;
@@ -297,9 +300,10 @@ static bool has_expired(const struct bin_worker *w, const struct counter_cfg *cf
     return state.n && isfinite(horizon) && counter_state_expiry(cfg, state) < horizon;
 }
 
-/* Gives the new counter state of a group to which no row has added an event. It is the stored state, or an older one
- * if that one's totals reach beyond job->cut.before. An expired state becomes empty, and job->cut decides which
- * listed events are added into the totals. */
+/* Gives the state to store for a group to which no row has added an event. That is its newest stored state. But
+ * events from the time job->cut.before on must be removed, so if the totals of that state include some, the state
+ * before it is used, or an empty one. An expired state becomes empty too. Events that the state stores one by one
+ * are then dropped or merged into its totals, as job->cut says. */
 static enum status carry_over(struct bin_worker *w, size_t group, size_t counter, struct marked_state *out,
                               struct error *err)
 {
@@ -356,8 +360,9 @@ static enum status write_group(struct bin_worker *w, size_t group, struct error 
     return snapshot_draft_add(&w->drafts[w->family], w->stored, group, w->states, err);
 }
 
-/* Decodes the stored states of a group that gets no new rows into w->states. It clears *is_same if the states to
- * store differ from the encoded ones, as when one has expired. Otherwise the encoded bytes can simply be copied. */
+/* Decodes the stored counter states of a group that gets no new rows into w->states. It clears *is_same if any of
+ * them must change before it is stored again, such as one that has expired. If *is_same stays set, the caller can
+ * copy the encoded bytes instead of encoding the states again. */
 static enum status decode_idle(struct bin_worker *w, uint64_t *words, bool *is_same, struct error *err)
 {
     const struct counter_plan *plan = w->job->plan;

@@ -22,7 +22,7 @@ struct bins_job {
     const struct team *team;
     uint64_t memory;     /* the bytes that each thread may take */
     struct text *priors; /* [plan->n] the state of each counter's prior, towards which its mean is smoothed */
-    bool *are_new;       /* [plan->n] rows older than the stored states are late arrivals, not repeats */
+    bool *are_new;       /* [plan->n] true: rows as old as the stored states are new, not counted before */
     struct redelivery again;
     bool *is_surveyed; /* [plan->n] whether to check the counter's rows for repeats, by bin_survey() */
     struct counter_cut cut;
@@ -41,7 +41,7 @@ struct bins_job {
 struct bin_counter {
     uint64_t seed;
     struct overlap_evidence evidence;   /* bin_survey()'s counts of rows that an earlier run may have counted */
-    struct counter_first_events unseen; /* `prior: auto`: events that the stored overall mean lacks */
+    struct counter_first_events unseen; /* `prior: auto`: events to add to the stored mean over all groups */
     uint64_t n_repeated;                /* the rows' events that the newest stored states already list */
     bool keeps_marks;                   /* the newest stored states' row fingerprints carry over to the new states */
     struct buffer marks, replaced_marks, found_marks, state;
@@ -58,14 +58,14 @@ struct bin_worker {
     size_t family;
     const struct planned_family *f;
     struct group_table stored[COUNTER_MOST_SNAPSHOTS]; /* the groups stored by earlier runs, newest first */
-    struct group_table made; /* the new states of the groups that have rows, which also come first in stored[0] */
+    struct group_table made; /* the new states of the groups that got rows, indexed as in stored[0] */
     struct key_set old_groups;
     struct buffer idle; /* the encoded stored states of groups that get no new rows */
     struct group_decoder decoder;
-    uint64_t *words; /* scratch for decoding the states of a stored group that gets no new rows */
+    uint64_t *words; /* scratch into which the stored states of a group without new rows are decoded */
     size_t max_words;
-    size_t group;                /* caches the index in stored[0] of the group that was looked up last */
-    size_t alone;                /* the counter being counted alone, as its rows overlap stored states; or SIZE_MAX */
+    size_t group;                /* the last looked-up group's index in stored[0], the newest stored states */
+    size_t alone;                /* the one counter that is counted now; SIZE_MAX: the whole family is at once */
     struct marked_state *states; /* [plan->n] each counter's state for one group */
     struct counter_walk walk;
     struct buffer room;

@@ -150,7 +150,9 @@ static enum status find_verdicts(struct file_counting *g, struct error *err)
         if (!g->job.is_surveyed[i]) continue;
         for (size_t t = 0; t < g->n_workers; t++) {
             overlap_evidence_add(&own, &g->workers[t].counters[i].evidence);
-            counter_first_events_close(&g->workers[t].counters[i].unseen); /* deciding `are_new` outdates these */
+            /* Drops the events that were collected for the prior's mean. Which events the stored mean lacks depends on
+             * `are_new`, whether old rows are late or repeated, and that is only decided below. */
+            counter_first_events_close(&g->workers[t].counters[i].unseen);
         }
         TRY(team_fold(g->job.team, &all, sizeof all, add_evidence, &own, err));
         g->job.are_new[i] = overlap_are_new(&o, &all, g->records.spans[family_of(plan, i)].first);
@@ -307,9 +309,9 @@ static enum status write_own_file(struct file_counting *g, struct buffer *own, s
     return team_agree(g->job.team, state_writer_close(&writer, st, own, &k->files, err), err);
 }
 
-/* Receives the description of one process's stored states (data/counters/snapshots.h), and adds it and that
- * process's state file to the keeper's result. The file's id and size need not be sent: they follow from the blocks
- * that the description lists. */
+/* Receives from one process the description of the counter states that it has written (data/counters/snapshots.h).
+ * Appends that to keeper->snapshots, and the process's state file to keeper->files. The file's id and size are
+ * derived from the list of blocks in the description. */
 static enum status take_part(void *keeper, UNUSED size_t from, struct text part, struct error *err)
 {
     struct counter_keeper *k = keeper;

@@ -20,9 +20,9 @@ struct glancing {
     uint64_t own_columns; /* a hash of the open file's column names */
     bool finds_outcomes;
     struct glance_spec spec;
-    char path[2 * PATH_MAX]; /* a copy of spec.path, which the open reader needs for longer */
+    char path[2 * PATH_MAX]; /* a copy of spec.path, because the open reader outlives the caller's string */
     size_t *which, n;        /* the indices of the counters to read: one for each distinct `of` and `time` */
-    size_t n_all;            /* the length of `which`: n, plus the counters that are checked for missing labels */
+    size_t n_all;            /* the length of `which`: after its first n come counters checked for labels */
     struct counter_reader *reader;
     struct counter_reading *reading;
     struct bad_rows ignored;
@@ -160,8 +160,9 @@ static enum status read_range(void *sharing, UNUSED size_t thread, size_t i, str
     return st;
 }
 
-/* Reads the whole file, on several threads if it can be split; otherwise the reader of its first rows goes on alone.
- * On entry, `out` has the figures of those first rows. */
+/* Completes `out`, the summary of a file's row counts and times, which on entry covers only the file's first rows.
+ * If the file can be split, several threads read it. Otherwise the reader that has read those first rows goes on to
+ * the end. */
 static enum status read_all(const struct glancing *g, struct glance_rows *out, struct error *err)
 {
     struct sharing s = {.glancing = g, .lock = PTHREAD_MUTEX_INITIALIZER};

@@ -9,7 +9,7 @@
 struct parcel_label {
     uint32_t from;       /* the sending process */
     uint32_t bin : 31;   /* a number for the receiver, such as the records' hash bin */
-    bool is_ordered : 1; /* one thread unpacks all such parcels of one sender, in their order */
+    bool is_ordered : 1; /* must be unpacked after the sender's earlier parcels with this flag */
 };
 
 /* Compresses records (packing.h), and appends them as one parcel for another process. */

@@ -25,7 +25,7 @@ struct record_exchange {
     team_take *take; /* receives whole records, whose sizes are multiples of 8 */
     void *arg;
     struct buffer *out;    /* [team size] the records to send to each process */
-    struct buffer *filled; /* the buffer that record_exchange_to() last returned; it then had `filled_from` bytes */
+    struct buffer *filled; /* the buffer that records are being appended to, from byte `filled_from` on */
     size_t filled_from;
     uint64_t round_bytes, most_round_bytes;
     bool all_done, has_failed;

@@ -1,6 +1,7 @@
-/* A row's counter values are sent and stored as one record for each family of counters with the same groups. It has
- * a struct value_record, a union value_cell for each counter, and the bytes of its lists, each padded to a multiple
- * of 8. In a message, those bytes are only the ids that are new to the receiver. */
+/* Sends and stores the rows' counter values (values.h). A row has one record for each *family*, the counters with
+ * the same `of` and `time`. A record is a struct value_record, then each counter's cells (union value_cell), then
+ * the ids of its list counters, each list padded to a multiple of 8 bytes. A record that is sent has only the ids
+ * that the receiver has not got with an earlier list. */
 #include "data/counters/finished/values.h"
 
 #include <assert.h>
@@ -34,10 +35,12 @@ struct value_record {
     uint64_t family : 64 - COUNTER_TAG_ROW_BITS;
 };
 
-/* One counter's value in a row's record. A number takes one cell. A list takes three: its length and sender, its
- * size in `bytes`, and `place`. In a message, `place` is how many of the list's bytes are new to the receiver. Once
- * the list is stored, it is the list's offset among its sender's ids (struct shared_ids), or IN_RECORD if the record
- * has the whole list. */
+/* An 8-byte cell in the record of a row's counter values. A number takes one cell. A list of ids takes three:
+ * `n_items` with the process or thread that has sent it, its size in `bytes`, and `place`.
+ *
+ * While the record is in a message, `place` is how many of the list's bytes the receiver does not have yet. Once it
+ * is stored, `place` is the list's offset among all ids from that sender (struct shared_ids), or IN_RECORD if the
+ * record itself holds the whole list. */
 union value_cell {
     double number;
     struct {
@@ -51,13 +54,13 @@ enum { LIST_CELLS = 3 };
  * list is a slice of them, so lists that overlap share their ids. */
 struct shared_ids {
     struct buffer ids; /* the packed ids, or their hashes */
-    size_t n_referred; /* the bytes of `ids` that the rows' stored lists point into */
+    size_t n_referred; /* how many bytes at the start of `ids` are in use by rows' lists */
 };
 
 struct counter_values {
     struct counter_values_spec spec;
     size_t n_members, self;
-    size_t n_senders;          /* the team's processes, and then this process's threads */
+    size_t n_senders;          /* those who produce values: the team's processes plus this one's threads */
     struct shared_ids *shared; /* [plan->n][n_senders] the list ids received from each sender */
     _Atomic uint64_t shared_bytes;
     unsigned bin_bits; /* a bin of `store` has 2^bin_bits blocks of rows */
@@ -180,8 +183,9 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
     assert(bytes <= shared->ids.n);
     cell->sender = (uint32_t)from;
     cell[2].place = shared->ids.n - bytes;
-    /* A list points into the shared ids only while these take at most half of their memory limit. Their buffers grow
-     * by doubling, so the next growth then still fits. */
+    /* A row's list is normally stored as a slice of the ids that all rows share. Once those take more than half of
+     * their memory limit, the list is copied into the row's record instead. The threshold is a half because their
+     * buffers grow by doubling. */
     if (!bytes || v->shared_bytes <= counter_memory(v->spec.plan, MEMORY_OF_ITEMS) / 2) {
         if (bytes) shared->n_referred = shared->ids.n;
         return ST_OK;
@@ -310,8 +314,8 @@ static enum status pack_for(const struct counter_values *v, struct counter_outbo
                             struct error *err)
 {
     struct buffer *records = &box->unpacked[member];
-    /* A list is sent without the ids that earlier lists have brought, so the receiver must unpack parcels with lists
-     * in order. */
+    /* A list omits the ids that were sent with earlier lists. So a batch of records (a parcel) that has lists is
+     * marked as ordered, and the receiver unpacks it after the earlier ones. */
     const struct parcel_label label = {.from = (uint32_t)v->self, .is_ordered = box->has_lists};
     buffer_clear(&box->room);
     TRY(parcel_pack(label, (struct text){records->text, records->n}, &box->room, err));
@@ -467,7 +471,8 @@ ALWAYS_INLINE void fetch(struct text bytes)
     if (bytes.n) __builtin_prefetch(bytes.s + bytes.n - 1);
 }
 
-/* Prefetches the records of a later row, and the lists of a nearer one, since both lie anywhere in memory. */
+/* Prefetches the records of counter values RECORDS_AHEAD rows ahead, and the ids of the lists LISTS_AHEAD rows
+ * ahead, whose records have arrived by then. Both are scattered in memory. */
 ALWAYS_INLINE void fetch_ahead(const struct counter_values *v, const struct counter_block *b, size_t row)
 {
     const struct counter_plan *plan = v->spec.plan;

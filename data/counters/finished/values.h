@@ -38,7 +38,7 @@ struct counter_outbox {
     struct buffer *unpacked; /* [team size] each process's records that are not compressed yet */
     size_t n_members;
     bool has_lists; /* the records in `unpacked` contain lists */
-    uint64_t *sent; /* [plan->n][team size] how far the group's list ids have been sent (items_end) */
+    uint64_t *sent; /* [plan->n][team size] the bytes of the current group's ids sent to each process */
     struct buffer room;
 };
 void counter_outbox_close(struct counter_outbox *box);
@@ -46,8 +46,8 @@ void counter_outbox_close(struct counter_outbox *box);
  * which `tag` names. Threads may share `v`. */
 enum status counter_values_post(struct counter_values *v, struct counter_outbox *box, size_t family, uint64_t tag,
                                 const struct counter_value *values, struct error *err) MUST_USE;
-/* Compresses the values that counter_values_post() has added to the outbox, for sending. Call it in the thread that
- * has added them, and never in the middle of a group's rows. */
+/* Compresses the rows' counter values that counter_values_post() has added to the outbox, so that they can be sent.
+ * Call it in the thread that has added them, and only after the last row of a group, such as a user. */
 enum status counter_values_pack(const struct counter_values *v, struct counter_outbox *box, struct error *err) MUST_USE;
 /* Sends the compressed values in a thread's outbox to the processes that have read their rows, and empties it. The
  * receiver must pass them to counter_values_take(), with its struct counter_values as the argument, while none of

@@ -8,9 +8,9 @@
 struct drafted_counter {
     struct counter_snapshot snapshot; /* describes the written states; the caller sets times, columns and is_by_key */
     double old_until;                 /* n_old counts the events up to this time; the caller may set it */
-    uint64_t n_old;                   /* the events up to old_until that the written states keep one by one */
+    uint64_t n_old; /* how many events up to the time old_until are stored one by one, not as totals */
     struct key_set period_keys;
-    struct snapshot_period *periods; /* [period_keys.n] the counts of singly stored events, by time interval */
+    struct snapshot_period *periods; /* [period_keys.n] for each ten minutes, the events stored one by one */
     size_t max_periods;
 };
 

@@ -1,5 +1,6 @@
-/* Rewrites stored counter states, one counter at a time. So counters with the same groups do not share the blocks of
- * a file here, as they usually do, until a run next counts rows and stores them. */
+/* Rewrites stored counter states, one counter at a time (rewrite.h). Normally, counters with the same groups are
+ * stored together in the same blocks of a file. Here each gets blocks of its own, until a later run counts rows and
+ * stores them together again. */
 #include "data/counters/stored/rewrite.h"
 
 #include <math.h>

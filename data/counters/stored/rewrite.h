@@ -1,6 +1,7 @@
-/* Writes stored counter states without counting rows, in one process: from a followed job's groups, and by erasing
- * ids. Each function appends its snapshots to `past`. state_writer_close() then fills in which file has their
- * blocks. */
+/* Writes files of counter states without counting any rows, in a single process. The states come either from a
+ * followed job's memory, or from stored states from which ids are erased. Each function appends a description of
+ * what it has written (a snapshot) to the buffer `past`. state_writer_close() later adds to each description the
+ * file that holds its states. */
 #ifndef MTPS_DATA_COUNTERS_STORED_REWRITE_H
 #define MTPS_DATA_COUNTERS_STORED_REWRITE_H
 
@@ -19,8 +20,9 @@ struct past_erasure {
     const struct state_files *files;
     struct erased_parts ids;
 };
-/* Rewrites the stored states of the counters of e->data without the erased ids. If a counter is grouped by an erased
- * id's column, such as user_id, that id's groups are dropped. The other groups pass through counter_state_erase(). */
+/* Writes the stored states of the counters in e->data again, without the ids that `mtps forget` erases. If a counter
+ * is grouped by the erased column, such as user_id, the states of those ids are dropped whole. All other states go
+ * through counter_state_erase(), which removes the ids from them. */
 enum status counter_past_erase(const struct past_erasure *e, struct state_writer *writer, struct buffer *past,
                                struct error *err) MUST_USE;
 

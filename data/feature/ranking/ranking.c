@@ -260,7 +260,10 @@ static enum status finish_range(struct compiler *c, const struct part *part, str
 static enum status compile_score(struct compiler *c)
 {
     struct ranking_program *p = c->program = &c->r->programs[c->score];
-    size_t n = 2 * p->expr->n_code, depth = 0; /* room for steps; min() and max() add one per argument */
+    /* n bounds the number of compiled instructions. Each parsed one gives at most one, except that min() and max() give
+     * up to one for each argument. Every argument has a parsed instruction of its own, so twice their number is enough.
+     * */
+    size_t n = 2 * p->expr->n_code, depth = 0;
     ARENA_ARRAY(&c->arena, c->parts, n);
     ARENA_ARRAY(&c->arena, c->of_step, n);
     ARENA_ARRAY(&c->arena, c->calls, n);

@@ -80,9 +80,10 @@ void digit_times_add_text(struct digit_times *d, struct text t, double seconds)
 
 /* ---- findings ---- */
 
-/* Finds two formats, such as yyyymmddhh and Unix seconds, in which numbers of about the same size in one column have
- * been read as times. One of the two is then probably a wrong guess. A column that mixes Unix seconds with
- * milliseconds is read correctly, and is not found, because those differ in size. */
+/* Looks for two different time formats, such as yyyymmddhh and Unix seconds, that were each guessed for some values
+ * of the column, although those values are of about the same size. One guess is then probably wrong. Returns whether
+ * it has found such a pair. Unix seconds mixed with milliseconds are no such pair, since they differ in size, and
+ * are read correctly. */
 static bool find_two_readings(const struct digit_times *d, size_t *first, size_t *second)
 {
     for (*first = 0; *first < N_DIGIT_READINGS; ++*first)
@@ -93,7 +94,9 @@ static bool find_two_readings(const struct digit_times *d, size_t *first, size_t
 
 const char *digit_times_misread_form(const struct digit_times *d)
 {
-    /* The Unix times of a few minutes can by chance all look like dates with a two-digit year. */
+    /* A format is reported only if the column has at least FEWEST_VALUES values. One with a two-digit year also
+     * needs FEWEST_HUNDREDS distinct values of number / 100, because Unix times within a few minutes of each other
+     * can all fit it by chance. */
     enum { FEWEST_VALUES = 3, FEWEST_HUNDREDS = 9 };
     bool is_misread = d->high[DIGITS_AS_DATE] > 0 && d->high[DIGITS_AS_YYMMDDHH] > 0;
     for (size_t r = 0; r < DIGITS_AS_DATE; r++) is_misread |= d->high[r] >= 1e7;

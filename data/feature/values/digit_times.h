@@ -31,14 +31,16 @@ struct digit_times {
     bool fits_no_form, has_fractions, has_placeholders;
 };
 
-/* Whether digit_times_add() of this number would change nothing. The usual Unix times in seconds and milliseconds
- * are far from all numbers that are read as times in another way. */
+/* Whether the number can be skipped, because adding it with digit_times_add() would not change the verdict. That is
+ * so once every date format has been ruled out for the column, if the number has the size of a usual Unix time in
+ * seconds or milliseconds. No number of that size is read as a time in any other way. */
 static inline bool digit_times_ignore(const struct digit_times *d, double number)
 {
     return d->fits_no_form && number >= 2e8 && (number < 1e10 || (number >= 5e11 && number < 9e12));
 }
 
-/* Add a value of the column, with the seconds that it was read as. A text that is no number does not count. */
+/* Each adds one value of a time column to the evidence in `d`. `seconds` is the Unix time that the value was read
+ * as. A text that is no number is ignored. */
 void digit_times_add(struct digit_times *d, double number, double seconds);
 void digit_times_add_text(struct digit_times *d, struct text t, double seconds);
 
@@ -47,8 +49,9 @@ void digit_times_add_text(struct digit_times *d, struct text t, double seconds);
 const char *digit_times_misread_form(const struct digit_times *d);
 /* Appends an expression that reads the digits of the expression `string` in a calendar form, such as "yyyymmddhh". */
 void digit_times_spell(const char *form, const char *string, struct buffer *out);
-/* Returns a text to append to an expression that gives seconds, so that its results are never mistaken for dates
- * such as 20260105. The text adds a fraction, which no date has. */
+/* Returns a text such as " + 0.5", which a warning advises the user to append to an expression that gives seconds. A
+ * number with a fraction is never read as a date, so a result such as 20260105 can then not be mistaken for one.
+ * `has_fractions` says that the values may have fractions already, and gives a much smaller addend. */
 const char *digit_times_fraction(bool has_fractions);
 
 /* Appends a warning if the values of the expression `time` are probably misread. It quotes no value, so all parts of

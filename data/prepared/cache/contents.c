@@ -97,7 +97,8 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     int64_t modified = before->modified_ns / 1000000000;
     if (llabs((long long)clock_unix_seconds() - modified) > SETTLED_S) m.times[m.n_times++] = modified;
     memo_path(key, path);
-    /* If the file still has the remembered hash, the modification times remembered with it stay valid, and are kept. */
+    /* If the cache already has this hash for the file, the modification times stored with it are kept beside the new
+     * one. The file had these contents at each of those times, and hosts may see different ones. */
     bool same = read_memo(path, &old) && old.bytes == m.bytes;
     if (same) same = old.hash.a == hash.a && old.hash.b == hash.b;
     if (same)

@@ -43,7 +43,8 @@ static bool pack_feature(struct shared_vectors *v, const struct column *columns,
     pack_u64(&v->page, n);
     pack(&v->page, hashes, n * sizeof *hashes);
     pack_text(&v->page, columns->codes, columns->n * columns->code_bytes);
-    /* The new vectors follow the n offsets, their own offset and their length. */
+    /* The position in the file at which this page's new vectors will begin. Before them come n + 2 words: the
+     * offsets of the page's n distinct vectors, and the offset and the length of the new ones. */
     const uint64_t first_new = page_offset + v->page.n + (n + 2) * sizeof(uint64_t);
     size_t new_bytes = 0;
     for (size_t i = 0; i < n; i++) {

@@ -1,6 +1,7 @@
-/* A segment's stored parse report is followed by two parts and the report's length. The first part has the warnings
- * of the segment's own range, and the second those that all segments share. Each part ends with the role (inputs.h)
- * and path of each file that its warnings and the bad rows name. */
+/* Packs warnings behind a cached segment's parse report (stored_warnings.h). The bytes are: the report, the warnings
+ * about the segment's own range of a file, the warnings that all segments share, and the report's length. Each of
+ * the two sets of warnings ends with the files that they or the bad rows name. A file is stored as its path and its
+ * `role`, a number that identifies it even after it has moved (inputs.h). */
 #include "data/prepared/cache/stored_warnings.h"
 
 #include <stdio.h>
@@ -31,8 +32,10 @@ static const char *first_pattern(const struct source_cfg *source)
 
 /* Gives the i-th path that a cached segment's warnings may name, or returns false after the last. The order is: the
  * segment's own raw file, the files that all segments depend on, each join's file pattern, and the source's pattern.
- * Each path has a `role`, a number that identifies it even after the file has moved (inputs.h). The own file and the
- * patterns have no such number there, so they get numbers from UINT64_MAX downwards. */
+ *
+ * Each path comes with a `role`, a number by which a later run finds it even if it has moved. The files that all
+ * segments depend on have theirs from inputs.h. The other paths are numbered from UINT64_MAX downwards, so that the
+ * numbers cannot clash. */
 static bool nth_file(const struct segment_files *files, size_t i, struct named_file *out)
 {
     const struct inputs *in = files->in;
@@ -116,8 +119,9 @@ static bool is_same_path(const char *text, const char *path)
     return !strcmp(text, path);
 }
 
-/* Finds which of the segment's input files a warning or a bad row, `text`, names. Packs that file's role (inputs.h)
- * and path, or an empty path if there is none. */
+/* Finds the input file of the segment that `text`, from a warning or a bad row, refers to. Packs that file's path,
+ * and its `role`, the number by which a later run finds it if it has moved (inputs.h). If `text` refers to no such
+ * file, the packed path is empty. */
 static void pack_named_file(struct segment_files files, bool is_shared, const char *text, names_path *names,
                             struct buffer *out)
 {
@@ -204,8 +208,8 @@ enum status stored_warnings_take(struct stored_warnings *all, const struct segme
     return u.bad ? error_set(err, ST_INTERNAL, WHAT " are truncated") : ST_OK;
 }
 
-/* Logs each warning once. Counting and parsing read the same rows, so a warning that both give is logged as that of
- * parsing. */
+/* Logs each stored warning once. The pass that computes the counters reads the same rows as the parser, so both may
+ * have given the same warning. Only the parser's is logged then. */
 void stored_warnings_log(const struct stored_warnings *all)
 {
     for (size_t i = 0; i < all->shared.n; i++)

@@ -22,8 +22,9 @@ struct segment_files {
     const char *own; /* the segment's raw file; NULL for the warnings that all segments share */
 };
 
-/* Returns an empty collection for a segment's warnings, which borrows `files`. It ignores warnings about the
- * source's other files, into which a reader may look too, since the segments of those files store them. */
+/* Returns an empty collection for the warnings that arise while one cached segment of rows is parsed. It borrows
+ * `files`. The reader may also look into other files of the source, but warnings about those are ignored, because
+ * they are stored with those files' own segments. */
 struct read_warnings stored_warnings_begin(const struct segment_files *files);
 
 /* Appends a segment's own warnings, and those that all segments share, to its packed parse report. */

@@ -9,12 +9,13 @@ enum {
     NARROW_GAP = 7, /* a few labels are outliers if a gap of a factor 2^7 separates them from the rest */
     STRAY = 2000,   /* up to one label in so many, or a single one, counts as a stray outlier */
     WIDE_GAP = 13,  /* a label that is 2^13 times above the usual ones is an outlier even if it is frequent */
-    MARKED = 4,     /* outliers beyond WIDE_GAP may be up to one in so many labels */
+    MARKED = 4,     /* even 1 in 4 labels may be outliers, if a gap of WIDE_GAP lies below them */
     WIDEST_GAP = 24,
     ROBUST_GAP = 6
 };
-/* From this size on, a gap of NARROW_GAP powers of two below it makes even a frequent label an outlier. Among watch
- * times in milliseconds, the placeholder 2147483647 has no wider gap below it. */
+/* A label of at least this size is an outlier if there is a gap of a factor 2^NARROW_GAP between it and the usual
+ * labels, even if it is frequent. Smaller frequent labels need the wider gap 2^WIDE_GAP. That would miss the
+ * placeholder 2147483647 among watch times in milliseconds. */
 static const float HUGE_LABEL = 0x1p29f;
 
 void magnitudes_add(struct magnitudes *m, float x)
@@ -48,8 +49,8 @@ uint64_t magnitudes_from(const struct magnitudes *m, float limit)
     return isfinite(limit) ? count_above(m, ilogbf(limit)) : 0;
 }
 
-/* Returns the bin of magnitudes at which the bulk of the values ends: the lowest that has at most one in `one_in` of
- * them above it, or a single one. */
+/* Returns the highest bin of the histogram that holds usual values. That is the lowest bin with at most 1 / one_in
+ * of all values above it. One value above it is always allowed. */
 static int top_of_bulk(const struct magnitudes *m, uint64_t one_in)
 {
     const uint64_t n = count_all(m), most = n > one_in ? n / one_in : 1;
@@ -58,8 +59,9 @@ static int top_of_bulk(const struct magnitudes *m, uint64_t one_in)
     return bin;
 }
 
-/* Returns the magnitude from which values are outliers: the end of the first `gap` consecutive empty bins above the
- * bulk of the values. The bulk is all but the largest one in `one_in`. It is INFINITY if there are too few values. */
+/* Returns the magnitude from which values count as outliers. It starts from the bin of the histogram above which at
+ * most 1 / one_in of the values lie, finds the next `gap` consecutive empty bins, and returns their upper end. Each
+ * bin is a power of two. It is INFINITY if there are too few values. */
 static float end_of_gap(const struct magnitudes *m, uint64_t one_in, int gap)
 {
     if (count_all(m) < LEAST_VALUES) return INFINITY;
@@ -75,9 +77,9 @@ float extremes_label_limit(const struct magnitudes *labels)
     return fminf(of_any_size, fmaxf(end_of_gap(labels, MARKED, NARROW_GAP), HUGE_LABEL));
 }
 
-/* A row weight is an outlier only if it exceeds the usual ones by about the number of rows, within WIDE_GAP and
- * WIDEST_GAP powers of two. Weights that balance a rare class are far above the rest too, but none of them outweighs
- * all the other rows together. */
+/* A row weight is an outlier only if it is about n times the usual weights, for n rows, so that it alone would
+ * outweigh all other rows. That factor is kept between 2^WIDE_GAP and 2^WIDEST_GAP. A smaller factor would also
+ * catch weights that merely balance a rare class. */
 float extremes_weight_limit(const struct magnitudes *weights)
 {
     const uint64_t n = count_all(weights);

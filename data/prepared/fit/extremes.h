@@ -18,7 +18,8 @@ struct magnitudes {
 };
 void magnitudes_add(struct magnitudes *m, float x);
 void magnitudes_merge(struct magnitudes *m, const struct magnitudes *more);
-/* The number of values that reach `limit`, which comes from one of the extremes_*_limit() functions. */
+/* Returns the number of values whose magnitude is at least `limit`, which must come from one of the
+ * extremes_*_limit() functions. */
 uint64_t magnitudes_from(const struct magnitudes *m, float limit);
 
 /* Return the magnitude from which a label, or a row weight, is an outlier, also in rows that come later. It is a

@@ -140,7 +140,7 @@ static uint64_t n_others(const struct histogram_bin *bin)
     return bin->count - bin->n_low - (bin->round > bin->low ? bin->n_round : 0);
 }
 
-/* Values in ascending order. */
+/* A weighted sample that stands for the histogram: n values in ascending order, and how often each counts. */
 struct points {
     float *values;
     uint64_t *counts;
@@ -153,7 +153,9 @@ static void add_point(struct points *p, float value, uint64_t count)
     p->counts[p->n++] = count;
 }
 
-/* Adds a bin's values to `p`: the two that it counts exactly, and the rest as `parts` evenly spread points. */
+/* Appends points that stand for a histogram bin's values to `p`. The bin has exact counts of its lowest value and of
+ * the one with the fewest decimal digits, so these become points of their own. Its other values are spread evenly
+ * over `parts` points across the bin. */
 static void spread_bin(const struct histogram_bin *bin, uint64_t parts, struct points *p)
 {
     uint64_t rest = n_others(bin);

@@ -20,8 +20,8 @@ static bool put(struct level_count *c, uint64_t key, uint64_t count)
     return true;
 }
 
-/* Shrinks the range of hashes that is counted, so that it ends at `to`, and drops the keys beyond. The others are
- * inserted again, each no later in the arrays than before, so no copy is needed. */
+/* Shrinks the range of hashes whose keys are counted, so that it ends at `to`, and drops the keys beyond. The set is
+ * rebuilt in place. That is safe, because a remaining key can only move towards the front of the arrays. */
 static bool narrow(struct level_count *c, uint64_t to)
 {
     size_t n = c->keys.n;

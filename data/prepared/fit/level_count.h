@@ -27,8 +27,8 @@ void level_count_pack(const struct level_count *c, struct buffer *out);
 bool level_count_merge(struct level_count *c, struct unpacker *packed) MUST_USE;
 void level_count_close(struct level_count *c);
 
-/* The most frequent keys of a one-hot feature, over the ranges of hashes counted so far; ties are in (bucket, key)
- * order. */
+/* The most frequent keys of a one-hot feature among those counted so far; keys are counted one range of their hashes
+ * at a time. Keys with equal counts are ordered by their hash bucket, and then by key. */
 struct best_levels {
     struct level_frequency {
         uint64_t key, count;

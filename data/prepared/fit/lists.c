@@ -23,8 +23,9 @@ static char *copy(struct arena *arena, const char *bytes, size_t n)
 
 /* ---- counting ---- */
 
-/* Reads an array of list statistics from its file in the cache, which ends with a checksum. `b` has the array's
- * beginning already, and gets the rest. */
+/* Completes `b`, the packed statistics of a side table's lists, from the cache file at `path`. On entry, `b` has
+ * only their first part, which describes the table's files, and the rest is appended. False if the cache file cannot
+ * be read, or its checksum is wrong. */
 static bool recall(const char *path, struct buffer *b)
 {
     char *bytes;

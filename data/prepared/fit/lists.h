@@ -23,10 +23,12 @@ struct lists_source {
 };
 struct lists_source lists_of_ckpt(struct ckpt *ckpt);
 
-/* Makes the joins in `now` use the statistics of lists that a model has stored, instead of reading their files.
- * `trained` are the model's settings, and may be `now`. A join that training did not have, or whose files --set
- * names, reads its files, with a warning. If the model stores no statistics, all do so silently. The joins also get
- * the rule for `replace` of the release that trained the model. */
+/* Makes the joins with `items` in the settings `now` use the statistics that a trained model has stored for them, so
+ * that their side tables need not be read. `trained` are that model's settings, and may be `now`.
+ *
+ * A join still reads its files, with a warning, if the model was trained without it or if --set names its files. If
+ * the model stores no statistics at all, every join reads its files without a warning. The joins' key `replace` also
+ * gets the meaning that it had in the release that trained the model. */
 enum status lists_attach(const struct settings *trained, struct lists_source from, struct settings *now,
                          struct error *err) MUST_USE;
 

@@ -87,7 +87,8 @@ static enum status count_keys(const struct sampling *s, size_t n, double *share,
     key_set_close(&pairs);
     for (size_t id = 0; id < schema->n_ids; id++) {
         size_t f = schema->plan->ids[id], buckets = schema->features[f].cfg->bucketize + 1;
-        /* A bucketized number is not sampled: each of its buckets, and the missing value, is assumed to occur. */
+        /* The distinct keys of a bucketized number are not counted in the sample. All its buckets, including that
+         * for a missing value, are assumed to occur, up to one for each of the n rows. */
         if (schema->plan->features[f].store == STORE_NUMBER) share[id] = (double)(buckets < n ? buckets : n);
         share[id] /= (double)n;
     }

@@ -12,8 +12,8 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/read/cursor.h"
 
-/* Precedes the census (the guard's statistics) in a pass file. Without a census, the hash of the parsing rules comes
- * first. */
+/* The word that marks the start of the guard's statistics (census.h) in a pass file. A file without them has the
+ * hash of the parsing rules at that position. */
 static const uint64_t CENSUS_MARK = 0x31737573636e6563;
 /* Precedes the rows that `where` has rejected, if the pass file has any. */
 static const uint64_t LEFT_OUT_MARK = 0x3174756f7466656c;
@@ -47,8 +47,9 @@ static uint64_t hash_rules(const struct schema *s)
 /* Memory and lengths that are multiples of this suit direct writes on any usual disk. */
 enum { DIRECT_BYTES = 4096 };
 
-/* Grows the segment's buffer in huge pages, which also aligns a large one for write_direct(). An eighth stays free
- * for the index and report at its end. */
+/* Adds a page of rows to the pass's segment in memory. The buffer is allocated in huge pages, which also aligns a
+ * large one for direct I/O (write_direct()). It grows while an eighth is still free, to leave room for the index and
+ * the parse report that are appended last. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page, size_t expected, struct error *err)
 {
     struct buffer *b = &segment->bytes;
@@ -92,8 +93,9 @@ static void count_selected(struct parse_report *r, uint64_t selected)
     double accepted = (double)r->summary.rows;
     r->summary.rows = r->bad.n_good = selected;
     r->summary.skipped = r->bad.n_bad;
-    /* The report counts the rows with a match in each side table among all parsed rows. Which rows those were is not
-     * known, so the counts are scaled down to the number of selected rows. */
+    /* The parse report counts, for each side table, how many of all parsed rows found a match. The pass keeps only
+     * the rows that `where` selects, and it is not known which of those matched. So each count is scaled by the
+     * selected share of the rows. */
     for (size_t j = 0; j < r->schema->settings->data.n_joins; j++)
         if (r->joined[j] && r->joined[j] != JOIN_UNREAD)
             r->joined[j] = (uint64_t)((double)r->joined[j] / accepted * (double)selected + 0.5);
@@ -123,7 +125,8 @@ enum status pass_file_write(const char *path, const struct pass_contents *c, str
 
 /* ---- reading ---- */
 
-/* Skips the mark if it comes next. */
+/* Returns whether the next word of `tail` is `mark`, which announces an optional section of a pass file. If so, it
+ * consumes that word. */
 static bool has_mark(struct unpacker *tail, uint64_t mark)
 {
     struct unpacker rest = *tail;

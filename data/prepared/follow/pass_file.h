@@ -1,10 +1,11 @@
-/* The prepared rows of a pass, RUN_DIR/passes/000000000012.segment. The leader writes the
- * file before the journal names the pass, and every worker reads it as a data set. It is
- * kept until no checkpoint needs it, so the raw files may be deleted.
+/* The file with the prepared rows of one pass, such as RUN_DIR/passes/000000000012.segment. The leader writes it
+ * before it records the pass in the journal, and every worker reads it as a data set. It is kept until no checkpoint
+ * needs it, so the raw files may be deleted.
  *
- * It is a segment (data/prepared/cache/segment.h) of selected rows, whose report begins
- * with its census, a hash of the rules that made it, and its kept columns. With a retrieval task,
- * the rows that are not selected come before these, because their users have seen those items too. */
+ * It has the format of a cache segment (data/prepared/cache/segment.h), and holds the rows that `where` selects.
+ * Before the segment's parse report, it stores the guard's statistics (census.h), a hash of the parsing rules, and
+ * the raw columns that are kept. With a retrieval task, the rows that `where` rejects are stored before those,
+ * because their items also count as seen by their users. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_PASS_FILE_H
 #define MTPS_DATA_PREPARED_FOLLOW_PASS_FILE_H
 

@@ -88,8 +88,9 @@ enum status watch_note(struct log_watch *w, const struct log_file *f, struct err
 
 /* ---- entries ---- */
 
-/* Whether to warn of this file now; if so, notes that it was warned of. A file gets one warning until it changes,
- * and a scan of the folder gives only one, so that what befalls a thousand files at once is said once. */
+/* Returns whether to log a warning about this file now, and marks the file as warned of in either case. A file gets
+ * at most one warning until it changes. Each scan of the folder also logs at most one, so that a problem with a
+ * thousand files is reported once. */
 static bool may_warn(struct log_watch *w, struct entry *e)
 {
     bool may = !e->warned && w->warned_in_scan != w->scan;
@@ -107,9 +108,9 @@ static void warn_if_unreadable(struct log_watch *w, struct entry *e, int code)
            e->listed.path, strerror(code));
 }
 
-/* Updates the entry's size and times, and returns whether the file is there and unchanged. A file that this process
- * sees for the first time counts as already read if one with the same name, size and time was read. So a job that
- * starts need not open every file. */
+/* Updates the size and times in a file's entry, and returns whether the file exists and is unchanged. After a
+ * restart, a file counts as already read if the job has recorded one with the same name, size and modification time.
+ * That saves opening every old file. */
 static bool refresh(struct log_watch *w, struct entry *e)
 {
     struct storage_info info;
@@ -130,7 +131,7 @@ static bool refresh(struct log_watch *w, struct entry *e)
     e->state = *s;
     e->changed_at = w->now - fmax(age, 0);
     e->renamed = e->failed = e->warned = e->is_ranked = false;
-    w->next_retry = w->now; /* failed files are retried now, so that this one does not overtake them */
+    w->next_retry = w->now; /* retries earlier failed files now, so that they are read before this one */
     return false;
 }
 
@@ -168,7 +169,8 @@ static enum status note_listed(void *watch, const struct listed_file *f, struct 
     return ST_OK;
 }
 
-/* Whether some file of the folder begins with the contents of `old`. */
+/* Whether the file `old` lives on, perhaps renamed or grown: that is, whether some file now in the folder begins
+ * with its contents. */
 static bool is_continued(const struct log_watch *w, const struct log_file *old)
 {
     for (const struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
@@ -275,9 +277,10 @@ static double complete_at(const struct log_watch *w, const struct entry *e)
     return at;
 }
 
-/* Whether the n files of a delivery still wait for a done file. Some writers never leave one, so with
- * `follow.complete: auto`, a folder that has long been unchanged is read without it. A late done file gets a notice.
- * A job that stops when idle gives that at once, since it cannot wait to see. */
+/* Whether a delivery of n files must still wait for its done file, such as _SUCCESS. Some writers never write one,
+ * so with `follow.complete: auto`, a folder that has been unchanged for ABANDONED_S is read without it. A notice is
+ * logged once the done file is LATE_S overdue. A job that stops when idle logs it at once, because it will not run
+ * that long. */
 static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t n)
 {
     double age = INFINITY;
@@ -409,8 +412,9 @@ static enum status queue_pending(struct log_watch *w, struct error *err)
     return ST_OK;
 }
 
-/* Warns if the folder has lost all its files. An empty mount point cannot be told from a folder that was emptied on
- * purpose, so the warning is given once and does not last. */
+/* Logs a notice if the followed folder has become empty, as it would be if it were not mounted. The files may also
+ * have been deleted on purpose, which looks the same. So the notice is a single one, and not one that stays active
+ * while the folder is empty. */
 static void check_mounted(struct log_watch *w)
 {
     const char *last = w->known.n ? w->known.v[w->known.n - 1].path : NULL;
@@ -433,7 +437,8 @@ static enum status scan_folder(struct log_watch *w, struct error *err)
     drop_vanished(w);
     TRY(queue_pending(w, err));
     check_replaced(w);
-    /* Old files are forgotten only when the queue is empty, since a queued file may be one of them under a new name. */
+    /* The record of files that were read is trimmed only while no file is queued. A queued file may be an old one
+     * under a new name, and would be read twice if the old one were forgotten. */
     if (!w->n_queued) TRY(known_files_trim(&w->known, w->patterns, err));
     watch_order_batches(w);
     find_deliveries(w);
@@ -458,9 +463,9 @@ static void say_recognised(struct arrival *a, const struct log_file *known)
         log_line(LOG_INFO, "follow", "%s was read under another name, and is not read again", f->path);
 }
 
-/* Describes an arrived file for watch_next(). If it begins with the text of a file that was read, only its new rows
- * are given. Without new rows, it is given as renamed if it has a new name, and otherwise not at all: `out` then has
- * no path. */
+/* Fills `out` with a file that has arrived, for watch_next(). If the file begins with the contents of one that was
+ * read before, reading will start after those rows. If it has no further rows but a new name, it is reported as
+ * renamed. If it has neither, there is nothing to report, and `out` gets no path. */
 static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arrival *out, struct error *err)
 {
     struct log_file *f = &out->file, known;

@@ -19,8 +19,8 @@ void watch_close(struct log_watch *w);
  * how to read those times. With counters, deliveries that overlap in time are merged into one. */
 void watch_order_by_time(struct log_watch *w, const struct data_cfg *data);
 
-/* Names the delivery in which an earlier job has stopped. Its unread files then come first, as
- * one delivery and in this order, as they would have without the stop. */
+/* After a restart, tells the watch the files of the delivery that the job was reading when it stopped. The unread
+ * ones are then handed out first, as one delivery and in the given order, as they would have been without the stop. */
 enum status watch_resume(struct log_watch *w, struct delivery_files files, struct error *err) MUST_USE;
 
 struct arrival {
@@ -40,8 +40,8 @@ struct arrival {
 enum status watch_next(struct log_watch *w, struct arrival *out, struct error *err) MUST_USE;
 /* Whether the delivery of the last file has more files. */
 bool watch_delivery_continues(const struct log_watch *w);
-/* Returns the path and `next` of the i-th file that remains of the current delivery. The path is NULL after the
- * last. */
+/* Looks ahead at the i-th file of the current delivery that is not handed out yet. The result has its path, and in
+ * `next` the row at which reading will begin. The path is NULL if fewer files remain. */
 struct log_file watch_peek(const struct log_watch *w, size_t i);
 /* Whether the file that watch_next() gave last lies in a subfolder whose earlier files were deleted or replaced. */
 bool watch_is_overwritten(const struct log_watch *w);

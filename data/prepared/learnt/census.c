@@ -130,8 +130,8 @@ static float rate_of(uint64_t rows)
     return rows > CENSUS_HASHES ? (float)(CENSUS_HASHES / (double)rows) : 1;
 }
 
-/* Packs the number of sampled fingerprints, and then those. Every row's fingerprint is written, and is kept only if
- * it is sampled: a branch on that could not be predicted. */
+/* Packs the number of sampled row fingerprints, followed by the fingerprints. The inner loop stores every row's
+ * fingerprint, but advances only past a sampled one. That avoids a branch, which the processor could not predict. */
 static void pack_sample(const struct census_taker *t, size_t n_rows, enum identity by, struct buffer *out)
 {
     const float rate = rate_of(t->n);

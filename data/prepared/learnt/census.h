@@ -12,7 +12,7 @@
 
 /* The two ways in which a row's fingerprint identifies it. Both cover data.time, and neither the labels. */
 enum identity {
-    BY_FEATURES, /* identifies a row by its features, which tells most rows apart */
+    BY_FEATURES, /* the fingerprint hashes the row's features, in which few rows are equal */
     BY_MAIN_IDS, /* identifies a row by its first two id columns; survives a backfill of other columns */
     N_IDENTITIES
 };
@@ -23,7 +23,7 @@ enum { CENSUS_HASHES = 1 << 14 }; /* about so many rows of a large pass are samp
 struct census {
     uint64_t rows;
     uint64_t checksum; /* a checksum of the features and labels of all rows */
-    float rate;        /* the share of the rows whose fingerprints are sampled (fingerprint_is_sampled()) */
+    float rate;        /* the fraction of the rows whose fingerprints are stored, chosen by their value */
     /* The fingerprints of the sampled rows, for each of the two ways of identifying a row (enum identity).
      * BY_MAIN_IDS has none if it would cover the same columns as BY_FEATURES. */
     const uint64_t *hashes[N_IDENTITIES];
@@ -47,8 +47,9 @@ struct census_taker {
 };
 /* Chooses the features and id columns that identify a row. It sets only these in `t`, which is zeroed. */
 void census_choose_features(struct census_taker *t, const struct schema *s);
-/* Begins to count and fingerprint the rows of a pass. with_time: the pages will keep the columns of t->time. Close
- * `t` also after a failure. */
+/* Begins to count the rows of a pass, and to compute a fingerprint of each. Set `with_time` if the pages of rows
+ * will have the raw columns that data.time reads; the fingerprints then include the time. Close `t` also after a
+ * failure. */
 enum status census_open(const struct schema *s, bool with_time, struct census_taker *t, struct error *err) MUST_USE;
 /* Counts and fingerprints some rows of a page. The arguments are those of take_slice. */
 enum status census_add(void *taker, const struct page_slice *s, struct error *err) MUST_USE;

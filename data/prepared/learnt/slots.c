@@ -129,9 +129,10 @@ static void add_slot(const struct learnt_slots *p, const struct learnt_slot *s, 
     for (size_t k = 0; k < (1 + SLOT_LISTS) * slots_width(p); k++) to->sums[k] += s->sums[k];
 }
 
-/* Merges neighbouring time spans that lie in the same interval of a time grid (slots_cell() at this level), as long
- * as there are too many. The oldest are merged first. The newest never are, since they may still get late rows.
- * Spans that different runs have learnt first (periods) are merged only once the intervals are whole days. */
+/* Merges neighbouring time spans of the record of learnt rows, oldest first, while there are more than SLOTS_MOST.
+ * Two spans are merged only if they lie in the same interval of the time grid of this level (slots_cell()). The
+ * newest SLOTS_MOST / 2 are left alone, since they may still get late rows. Spans of different periods, such as
+ * those first learnt by different runs, are merged only once the grid's intervals are whole days. */
 static void join_slots(struct learnt_slots *p, unsigned level)
 {
     const size_t n = slots_count(p, &p->timed);
@@ -182,7 +183,8 @@ void slots_pack(const struct learnt_slots *p, struct buffer *out)
     if (p->rules == SLOT_RULES_CURRENT) pack(out, p->features, sizeof p->features);
 }
 
-/* Unpacks a list, and fills each item up with n_lacking words of 0. */
+/* Unpacks a list of records of `item_bytes` each. An older format stores each record without its last n_lacking
+ * words, which are filled in as zeros. */
 static void unpack_list(struct unpacker *u, size_t item_bytes, size_t n_lacking, struct buffer *out)
 {
     const struct text t = unpack_text(u);

@@ -1,15 +1,18 @@
 /* Checksums of the rows and labels that each task has learnt, from which a hot start tells exactly what is new or
  * changed (docs/spec/checkpoint-format.md).
  *
- * A *period* is the rows of one day, or of one file without times, that the same run was the first to read. If any
- * of its labels changes, all of it is learnt again, because the changed rows alone would be a biased sample. A
- * period of time is stored as short time spans (*slots*), each with its own checksums, so that it is still
- * recognised when a rolling export or a split cuts it in two. A file without times is cut into *chunks* for that
- * purpose. A chunk begins where the hash of the last few rows is a multiple of 2^level, so the same rows are cut
- * alike wherever they stand.
+ * A *period* is the rows of one day, or of one file without times, that were first read by the same run. If any
+ * label in a period changes, the whole period is learnt again, because the changed rows alone would be a biased
+ * sample.
  *
- * The checksums (*sums*) of a set of rows are [1 + n_tasks] sums of hashes: one of the rows, and one for each task
- * of its labelled rows with their labels. They ignore the order, add up, and are 0 for no rows. */
+ * A day's period is stored as short time spans (*slots*), each with its own checksums. So its rows are still
+ * recognised if a later export of the log, or a split by time, has only some of them. For the same reason, a file
+ * without times is cut into *chunks*. A chunk begins where the hash of the last few rows is a multiple of 2^level,
+ * so the same rows are cut alike at any position in a file.
+ *
+ * The checksums (*sums*) of a set of rows are [1 + n_tasks] sums of hashes. The first hashes the rows, and each
+ * other one hashes a task's labelled rows with their labels. They do not depend on the order of the rows, those of
+ * two sets add up, and they are 0 for no rows. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_SLOTS_H
 #define MTPS_DATA_PREPARED_LEARNT_SLOTS_H
 
@@ -23,13 +26,14 @@ enum { SLOTS_MOST = 1 << 13 };
  * of the KuaiRand data set overlap by up to two hours. */
 enum { SLOTS_OVERLAP_S = 3 * 3600 };
 
-/* The checksums and counts that describe a set of rows. Each kind is a list of slots_width() numbers, and those of
- * two sets add up. Index 0 is for the rows, and 1 + k for the labelled rows of task k. */
+/* The kinds of checksums and counts that are stored for a set of rows. Each kind is an array of slots_width()
+ * numbers: element 0 is for all rows, and element 1 + k for the rows that have a label for task k. The arrays of two
+ * sets can be added to get those of their union. */
 enum slot_list {
     SLOT_SUMS,
-    SLOT_LABELLED, /* the number of rows, or of a task's labelled rows */
+    SLOT_LABELLED, /* counts of the rows: of all, and for each task of those with its label */
     SLOT_POSITIVE, /* the number of rows with a label above 0 */
-    SLOT_SKETCH,   /* a sketch that estimates in how many rows two sets differ (sketch_of()) */
+    SLOT_SKETCH,   /* sketches, from which the number of changed rows is estimated (sketch_of()) */
     SLOT_LISTS
 };
 
@@ -47,12 +51,12 @@ struct learnt_slot {
     /* For a time span: the first and last time of its rows. For a whole file without times, they are 0. For a chunk
      * of such a file, `first` is the hash that marks its beginning, or 0 at the start of the file. */
     double first, last;
-    double period;   /* names the day or file that is learnt again as a whole: a time, or a serial number */
-    double fraction; /* the share of these rows that data.valid.fraction has held out */
+    double period;   /* the id of the day or file that these rows belong to: a time, or a serial number */
+    double fraction; /* the data.valid.fraction with which these rows were split when they were learnt */
     uint64_t n_offered;
-    /* First come the checksums of the rows that were learnt. The checksums and counts (enum slot_list) of all rows
-     * that passed `where` follow, which include the validation rows. The oldest format (SLOT_RULES_FIRST) has only
-     * the checksums of those. */
+    /* First, the checksums of the rows that were trained on. Then each kind of checksum and count (enum slot_list)
+     * for all rows that passed `where`, including the validation rows. The oldest format (SLOT_RULES_FIRST) has no
+     * counts or sketches in that second part. */
     uint64_t sums[];
 };
 
@@ -68,7 +72,7 @@ struct learnt_slots {
     struct buffer tasks;  /* the hashes of the tasks' names and label expressions */
     struct buffer timed;  /* a struct learnt_slot for each time span, ascending and disjoint */
     struct buffer files;  /* a struct learnt_slot for each file without times, the oldest first */
-    struct buffer chunks; /* a struct learnt_slot for each chunk of the last run's files, in order */
+    struct buffer chunks; /* the checksums (struct learnt_slot) of each chunk of the last run's files, in order */
     uint64_t chunk_level;
     uint64_t rules; /* the version of the rules for skipping rows (enum slot_rules) */
     /* The hashes of the names of the features that the rows' checksums cover, and then zeros
@@ -114,7 +118,8 @@ enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s, st
  * counts as renamed. */
 enum status slots_hand_on_tasks(struct learnt_slots *p, const struct settings *s, const struct settings *then,
                                 struct error *err) MUST_USE;
-/* Joins neighbouring time spans of the record of learnt rows until they are few enough. Their checksums stay exact. */
+/* Merges neighbouring time spans in the record of learnt rows, until there are at most SLOTS_MOST. A merged span's
+ * checksums are the sums of its parts', so they stay exact. */
 void slots_compact(struct learnt_slots *p);
 
 static inline bool slots_begins_chunk(uint64_t hash, uint64_t level)

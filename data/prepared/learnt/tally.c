@@ -21,8 +21,9 @@
 /* The most time spans into which the new rows are divided, each with its own checksum. For one day of new rows a
  * span is then a minute, and for a week five minutes. */
 enum { MOST_NEW_CELLS = 2048 };
-/* How files without times are cut into chunks: into at most about MOST_CHUNKS, of at least 2^LEAST_CHUNK_LEVEL rows
- * on average. The hash of the last ANCHOR_ROWS rows decides where one begins. */
+/* Files without times are cut into chunks, each with its own checksums. There are at most about MOST_CHUNKS, with a
+ * mean size of at least 2^LEAST_CHUNK_LEVEL rows. A rolling hash of the last ANCHOR_ROWS rows decides where a chunk
+ * begins. */
 enum { MOST_CHUNKS = 2048, LEAST_CHUNK_LEVEL = 5, ANCHOR_ROWS = 4 };
 
 void tally_release(struct tally *t)
@@ -235,9 +236,8 @@ struct reader {
     size_t features[SLOTS_FEATURES], n_features;
     struct filter filter, dropper;
     struct row_expr time;
-    uint64_t context; /* the hash of the last rows */
-    uint64_t chunk_start,
-        anchor; /* the current chunk's first row, counted within the segment, and the hash at which it begins */
+    uint64_t context;             /* a rolling hash of the last ANCHOR_ROWS rows, which decides where chunks begin */
+    uint64_t chunk_start, anchor; /* the current chunk's first row within the segment, and the rolling hash there */
     uint64_t n_anchors_left;
     /* These arrays are indexed by the rows of a page. */
     uint8_t kinds[PAGE_ROWS];
@@ -316,13 +316,14 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
     }
 }
 
-/* Adds a row to the rolling hash of the last few rows, and begins a new chunk at this row if that hash is a multiple
- * of the mean chunk size. If rows repeat in a short cycle, far too many might begin a chunk, so each segment may
- * begin only r->n_anchors_left more. */
+/* Cuts a file without times into chunks by content. It adds the row's `hash` to a rolling hash of the last few rows,
+ * and begins a new chunk at this row if the result is a multiple of the mean chunk size. Each cut lowers
+ * r->n_anchors_left, the number that this segment may still make. Without that limit, rows that repeat in a short
+ * cycle could give far too many chunks. */
 static void cut_chunk(struct reader *r, uint64_t hash, uint64_t row_in_segment)
 {
     r->context = (r->context << 64 / ANCHOR_ROWS) + hash_mix(hash);
-    const uint64_t anchor = hash_mix(r->context) >> 11; /* cut to 53 bits, since a double must hold it */
+    const uint64_t anchor = hash_mix(r->context) >> 11; /* 53 bits, as it is stored in a double */
     if (!slots_begins_chunk(anchor, r->table.t.chunk_level)) return;
     if (!anchor || row_in_segment + 1 < ANCHOR_ROWS) return;
     r->n_anchors_left--;
@@ -378,7 +379,7 @@ struct reading {
     const struct tally *spec;
     struct table total;
     struct source_hash key;  /* the cache key of a segment's checksums; independent of what was learnt */
-    struct parsers *parsers; /* only with data.one_pass */
+    struct parsers *parsers; /* parse the raw files with data.one_pass, which has no cached rows; else NULL */
     pthread_mutex_t lock;    /* guards `total` and `n_pages` */
     uint64_t n_pages;
 };
@@ -401,13 +402,14 @@ static bool depends_on_record(const struct tally *t)
     return t->record->timed.n || t->listed || t->whole_files;
 }
 
-/* `plain` has the cached checksums of a segment whose rows are all learnt. This assigns each of them to a time span
- * that earlier runs have recorded, and writes the result to `out`. False if the rows of some checksum do not lie
- * within a single span; the segment must then be read. */
+/* Reuses the cached checksums, `plain`, of a segment whose rows are all learnt. Each checksum covers a short range
+ * of times, or a file. This labels each with the number of the checkpoint's time span that contains that range, or
+ * of the file, and writes the result to `out`. False if some range does not lie within one such span; the segment's
+ * rows must then be read. */
 static bool place_listed(const struct tally *t, const struct buffer *plain, struct buffer *out)
 {
     struct unpacker u = unpacker_of(plain);
-    unpack_u64(&u); /* skips the level of the time grid, which matters only for new times */
+    unpack_u64(&u); /* skips the stored fineness of the time grid, which only unlearnt rows need */
     const struct text entries = unpack_text(&u);
     struct tally moved = {.record = t->record};
     pack(&moved.entries, entries.s, entries.n);
@@ -425,9 +427,9 @@ static bool place_listed(const struct tally *t, const struct buffer *plain, stru
     return fits;
 }
 
-/* Gives the checksums of a segment whose rows are all learnt, from the cache if possible, since every retraining
- * reads such a segment again. They are computed as if earlier runs had recorded no time spans, so that they stay
- * valid when later runs record more. */
+/* Gives the checksums of a cached segment whose rows have all been learnt. Every retraining needs these again, so
+ * they are cached too. To stay valid for later runs, they are computed without regard to the time spans that the
+ * checkpoint records, and place_listed() assigns them to those afterwards. */
 static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment, struct buffer *plain,
                                struct error *err)
 {
@@ -719,9 +721,9 @@ enum status tally_mark(const struct dataset *d, const struct tally *t, const uin
     return st;
 }
 
-/* Makes data.one_pass leave out the time spans and files that `skipped` marks. With data.one_pass, rows are parsed
- * only during training, so they cannot be marked one by one beforehand. The row filter gets the time spans and the
- * files' byte ranges instead. */
+/* Makes a data set with data.one_pass leave out the learnt time spans and files that `skipped` marks. Its rows are
+ * parsed only during training, so no bitmap of rows can be made beforehand. Instead its row filter gets the time
+ * spans to drop, and a flag for each byte range of the files. */
 static enum status exclude_places(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err)
 {
     const struct learnt_slots *p = t->record;

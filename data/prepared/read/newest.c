@@ -29,7 +29,7 @@ struct sorted {
 struct resolver {
     struct settings *settings;
     struct dataset_spec spec;
-    struct dataset *rows; /* the rows among which newest() takes its share */
+    struct dataset *rows; /* the rows of which newest(TIME, SHARE) selects the newest SHARE */
     const struct text_cfg *where;
     /* The expression whose values are in `times`, or NULL before they are collected. They are reused, because the
      * conditions for training and test rows need the same times. */
@@ -42,7 +42,7 @@ struct resolver {
 
 struct row_value {
     double value;
-    uint64_t labelled; /* a bit for each of the first tasks, set if the row has its label */
+    uint64_t labelled; /* bit k: the row has a label for task k; only the first 64 tasks have a bit */
 };
 enum { MARKED_TASKS = 64 };
 
@@ -112,7 +112,8 @@ static uint64_t key_of_value(const struct row_value *row)
 
 KEY_SORT_DEFINE(sort_by_value, struct row_value, key_of_value)
 
-/* Gives every worker the values of all workers. The text is NULL if memory was short. */
+/* Evaluates the expression `text` on one in `one_in` of the rows, or on all for 0, and gives every worker the sorted
+ * values of all workers. Collective. `text` is NULL if the caller ran out of memory, which makes all workers fail. */
 static enum status collect(struct resolver *r, const char *text, uint64_t one_in, struct sorted *out, struct error *err)
 {
     const struct team *team = r->spec.team;
@@ -159,9 +160,9 @@ static double find_limit(struct sorted times, double share)
     return limit;
 }
 
-/* Moves the cutoff of a split by time later if nearly all of a task's labels are newer than it, as for a label that
- * was added lately. The cutoff then divides that task's labels in half, so that the task has both training and test
- * rows. */
+/* Moves the cutoff of a split by time, *limit, later if nearly all labels of some task are newer than it, as for a
+ * label that the log has only had lately. That task would otherwise have hardly any training rows. The new cutoff
+ * leaves about half of its labels for training. */
 static enum status leave_labels_to_learn(struct resolver *r, struct sorted times, double share, double *limit,
                                          struct error *err)
 {
@@ -201,8 +202,9 @@ static enum status keep_lists_whole(struct resolver *r, struct text list, const 
     for (size_t i = 1; i < sides.n; i++)
         if (sides.v[i].value == sides.v[i - 1].value + 1 && fmod(sides.v[i].value, 2) == 1)
             sides.v[n++].value = sides.v[i - 1].value / 2;
-    /* The lists stay divided by the cutoff if there are too many to name in the condition, or if moving them to the
-     * older side would leave the newer side empty. */
+    /* Some lists, such as requests, have rows on both sides of the cutoff, and are normally moved wholly to the
+     * older side. They stay split if there are too many to name in the condition, or if the newer side would be left
+     * empty. */
     const bool are_torn = n > MOST_NAMED_LISTS || (n && n == n_newer);
     if (are_torn && !team_self(r->spec.team) && r->where == &r->settings->data.eval.where)
         log_line(LOG_WARN, "data",
@@ -226,9 +228,9 @@ static enum status read_share(const struct resolver *r, struct text t, double *o
     return error_hint(err, ST_USAGE, "newest(time, 0.1) chooses the newest tenth");
 }
 
-/* Appends a condition that chooses this share of the rows pseudo-randomly, in place of the newest ones. It hashes
- * the third argument of newest(), such as a request's id, or else the row's first columns. Validation and testing
- * use different hashes. */
+/* Appends a condition that selects a pseudo-random `share` of the rows, as a substitute for newest() when the times
+ * cannot split them. It hashes the call's third argument, such as a request's id, or without one the row's first
+ * columns. The hash is salted differently for validation and test rows, so that they are independent. */
 static void put_by_chance(const struct resolver *r, const struct expr_call *call, double share, struct buffer *out)
 {
     enum { MOST_COLUMNS = 8 };
@@ -268,7 +270,8 @@ static enum status put_resolved(struct resolver *r, const struct expr_call *call
 
 /* ---- the conditions ---- */
 
-/* Appends the text before the next call, and moves past the call. Without one, it appends all. */
+/* Finds the next call of newest() in the expression *rest, appends the text before it to `out`, and advances *rest
+ * past the call. If there is none, it appends all of *rest and returns false. */
 static bool skip_to_call(const struct settings *s, struct text *rest, struct expr_call *call, struct buffer *out)
 {
     bool is_found = expr_call_find(*rest, &s->data.values, "newest", call);
@@ -342,9 +345,9 @@ static enum status resolve_all(struct resolver *r, struct error *err)
     struct data_cfg *data = &r->settings->data;
     TRY(widen_training_rows(r, err));
     TRY(open_rows(r, err));
-    /* The order matters, because cutoffs are found among r->rows, the rows that data.train.where selects. The test
-     * data's cutoff is found while these still include the newest rows. That of data.valid.where is found after
-     * data.train.where has left them out. */
+    /* The order matters, because each cutoff is a quantile of the times in r->rows. The test cutoff is found first,
+     * while r->rows still includes the newest rows. r->rows is then opened again without the test rows, so that the
+     * cutoff in data.valid.where splits only the training rows. */
     TRY(resolve(r, &data->eval.where, err));
     TRY(resolve(r, &data->valid.source.where, err));
     TRY(resolve(r, &data->train.where, err));
@@ -366,7 +369,7 @@ enum status newest_resolve(const struct dataset_spec *spec, bool again, struct e
     if (!again && spec->source != &data->train && !has_call(s, &spec->source->where, false)) return ST_OK;
     struct resolver r = {.settings = s, .spec = *spec};
     r.spec.source = &data->train;
-    r.spec.use = USE_EVAL; /* so the validation rows and all negative rows are read too */
+    r.spec.use = USE_EVAL; /* reads as for an evaluation: with validation rows, and all negatives */
     r.spec.keep = (struct keep_request){0};
     r.spec.one_pass = data->one_pass;
     r.spec.force = false;

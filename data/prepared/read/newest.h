@@ -1,9 +1,10 @@
-/* Resolves newest(TIME, SHARE[, LIST]) in the conditions that split the rows: it becomes a
- * comparison of TIME with a limit, which this finds in the training files.
+/* Resolves newest(TIME, SHARE[, LIST]) in the `where` conditions that split the rows. A call selects the newest
+ * SHARE of the rows. It is replaced by a comparison of TIME with a cutoff, which is found by reading the training
+ * files.
  *
- * In data.train.where and data.eval.where, the share is of the rows that the rest of
- * data.train.where lets pass, so that both get the same limit. In data.valid.where it is of the rows
- * that data.train.where then selects. The limit does not depend on workers or threads. */
+ * In data.train.where and data.eval.where, SHARE refers to the rows that pass the other terms of data.train.where,
+ * so both get the same cutoff. In data.valid.where it refers to the training rows that remain after that split. The
+ * cutoff does not depend on the workers or threads. */
 #ifndef MTPS_DATA_PREPARED_READ_NEWEST_H
 #define MTPS_DATA_PREPARED_READ_NEWEST_H
 

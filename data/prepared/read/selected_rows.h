@@ -22,7 +22,8 @@ enum status selected_rows_create(const struct filter *f, uint64_t n_rows, struct
 enum status selected_rows_of_page(struct selected_rows *s, struct filter *f, const struct page *p, uint64_t first_row,
                                   struct page_slice *out, struct error *err) MUST_USE;
 
-/* Whether it is known that the filter selects none of the rows [first, end) of one page. */
+/* Whether the cached results show that the filter rejects all of the rows [first, end), which lie in one page. False
+ * if some of them have not been evaluated yet. */
 bool selected_rows_are_none(const struct selected_rows *s, const struct filter *f, uint64_t first, uint64_t end);
 
 #endif

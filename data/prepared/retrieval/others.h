@@ -6,7 +6,8 @@
 #include "data/prepared/retrieval/histories.h"
 #include "data/prepared/rows/kept_counter.h"
 
-/* A feature that reads a history without times: the ids of the other rows of a row's group. */
+/* A list feature whose value comes from a list counter without `time`. Each row gets the ids of the other rows in
+ * its group, such as the other items of its user. */
 struct others {
     const struct counter_histories *histories;
     const struct feature_cfg *feature;

@@ -13,7 +13,7 @@
 struct stream {
     struct stream_spec spec;
     struct record record;
-    struct windows *windows; /* either this or `passes` gives the rows */
+    struct windows *windows; /* gives the rows if they are shuffled; otherwise NULL, and `passes` gives them */
     struct passes *passes;
     uint64_t first_step; /* the run's step that counts as step 0 in `spec` and in the members below */
     uint64_t step;
@@ -98,8 +98,8 @@ enum status stream_next(struct stream *s, size_t lane, const struct batch **out,
 {
     assert(lane >= s->spec.lane_first && lane < s->spec.lane_end);
     if (!ahead_has(s->ahead, s->step)) {
-        /* The batches of later steps are built together with this one, up to `end`: as long as their rows are in
-         * memory, and not beyond the run's last step. This step is built in any case. */
+        /* Builds the batches of the steps [s->step, end) in one go. That covers the steps whose rows are in memory
+         * already, up to the run's last step, and always at least the current one. */
         uint64_t end = s->windows ? windows_end(s->windows, s->step) : passes_end(s->passes);
         if (end > s->spec.end_step) end = s->spec.end_step;
         if (end <= s->step) end = s->step + 1;

@@ -16,12 +16,14 @@ enum { STREAM_SLOTS = 3 };
 
 struct stream_spec {
     uint64_t seed;
-    /* This worker's lanes, which may be none. In a team they must be those of lane_table. */
+    /* The job has n_lanes lanes, and this worker builds the batches of [lane_first, lane_end), which may be empty.
+     * With several workers, that range must be the one that lane_table gives this worker. */
     size_t n_lanes, lane_first, lane_end;
     size_t batch_size; /* the rows of all lanes together */
     uint64_t start_step, end_step;
-    /* All batch settings that the run has had, for a resume that has changed them before start_step. If they never
-     * changed, only one number is read from it: how often an epoch goes through the log to shuffle it (mixing.h). */
+    /* All batch settings that the run has had. If a resume has changed them before start_step, the stream needs them
+     * to find its position in the data. If they never changed, only their `sweeps` is read: the number of times that
+     * an epoch goes through the log to shuffle it (mixing.h). */
     struct step_shapes shapes;
     size_t n_slots; /* how many steps' batches are kept valid at once; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source
@@ -29,7 +31,7 @@ struct stream_spec {
     const struct pass_position *position;
     const struct item_rows *items; /* the items from which a retrieval task draws its negatives; or NULL */
     struct threads *threads;       /* the caller's, which build the batches; NULL: it builds them alone */
-    struct lane_table lane_table;  /* which worker has which lanes; only read on opening, with several workers */
+    struct lane_table lane_table;  /* each worker's lanes; needed with several workers, and only while opening */
 };
 
 struct stream;
@@ -42,8 +44,8 @@ uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes
 /* Collective. Advances the stream to a step. Call it for each step in turn, before the step's first batch is built
  * and after the last one of the step before. *ended: data.one_pass is over, and the step has no rows. */
 enum status stream_reach(struct stream *s, uint64_t step, bool *ended, struct error *err) MUST_USE;
-/* Gives the lane's batch for that step, which stays valid during the next n_slots - 1 steps.
- * Some calls build the batches of several steps (ahead.h), and the others return at once. */
+/* Gives a lane's batch for the step of the last stream_reach(). The batch stays valid for the next n_slots - 1
+ * steps. Batches are built for several steps at a time (ahead.h), so most calls return at once. */
 enum status stream_next(struct stream *s, size_t lane, const struct batch **out, struct error *err) MUST_USE;
 
 /* With data.one_pass, gives the position in the files from which training can resume at this step. The step is at

@@ -25,7 +25,7 @@ struct logged_event {
     struct moment at;
     uint64_t cells; /* its offset in its batch's `cells`, where each column is a 32-bit length and bytes */
     uint32_t batch;
-    _Atomic uint32_t n_used; /* at least so many consecutive events, from this one on, have matched a row */
+    _Atomic uint32_t n_used; /* this event and the next n_used - 1 have all matched some row; 0: it has not */
 };
 
 struct batch_of_events {
@@ -171,7 +171,9 @@ enum status events_index(struct events *e, struct time_span period, struct time_
     for (size_t slot = 0, i = 0; slot <= n_slots; slot++) {
         e->directory[slot] = (uint32_t)i;
         for (; i < e->n && e->v[i].at.key >> e->shift == slot; i++)
-            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* new events may have split its run of used ones */
+            /* n_used counts the matched events in a row from this one on. New, unmatched events may have been sorted in
+             * among those, so the count is cut back to this event. */
+            if (e->v[i].n_used > 1) e->v[i].n_used = 1;
     }
     e->complete = period;
     return copy_spans(&e->unknown, unknown, err);

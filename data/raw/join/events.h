@@ -72,7 +72,8 @@ enum event_match events_find(struct events *e, struct moment row, struct text *t
 struct events_used {
     uint64_t joined, repeated;
 };
-/* Returns how many events of the batch of files `id` rows have found since the last call. */
+/* Returns how many events from one batch of event files, `id`, have newly been matched to training rows since the
+ * last call. */
 struct events_used events_take_used(struct events *e, uint64_t id);
 /* Returns how many rows since the last call got no labels only for lack of their key or time. */
 uint64_t events_take_unmatchable(struct events *e);
@@ -80,10 +81,11 @@ uint64_t events_take_unmatchable(struct events *e);
 /* Whether the table covers the whole time window in which a row with this time looks for its events. */
 bool events_cover(const struct events *e, double time);
 
-/* Stores the periods without events that may be outages (stretches_doubtful()). They change no label. */
+/* Stores the periods without events that are taken for weekly closing hours, but may be outages of the event log
+ * (stretches_doubtful()). They serve only for warnings, and rows in them keep their labels. */
 enum status events_set_doubtful(struct events *e, struct time_spans silences, struct error *err) MUST_USE;
-/* Whether a row at this time gets its label although it lies in a possible outage of the event log
- * (events_set_doubtful()). */
+/* Whether a row of this time lies in a period without events that may have been an outage of the event log
+ * (events_set_doubtful()). Such a row still gets its label, which may be a false negative. */
 bool events_doubt(const struct events *e, double time);
 
 #endif

@@ -9,10 +9,10 @@ enum {
     DAY_S = 24 * 3600,
     WEEK_S = 7 * DAY_S,
     EVENTS_MISSED = 20, /* a silence is long if so many events were due in it; by chance, once in 500 million */
-    EVENTS_AT_EDGE = 8, /* a log counts as running for so many mean gaps before its first event and after its last */
+    EVENTS_AT_EDGE = 8, /* the log is assumed to run for 8 mean gaps between events beyond both of its ends */
     SLACK_S = 60,
     FEW = 8,
-    SMALL = 20 /* a covered period is small below 1 / SMALL of the largest */
+    SMALL = 20 /* "few" means under 1 / SMALL: of a period's events, or of the largest period's */
 };
 
 static double long_silence(const struct time_list *times)
@@ -22,8 +22,9 @@ static double long_silence(const struct time_list *times)
     return fmax(LEAST_SILENCE_S, EVENTS_MISSED * seconds / fmax((double)times->n - 1, 1));
 }
 
-/* Returns the time that a covered period of the log reaches. Its last few times are ignored if they lie far after
- * the others, since they come from clocks that are ahead. A period with few times is taken as it is. */
+/* Returns the time up to which a period of events shows the log to have been written, given the n sorted times of
+ * those events. The last few times are ignored if they lie far after the others, since they probably come from
+ * clocks that are ahead. With fewer than FEW events, the last time is taken as it is. */
 static double reached_by(const double *sorted, size_t n)
 {
     size_t n_doubted = n < FEW ? 0 : 1 + n / SMALL;
@@ -107,7 +108,7 @@ struct silences {
     struct time_spans spans; /* the silences in order, without the times at which heartbeat rows show the log running */
     struct time_span log;
     double chance_length; /* a silence of up to this length may be chance */
-    double common_length; /* a length that silences often reach; 0 if they are rare */
+    double common_length; /* the seconds that gaps without events often last; 0 if such gaps are rare */
 };
 
 static double length_of(struct time_span x)
@@ -125,7 +126,8 @@ static double common_length(const struct silences *all, struct arena *arena)
     if (!lengths) return 0;
     for (size_t i = 0; i < n; i++) {
         lengths[i] = length_of(all->spans.v[i]);
-        seconds -= fmax(lengths[i] - WEEK_S, 0); /* a wrong timestamp must not add years to the log */
+        /* A gap counts as at most a week of the log's length, `seconds`, since one wrong time may lie years away. */
+        seconds -= fmax(lengths[i] - WEEK_S, 0);
     }
     times_sort(lengths, n);
     const double times = fmax(3, floor(seconds / (2 * WEEK_S)));
@@ -169,8 +171,9 @@ enum recurrence { RARELY, MOSTLY, ALWAYS };
 static enum recurrence recurs(const struct silences *all, struct time_span x, double period)
 {
     enum { NEARBY = 3 };
-    /* A silence on another day or week matches x if it covers four fifths of x, once shifted. So a weekend followed
-     * by an outage on Monday does not match ordinary weekends. */
+    /* The gap x, a time without events, counts as recurring on another day or week if a gap there covers at least
+     * four fifths of the same hours. So a weekend that runs on into an outage on Monday is not taken for an ordinary
+     * weekend. */
     const double slack = fmax(length_of(x) / 5, all->chance_length);
     int n_compared = 0, n_silent = 0;
     for (int k = -NEARBY; k <= NEARBY && length_of(x) < 1.1 * period; k++) {
@@ -178,8 +181,8 @@ static enum recurrence recurs(const struct silences *all, struct time_span x, do
         const double middle = (then.first + then.last) / 2;
         if (k == 0 || middle < all->log.first || middle > all->log.last) continue;
         const struct time_span other = silence_at(all, middle);
-        /* Skip a day or week whose silence is much longer than x. A weekend or a long outage does not show whether
-         * nights are silent. */
+        /* Leaves out of the comparison a day or week on which the gap without events is much longer than x. For
+         * example, a silent weekend or a long outage says nothing about whether the log is silent every night. */
         if (length_of(other) > length_of(x) + period / 2) continue;
         n_compared++;
         n_silent += fmin(other.last, then.last) - fmax(other.first, then.first) >= length_of(x) - slack;
@@ -194,15 +197,18 @@ static struct time_span inner_part(const struct silences *all, struct time_span 
     return (struct time_span){x.first + all->chance_length / 2, x.last - all->chance_length / 2};
 }
 
-/* Returns the times of the rows that get no label because of a long silence of the event log. */
+/* Returns the span of row times whose labels are unknown because the event log has no events during `x`. A row's
+ * events may lie from `early` seconds before it to `wait` seconds after it. */
 static struct time_span rows_of_silence(const struct silences *all, struct time_span x, double early, double wait)
 {
-    const double most_factor = 1.75; /* below 2, so that one lost day stands out in a log with only dates */
+    /* A gap counts as ordinary up to this multiple of the log's common gap. It is below 2, because in a log that has
+     * only dates, one lost day makes a gap twice as long as usual. */
+    const double most_factor = 1.75;
     if (recurs(all, x, DAY_S) != RARELY || recurs(all, x, WEEK_S) != RARELY)
         return (struct time_span){x.first + early, x.last - wait};
-    /* The silence does not recur, so it is a holiday or an outage, and the rows inside it get no label. That costs
-     * nothing on a holiday, which has no rows either. After an outage, the warning about unlabelled rows tells the
-     * user of it. */
+    /* The gap without events does not recur, so it is a holiday or an outage, and the rows inside it get no label.
+     * On a holiday nothing is lost by that, because there are no rows either. After an outage, the user learns of it
+     * from the warning about unlabelled rows. */
     if (length_of(x) < fmin(wait, most_factor * all->common_length)) return inner_part(all, x);
     return (struct time_span){x.first - wait, x.last + early};
 }
@@ -216,9 +222,9 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
     qsort(s.v, s.n, sizeof *s.v, compare_firsts);
     const struct silences all = find_silences(s, arena);
     const double edge = EVENTS_AT_EDGE * mean_distance(s);
-    /* Before the event log's start and after its end, a row loses its label only if all the time in which its events
-     * may come lies outside the log. A partial overlap is normal: even with a complete log, that time reaches beyond
-     * the log for the first and last rows. */
+    /* Each row looks for its events in a window around its time. At the two ends of the event log, a row loses its
+     * label only if its whole window lies outside the log. A window that lies partly outside is normal, and occurs
+     * for the first and last rows even if the log is complete. */
     rows.v[0].last = all.log.first - edge - wait;
     for (size_t i = 0; i < all.spans.n; i++)
         if (length_of(all.spans.v[i]) > all.chance_length)

@@ -67,11 +67,12 @@ bool former_patterns_are_alike(const struct list_cfg *then, const struct list_cf
 
 /* ---- guessing ---- */
 
-/* Which of a source's file patterns matches a file, and which part of its path the pattern leaves open. */
+/* The result of matching a file's path against a source's patterns: the index of the pattern that matches, and the
+ * part of the path below that pattern's folder. */
 struct finding {
     size_t pattern;
     bool is_named;
-    const char *rest; /* the file's path below the folder of the pattern that matches it; NULL if none does */
+    const char *rest; /* the file's path below the matching pattern's folder; NULL if no pattern matches */
 };
 
 static bool may_match(const char *glob, const char *rest)
@@ -108,10 +109,13 @@ static void join(const struct pattern *p, const char *rest, char out[PATH_MAX])
     if (snprintf(out, PATH_MAX, "%s%s", p->fixed, rest) >= PATH_MAX) out[0] = '\0';
 }
 
-/* Guesses a file's former path by matching path components. Each old pattern in `then` has a fixed part, before its
- * wildcards. The one wins that shares the most trailing components with `path`, or with a folder of `path` that ends
- * at byte `first` or later; in a tie, pattern `likely`. Its fixed part then replaces that file or folder in `path`.
- * False if no pattern shares a component. */
+/* Guesses the former path of the moved file `path` from the old patterns `then`. A pattern's fixed part is what
+ * comes before its wildcards. This picks the pattern whose fixed part ends in the most of the same names as `path`,
+ * or as one of the folders above it, and puts the fixed part in place of that file or folder. For example, the fixed
+ * part /old/logs/ and the path /new/logs/a.csv give /old/logs/a.csv.
+ *
+ * Only folders that end at byte `first` or later are tried. Pattern number `likely` wins a tie. False if no pattern
+ * shares a name. */
 static bool guess_by_names(const struct list_cfg *then, size_t likely, const char *path, size_t first,
                            char out[PATH_MAX])
 {
@@ -159,8 +163,9 @@ void former_path_guess(const struct list_cfg *then, const struct list_cfg *now, 
     split(then->v[own], &p);
     if (are_paired && !may_match(p.glob, f.rest) && guess_by_beginning(then->v[own], now->v[own], path, out)) return;
     if (!are_paired || !end_alike(then->v[own], now->v[own])) {
-        /* If each old pattern has its new counterpart, folders above the new pattern's own folder are not compared
-         * with the old patterns. One of them might have the old folder's name by chance. */
+        /* If the old and new patterns pair up one to one, only the new pattern's own folder and what lies below it
+         * are compared with the old patterns. A folder further up might have the old folder's name by chance, and
+         * give a wrong guess. */
         const size_t first = are_paired ? (size_t)(f.rest - path) : 0;
         if (guess_by_names(then, own, path, first, out)) return;
     }

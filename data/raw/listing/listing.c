@@ -33,7 +33,7 @@ struct folder {
     size_t length;    /* of the folder's path, with the slash */
     struct source_guard state;
     int watch;
-    struct listed_file files; /* the properties that all its files share, such as their done file */
+    struct listed_file files; /* a template for the folder's files, with what they share, such as the done file */
 };
 
 bool done_file_covers(const struct done_file *done, const struct source_guard *file)
@@ -58,8 +58,9 @@ static enum status report(const struct walk *w, enum status st, const struct err
     return st;
 }
 
-/* Reports that w->path cannot be read, unless that is harmless. Files come and go in a followed folder. A glob
- * passes over what is not there, or what it has no permission to read, with a warning. */
+/* Reports that w->path cannot be read, except in two harmless cases. In a followed source a missing path is ignored,
+ * since files come and go. In other sources, a path that a glob has matched gets only a warning if it is missing or
+ * may not be read. */
 static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, int code, struct error *err)
 {
     struct error why;
@@ -194,9 +195,10 @@ static enum status walk_entry(struct walk *w, const struct folder *f, struct sto
     if ((size_t)snprintf(w->path + f->length, space, "%s", e.name) >= space)
         return unreadable(w, false, false, ENAMETOOLONG, err);
     enum name_kind name = name_kind_of(e.name, part);
-    /* Auxiliary files, such as done files and checksums, are usually skipped. But in a source that is not followed,
-     * a glob that matches such a file takes it, as a shell would. The exception is a bare `*`, by which the user
-     * means the folder's data: it does not read them, and reports those that are not empty. */
+    /* Auxiliary files, such as done files and checksums, are usually skipped. But outside a followed job, a glob
+     * that matches one, such as `*.crc`, makes it a data file, as a shell would. A bare `*` does not, because by it
+     * the user means the folder's data. Auxiliary files that it matches stay unread, and are reported unless they
+     * are empty. */
     bool as_in_shell = part && !rest && !w->l->followed && !w->takes_folders;
     bool is_auxiliary = name == NAME_AUXILIARY || is_done_file(w, e.name);
     if (is_auxiliary && !as_in_shell) return ST_OK;

@@ -20,8 +20,9 @@ struct done_file {
     size_t folder_length; /* the length of the path of the done file's folder */
     int64_t modified_ns, changed_ns;
 };
-/* Whether the marker of completion came after the data file. Copying tools keep the times of modification, and may
- * bring the marker first, so the times of arrival must agree too. */
+/* Whether the done file, such as _SUCCESS, exists and came after the data file, and so vouches for it. Both their
+ * modification times and their times of arrival (ctime) must show that. A copying tool keeps the modification times,
+ * but may copy the done file first. */
 bool done_file_covers(const struct done_file *done, const struct source_guard *file);
 
 struct listed_file {
@@ -37,9 +38,9 @@ struct listed_file {
 };
 
 struct listing {
-    /* Whether the source is a followed job's. It then need not exist yet. It must not be a table whose format moves
-     * old rows into new files, since those would look like new data. Its globs match files and folders alike, while
-     * those of other sources match folders only if no file matches. */
+    /* Whether a followed job reads the source. That changes three rules. The files need not exist yet. A table
+     * format that rewrites old rows into new files is refused, since those would look like new data. And a glob
+     * matches both files and folders, whereas otherwise it matches folders only if it matches no file. */
     bool followed;
     const struct list_cfg *done_files; /* the names of done files, or NULL */
     struct storage_changes *changes;   /* watches each folder that is listed for changes; or NULL */
@@ -73,9 +74,10 @@ struct found_files {
     size_t n, capacity;
     struct arena arena;
 };
-/* Lists the files of a source that is not followed, in the order of raw_expand(), and warns of temporary files. A
- * file that a table's transaction log names and that is missing is ST_NOINPUT. done_files may be NULL, and
- * reused_seconds is that of struct listing. */
+/* Lists the files of a source that is not followed, in the order of raw_expand(), and warns of files with temporary
+ * names. ST_NOINPUT if the transaction log of a table, such as Delta Lake, names a file that is missing. done_files
+ * has the names of markers such as _SUCCESS, or is NULL. An object store's cached listing is reused for up to
+ * reused_seconds. */
 enum status listing_find(const struct source_cfg *source, const struct list_cfg *done_files, double reused_seconds,
                          struct found_files *out, struct error *err) MUST_USE;
 void found_files_close(struct found_files *f);

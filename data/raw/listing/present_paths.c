@@ -67,8 +67,9 @@ static bool take_all_patterns(struct settings *then, const struct settings *run)
         snprintf(key, sizeof key, "data.joins.%zu", j);
         has_moved |= take_patterns(then, &a->joins[j].source, run, &b->joins[j].source, key);
     }
-    /* The test files get their new patterns only if other data has moved too. A resume may name any test files, so a
-     * change of these alone need not be a move. */
+    /* The checkpoint's data.eval gets the run's present file patterns only if other data files have moved too. If
+     * only the test files differ, the user has probably resumed with other test files, and the old ones have not
+     * moved. */
     if (has_moved) take_patterns(then, &a->eval, run, &b->eval, "data.eval");
     return has_moved;
 }
@@ -111,7 +112,8 @@ const char *present_paths_pattern(struct arena *arena, const char *folder, const
     return arena_printf(arena, "%s/%s", escaped, item);
 }
 
-/* Puts `folder` before a command's word if it names a file there. A program without a slash comes from PATH. */
+/* Resolves word number `place` of a data.command against `folder`, if the word is a relative path of a file that
+ * exists there. The first word is left alone if it has no slash, since that program is found through PATH. */
 const char *present_paths_word(struct arena *arena, const char *folder, const char *item, size_t place)
 {
     if (!present_paths_is_relative(item) || (!place && !strchr(item, '/'))) return item;

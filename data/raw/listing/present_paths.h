@@ -22,8 +22,9 @@ bool present_paths_is_relative(const char *path);
 typedef const char *present_paths_item(struct arena *arena, const char *folder, const char *item, size_t place);
 present_paths_item present_paths_pattern, present_paths_word;
 
-/* Resolves the relative paths in the stored settings of all sources against the folder `home`, which is absolute or
- * NULL. Paths given with --set stay as they are, and so does the printed configuration. */
+/* Makes the relative data paths in a run's stored settings absolute, by resolving them against `home`, the folder in
+ * which the run was started. `home` is absolute, or NULL to change nothing. Paths given with --set are left as they
+ * are, and the printed configuration keeps the relative paths. */
 enum status present_paths_anchor(struct settings *s, const char *home, struct error *err) MUST_USE;
 /* Whether the patterns `now` are just the relative patterns `stored`, as present_paths_anchor() has resolved them. */
 bool present_paths_are_anchored(const struct list_cfg *now, const struct list_cfg *stored);

@@ -109,8 +109,9 @@ static bool guess_time(const struct series *s, int steps, char out[GUESS_NAME])
 
 /* ---- numbers ---- */
 
-/* Guesses a later name of a series, by adding to each number in the last name `steps` times its last increase:
- * part-10 and part-12 give part-14 for 1. With 0, only the last number that has increased goes up, by 1. */
+/* Guesses the name of a coming file from the last two names of a series. Each number in the last name grows by
+ * `steps` times its increase from the name before: part-10 and part-12 give part-14 for 1 step, and part-16 for 2.
+ * With `steps` 0, only the last number that has increased grows, by 1, which gives part-13. */
 static bool guess_numbers(const struct series *s, int steps, char out[GUESS_NAME])
 {
     const char *before = s->before->name, *last = s->last->name;
@@ -143,7 +144,8 @@ static bool is_new(const struct series *s, const struct name_guess *v, size_t n)
 
 size_t name_guess(const struct object_folder *f, struct name_guess out[MOST_GUESSES])
 {
-    static const int steps[] = {1, 0, 2}; /* for guess_numbers(); 2 is for a writer that skips a name */
+    /* The values of `steps` for guess_numbers(), the likeliest first. 2 allows for a writer that skips a name. */
+    static const int steps[] = {1, 0, 2};
     struct series all[MOST_SERIES];
     const size_t n_series = find_series(f, all);
     size_t n = 0;

@@ -162,9 +162,9 @@ static int by_name(const void *a, const void *b)
     return order ? order : y->is_folder - x->is_folder;
 }
 
-/* Finishes a folder's children after a listing. It sorts them, since new ones were appended after the first n_old,
- * and drops those that the listing no longer has. Of two with one name only the first stays, since an object with
- * the name of a folder is only that folder's marker. */
+/* Puts a folder's cached children in order after the folder has been listed again. New children were appended after
+ * the first n_old, so it sorts them all, and it drops those that the listing no longer has. If two children have the
+ * same name, only the first stays: one is a subfolder, and the other is just the object that marks it. */
 static void tidy_folder(struct object_folder *f, size_t n_old, struct answer *a)
 {
     size_t n = 0;
@@ -312,8 +312,8 @@ static enum status stat_node(const char *address, struct object_node *out, bool 
     pthread_mutex_unlock(&lock);
     *changed |= a.changed;
     if (exists && !node) return mem_error(err, address, sizeof *node);
-    /* Ask again if the node has no version tag. That happens when a listing that began later has replaced our answer
-     * in the tree, since listings give no tags. */
+    /* Asks the store again if the node still has no version tag. A newer listing of its folder has then overwritten
+     * the answer to this request in the cache, and listings do not include tags. */
     if (exists && out->is_file && !out->version.has_tag) return stat_node(address, out, changed, err);
     return ST_OK;
 }
@@ -326,9 +326,9 @@ enum status object_tree_stat(const char *address, struct object_version *out, bo
     return node.is_file ? ST_OK : error_set(err, ST_NOINPUT, "%s: there is no such object", address);
 }
 
-/* Warns if an object hides a folder with its name. An address without a final slash means the object, if there is
- * one with contents. The credentials may not allow the listing, so its failure is no error. A file system cannot
- * have both. */
+/* Warns if the store has both an object and a folder at this address, which a file system could not. The address
+ * then means the object, unless that is empty, so the folder's files are not read. A failure to list the folder is
+ * ignored, since the credentials may not allow listing. */
 static void warn_of_hidden_folder(const char *address)
 {
     static const double PATIENCE_SECONDS = 1;
@@ -356,7 +356,7 @@ enum status object_tree_refresh(const char *address, bool deep, double since, st
     const bool may_be_file = !node.is_folder && address[strlen(address) - 1] != '/' && next_part(first_part(address)).n;
     bool changed = false;
     if (may_be_file) TRY(stat_node(address, &node, &changed, err));
-    /* An empty object may only mark a folder. */
+    /* An empty object does not count as a file here, since tools create such objects to mark folders. */
     const bool is_object = may_be_file && node.is_file && node.version.info.bytes;
     if (!is_object) return object_tree_list(address, deep, &changed, err);
     if (deep && !is_file) warn_of_hidden_folder(address);

@@ -11,7 +11,7 @@
 
 struct object_version {
     struct remote_info info; /* info.tag is valid only if `has_tag` is set */
-    uint32_t rewrites;       /* how often the object was seen overwritten without a change of its size and time */
+    uint32_t rewrites;       /* counts the overwrites seen that changed neither the object's size nor its time */
     bool has_tag;            /* the store was asked for the object's version tag, which may still be 0 */
 };
 bool object_version_equal(const struct object_version *a, const struct object_version *b);
@@ -21,10 +21,12 @@ enum object_kind { OBJECT_MISSING, OBJECT_FILE, OBJECT_FOLDER };
 enum status object_tree_find(const char *address, enum object_kind *kind, struct object_version *version,
                              struct error *err) MUST_USE;
 
-/* Gives the version of an object that should exist, and that another worker may have listed later than this one.
- * ST_NOINPUT if the store does not have it either. */
+/* Gives the version (size, time and tag) of an object that is expected to exist. If this process's cached listing
+ * lacks it, the store is asked, since another worker may have found it in a newer listing. ST_NOINPUT if the store
+ * does not have it either. */
 enum status object_tree_file(const char *address, struct object_version *out, struct error *err) MUST_USE;
-/* As remote_checksum(), of the version that object_tree_file() gives. */
+/* Gives an object's version, as object_tree_file() does, and a hash of the checksum that the store has for that
+ * version, or 0 if it has none (remote_checksum()). */
 enum status object_tree_checksum(const char *address, struct object_version *version, uint64_t *checksum,
                                  struct error *err) MUST_USE;
 /* Whether object_tree_find() can answer without asking the store. */

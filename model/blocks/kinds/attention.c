@@ -66,7 +66,7 @@ struct attending {
     size_t heads;                   /* the number of heads of dot-product attention */
     struct attention_mlp mlp;       /* the scoring network, if the attention uses one */
     const struct model_input *list; /* the feature with `pool: attention`; else NULL */
-    size_t input, number;           /* the list's indexes in model.inputs and net.attentions */
+    size_t input, number; /* the list feature's index in model.inputs, and its attention's in net.attentions */
 };
 
 static size_t target_input(const struct net_op *op)

@@ -1,4 +1,5 @@
-/* Names the files of the log of served lists, and writes them to a folder or an object store. */
+/* Names the files in which `mtps serve` logs the recommendation lists that it has served, and writes them to a
+ * folder or an object store. */
 #include "serve/http/list_log/list_files.h"
 
 #include <errno.h>

@@ -24,7 +24,8 @@ enum own_column {
 };
 extern const char *const log_json_own_columns[N_OWN_COLUMNS];
 #define LOG_SCORE_PREFIX "score_"
-/* The prefix that a column logged by the server gets if the model uses its name. */
+/* The server adds columns of its own to the log of served lists. If the model has an input with the name of one,
+ * that column's name gets this prefix. */
 #define LOG_CLASH_PREFIX "mtps_"
 /* The prefix of a value that a request has sent for a column of a side table or a counter. */
 #define LOG_SENT_PREFIX "sent."

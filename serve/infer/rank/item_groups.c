@@ -60,9 +60,9 @@ void item_groups_close(struct item_groups *g)
     *g = (struct item_groups){0};
 }
 
-/* Begins a request. The cache is used only if the user's values in the counters' `of` are as short as a cacheable
- * id. They are read again for each uncached item without counting against the request's limit of work, so long ones
- * could exceed it unnoticed. */
+/* Begins a request. The cache stays unused if a user's value that the counters' `of` reads is longer than an id that
+ * could be cached. Those values are parsed again for each uncached item, and that is not charged to the request's
+ * limit of work. Long values would thus let a request exceed the limit unnoticed. */
 void item_groups_begin(struct item_groups *g, const struct mtps_value *user, size_t width)
 {
     struct text bytes;
@@ -92,8 +92,9 @@ static bool is_usual(const struct item_groups *g, const struct mtps_value *row, 
     return item_cache_id_bytes(&row[g->roles->item_input], &bytes);
 }
 
-/* Reads a candidate's values of the expressions in the counters' `of`, and caches them. This does not count against
- * the request's limit of work, since each item has been charged a flat rate, cached or not. */
+/* Evaluates the expressions in the counters' `of`, such as the author, for one candidate, and caches the results.
+ * The meter that limits a request's work is switched off meanwhile, because every candidate has already been charged
+ * a fixed cost, whether it is cached or not. */
 static bool read_parts(struct item_groups *g, struct row_parser *parser, const struct mtps_value *row, uint64_t *parts)
 {
     const uint64_t limit = parser->meter.limit;

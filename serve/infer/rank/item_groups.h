@@ -1,9 +1,9 @@
-/* Caches, for each item, what it contributes to the keys of the counters that ranking computes for each pair of a
- * user and a candidate (deferred_counters.h).
+/* Speeds up counters that are grouped by both the user and the candidate, such as `of: [user_id, author_id]`, which
+ * ranking must look up for each candidate (deferred_counters.h).
  *
- * Such a key is made of *parts*, one for each expression in `of`. A part usually follows from the user alone, or
- * from the item's id alone, as its author does. A candidate that is cached then needs neither its id as a text nor
- * its side tables. */
+ * Such a counter's key is made of *parts*, one for each expression in `of`. A part usually depends on the user
+ * alone, or on the item's id alone, as the item's author does. This caches each item's parts, so that a cached
+ * candidate needs no parsing of its id and no look-up in side tables. */
 #ifndef MTPS_SERVE_INFER_RANK_ITEM_GROUPS_H
 #define MTPS_SERVE_INFER_RANK_ITEM_GROUPS_H
 
@@ -18,9 +18,9 @@ struct item_groups {
     size_t n_parts;
     bool *is_users;               /* [n_parts] this expression of the counters' `of` reads only the user */
     size_t *optional, n_optional; /* the optional inputs that may override what is looked up by an item's id */
-    bool *reads_user;             /* [n_places] the user's expressions in `of` read this input */
+    bool *reads_user;             /* [n_places] whether the user's part of some counter's key reads this input */
     bool suits_user, knows_user;  /* the cache can serve this user; `user` is filled */
-    uint64_t *user;               /* [n_parts] one candidate's values of `of`; all others copy the user's ones */
+    uint64_t *user;               /* [n_parts] a candidate's key parts, from which the others copy the user's parts */
     uint64_t *parts;              /* [CHUNK_ROWS, n_parts] the values of `of` for the current candidates */
     bool is_cached[CHUNK_ROWS];
     struct arena arena;

@@ -5,7 +5,8 @@
 
 #include "serve/infer/loaded_impl.h"
 
-/* A column whose texts seldom repeat, such as an author's id, is not searched for repeats for this many chunks. */
+/* A text that repeats among a chunk of candidates is parsed only once. If a feature has few repeats in a chunk, as
+ * an author's id does, the search for them does not pay, and is skipped for this many chunks. */
 enum { PAUSE = 16 };
 
 struct read_feature {
@@ -29,7 +30,8 @@ struct item_reader {
 
 /* ---- the plan ---- */
 
-/* Whether a column is the item's id, or a cell of a side table to which that leads. */
+/* Whether column `c` is determined by the item's id, which is the request's input number `input`. It is if it is
+ * that input, or comes from a side table whose key is that input, directly or through other side tables. */
 static bool follows_from(const struct loaded_column *c, size_t input)
 {
     if (c->is_only_sent) return true; /* always missing here: items that send it go to the row parser */

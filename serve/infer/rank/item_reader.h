@@ -11,8 +11,9 @@
 
 struct item_reader;
 
-/* Makes a reader of many items' features at once, in the arena of `roles`. *out is NULL if the items' features must
- * be parsed row by row. */
+/* Creates the fast reader, which computes the features of many candidates at once, column by column. Its memory is
+ * in the arena of `roles`. *out is NULL if this model's item features do not allow that, and must be parsed row by
+ * row. */
 enum status item_reader_create(struct roles *roles, const struct mtps_model *m, struct item_reader **out,
                                struct error *err) MUST_USE;
 

@@ -85,8 +85,9 @@ enum mtps_status mtps_warm_up(struct mtps_model *model, struct mtps_model *earli
 
 /* ---- a scorer ---- */
 
-/* Ranks a chunk of candidates whose values are all missing. They are valid for any model, and no cache keeps them. A
- * failure for lack of memory shows again in the first request. */
+/* Touches the scorer's memory before its first request, by ranking a chunk of dummy candidates. All their values are
+ * missing, which every model accepts, and which keeps them out of the caches. A lack of memory is ignored here,
+ * since the first request will report it. */
 void mtps_scorer_warm_up(struct mtps_scorer *scorer)
 {
     const struct warm_items *w = scorer ? scorer->model->warm : NULL;

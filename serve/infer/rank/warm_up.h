@@ -14,7 +14,7 @@ struct warm_items {
     struct item_cache cache;
     size_t item_input; /* the index of the input that has the item id, by which the cache is keyed */
     size_t n_inputs;
-    size_t inputs[]; /* the inputs that the candidates had in the previous version's last request */
+    size_t inputs[]; /* [n_inputs] which inputs were sent per candidate in the old version's last request */
 };
 void warm_items_destroy(struct warm_items *w);
 
@@ -28,7 +28,8 @@ struct warm_up_limits {
  * last few hundred requests. */
 #define WARM_UP_SECONDS 0.005
 
-/* mtps_warm_up() with other limits. ST_USAGE if the model has a scorer. */
+/* Precomputes in `m` the items that the model `earlier` has ranked lately, as mtps_warm_up() does, but within these
+ * limits of time and memory. ST_USAGE if `m` already has a scorer. */
 enum status warm_up_model(struct mtps_model *m, struct mtps_model *earlier, struct warm_up_limits limits,
                           struct error *err) MUST_USE;
 

@@ -46,7 +46,8 @@ struct merged_rows {
     size_t n, n_bytes, max_bytes;
 };
 
-/* Appends the rows [first, end). False if `from` lacks them, or its offsets do not fit its bytes. */
+/* Appends the items [first, end) of the catalogue `from`, with their cells and popularity counts, to the merged
+ * catalogue. False if `from` is damaged: it has fewer items, or the offsets of its cells point outside its bytes. */
 static bool append(struct merged_rows *to, const struct loaded_catalogue *from, size_t first, size_t end)
 {
     const size_t width = from->cells.n_cells, n = end - first;

@@ -1,8 +1,9 @@
-/* The arrays of a catalogue in the files of a bundle (loaded_catalogue.h). A published version may
- * have them in a part, and the rows that differ from that part in a second one:
+/* Reads the arrays of a catalogue from the files of a bundle (loaded_catalogue.h), with one row for each item. A
+ * published version may keep them in a part file that it shares with earlier versions. A second file then has the k
+ * rows that have changed since:
  *
- *   catalogue/changed/places  [k]  rising; those behind the last row add rows
- *   catalogue/changed/...          counts, lately, offsets and bytes of these k rows */
+ *   catalogue/changed/places  [k]  their row numbers, ascending; numbers past the last row add items
+ *   catalogue/changed/...          the arrays `counts`, `lately`, `offsets` and `bytes` of these rows */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_CATALOGUE_ROWS_H
 #define MTPS_SERVE_INFER_RECOMMEND_CATALOGUE_ROWS_H
 

@@ -32,7 +32,8 @@ static enum status prepare(struct item_source *s, struct error *err)
     return ST_OK;
 }
 
-/* Fills s->vectors for at most CHUNK_ROWS items. */
+/* Runs the item tower for the catalogue items which[n], and writes their vectors to s->vectors. n is at most
+ * CHUNK_ROWS. */
 static enum status compute(struct item_source *s, const uint32_t *which, size_t n, struct error *err)
 {
     struct meter *meter = &s->asking->parser.meter;

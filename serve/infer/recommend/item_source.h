@@ -9,7 +9,7 @@
 /* A source of item vectors. The caller zeroes it, and sets the first two members. */
 struct item_source {
     const struct item_index *items;
-    struct mtps_scorer *asking; /* the scorer whose meter counts the work */
+    struct mtps_scorer *asking; /* the request's scorer; computing vectors counts against its limit of work */
     /* Private: a separate scorer for computing item vectors. The request's own scorer cannot be used, because it
      * holds that request's time and events. */
     struct mtps_scorer *scorer;

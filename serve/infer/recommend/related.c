@@ -10,9 +10,9 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-/* A query vector that is made from an item's vector is scaled so that its dot product with that vector is this. At
- * this scale the similarity of vectors decides the order, while the items' popularity bias still keeps out rare
- * items that are similar by chance. */
+/* When an item's vector serves as the query for related items, it is scaled so that the item itself would get this
+ * dot product. A candidate's score is its dot product plus its popularity bias. At 20, similarity decides the order,
+ * but the bias is still large enough to keep out rare items that are similar only by chance. */
 static const float OWN_SCORE = 20;
 
 /* A history feature of the user's side, which is filled with the items of a request for related ones. */
@@ -152,7 +152,9 @@ static bool has_content(const struct reading *g)
     return false;
 }
 
-/* Computes the vector of the item in r->row. The catalogue supplies the values that the row lacks. */
+/* Runs the item tower on the inputs in r->row, and writes the result to r->vector. Missing inputs are first taken
+ * from the catalogue's entry `item`, unless that is SET_NONE. *is_described tells whether anything but the item's id
+ * was known. */
 static enum status compute_vector(const struct reading *g, uint32_t item, bool *is_described)
 {
     const struct loaded_catalogue *c = &g->s->model->catalogue;

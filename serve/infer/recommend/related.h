@@ -34,9 +34,9 @@ struct related_request {
     struct item_source *vectors;
 };
 
-/* Makes up a user who has had only the request's items, and excludes those items in `rules`. The rows of the
- * scorer's parser must include the optional inputs. ST_USAGE if there are no items or too many, and ST_DATA says
- * what does not fit. */
+/* Prepares a request for related items: makes up a user whose history is the request's items (r->imagined), and
+ * makes `rules` exclude those items from the result. The scorer's parser must be set to rows that include the
+ * optional inputs. ST_USAGE if the request has no items or too many, and ST_DATA if one of its values is invalid. */
 enum status related_read(struct related_items *r, struct mtps_scorer *s, const struct related_request *request,
                          struct item_rules *rules, struct error *err) MUST_USE;
 

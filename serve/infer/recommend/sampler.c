@@ -11,7 +11,7 @@
 enum {
     DRAWN_AMONG_STEPS = 8,
     WEIGHT_STEPS = 30
-}; /* work charged for each item of a pool: per draw, and for computing its weight */
+}; /* what each pooled item adds to a request's metered work: per draw, and per weighing */
 
 /* If the best remaining item's sampling weight falls below this, the weights are computed anew, before they lose
  * their precision. */
@@ -125,8 +125,9 @@ static const struct pooled_item *find(const struct sampler_pool *pool, uint32_t 
     return NULL;
 }
 
-/* Removes the item that was just listed from the pool, and the items whose `max_per` limits are now reached. Only an
- * item that shares a value with it can be among those. */
+/* Updates the pool of items to draw from after `listed` has been put into the list. It removes that item, and all
+ * items that would now exceed a `max_per` limit, such as that of their category. Only items that share such a value
+ * with `listed` need to be checked. */
 static void prune(struct sampler_pool *pool, struct item_rules *rules, struct pooled_item listed)
 {
     size_t n = 0;

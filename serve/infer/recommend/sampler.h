@@ -1,18 +1,19 @@
-/* Draws the items of an explored list, one place after another, from two pools:
+/* Randomizes a recommended list for exploration. It draws the item for each position in turn, from one of two pools:
  *
- *   - the *scored* candidates, each in proportion to exp(score / (temperature * deviation)), where
- *     the deviation is that of their scores, and
- *   - the *new* items, all alike or in the same way by their retrieval scores.
- *     A place is theirs with the probability new_share.
+ *   - the *scored* candidates, each with a probability in proportion to exp(score / (temperature * deviation)), where
+ *     the deviation is the standard deviation of their scores, and
+ *   - the *new* items, either uniformly or by the same formula with their retrieval scores. Each position draws
+ *     from this pool with the probability new_share.
  *
- * An item may be in both. The pools depend on the request and on the places above, but never on
- * the seed. So the probability that a draw reports is exact (docs/spec/retrieval.md). */
+ * An item may be in both pools. The pools depend only on the request and on the items at earlier positions, and not
+ * directly on the seed. So the probability that is reported for each draw is exact (docs/spec/retrieval.md). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_SAMPLER_H
 #define MTPS_SERVE_INFER_RECOMMEND_SAMPLER_H
 
 #include "serve/infer/recommend/rules.h"
 
-/* The candidate.place of a new item that exploration has drawn without scoring it. */
+/* The value of candidate.place for a new item that exploration has put into the list, although it was not among the
+ * retrieved and scored candidates. */
 enum { CANDIDATE_UNSCORED = UINT32_MAX };
 
 struct candidate {
@@ -41,8 +42,8 @@ void sampler_close(struct sampler *s);
 enum status sampler_check(const struct mtps_exploration *how, struct error *err) MUST_USE;
 /* Begins drawing a list, with no items to draw from yet. The rules are borrowed. */
 void sampler_begin(struct sampler *s, struct mtps_exploration how, struct item_rules *rules);
-/* Set the new items, or the scored candidates, from which exploration draws. They are those that the rules have just
- * allowed, best first. */
+/* These two fill the pools from which exploration draws a list's items: the new items, and the scored candidates.
+ * Pass only items that the request's rules allow at this point, with the highest score first. */
 enum status sampler_set_new(struct sampler *s, const struct scan_hit *hits, size_t n, enum draw_new draw,
                             struct error *err) MUST_USE;
 enum status sampler_set_scored(struct sampler *s, const struct candidate *candidates, size_t n,

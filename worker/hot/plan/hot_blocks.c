@@ -11,8 +11,9 @@ static bool is_layers(const struct block *b)
     return b->kind == &block_mlp || b->kind == &block_chosen;
 }
 
-/* Looks for a task's output layers behind a block that gives its logit but has no layers, such as a sum or a
- * mixture. It marks that block's inputs of width 1, or the two vectors of a `match` block, as outputs of the task. */
+/* If block `b` gives a task's logit but has no layers of its own, as a sum or a mixture, the task's output layers
+ * are among its inputs. So this marks as outputs of that task each input of width 1, or both vectors if `b` is a
+ * `match` block. */
 static void pass_output_on(struct hot_graph *g, const struct block *b)
 {
     size_t task = g->blocks[b->index].output_of;

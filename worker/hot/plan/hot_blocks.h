@@ -8,7 +8,7 @@
 
 struct hot_block {
     size_t output_of; /* the task whose logit the block's last layer computes, or BLOCK_NONE */
-    bool is_vector;   /* its output is one of a `match` block's two vectors, for which 0 is no neutral start */
+    bool is_vector;   /* its output is an operand of a `match` block's dot product, and must not start at 0 */
     bool is_expert;
 };
 

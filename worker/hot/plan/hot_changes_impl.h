@@ -18,12 +18,15 @@ struct comparing {
     struct error *err;
 };
 
-/* The checkpoint's name for a feature, table or task by hot_start.rename, or NULL. */
+/* Returns the name that a feature, table or task had in the checkpoint, if hot_start.rename declares one; otherwise
+ * NULL. `kind` says which of the three it is. */
 const char *hot_declared_name(const struct comparing *g, const char *kind, const char *name);
 /* Returns advice on how to declare, in hot_start.rename, that the note's feature or task still means the same. */
 const char *hot_rename_hint(struct comparing *g, const struct hot_note *note);
 
-/* Fills in a note for the hot start's plan. A failed allocation shows in the arena. */
+/* Fills in one line of the report on what a hot start does with each feature or task: the `action`, a reason
+ * formatted as by printf, and whether it is a warning. A failed allocation is recorded in the arena, for the caller
+ * to check later. */
 PRINTF_LIKE(5, 6)
 void hot_say(struct comparing *g, struct hot_note *note, const char *action, bool warns, const char *format, ...);
 void hot_say_other_source(struct comparing *g, struct hot_note *note, const char *key);

@@ -25,8 +25,9 @@ struct task_gradient {
     double gain;           /* the product of the constant factors of the task's blocks */
     unsigned normalisers;  /* the normalising operations in the task's blocks (enum normaliser) */
     struct text_set parts; /* the tables and blocks that the task trains */
-    /* How the hot start changes the size of the task's gradient: the new size over the old one. For a task of the
-     * checkpoint, it applies only if the new run drops that task. */
+    /* The size of the task's gradient in the new run, divided by its size in the checkpoint's run. This struct
+     * describes the tasks of both runs. In one that describes the checkpoint's, the factor is used only if the new
+     * run no longer has the task. */
     struct hot_factor factor;
 };
 
@@ -344,11 +345,12 @@ void hot_gradients_close(struct hot_gradients *g)
 
 /* ---- the sum over the tasks ---- */
 
-/* A sum over the gradients of tasks. They count as independent, so their squares add up. */
+/* Totals over the tasks that train one table or block, from which the change of its whole gradient is estimated. The
+ * tasks' gradients are assumed to be independent, so their squared sizes add up. */
 struct task_sum {
     double then, low, high; /* sums of squared gradient sizes: in the checkpoint's run; the new run's bounds */
-    /* The lowest and highest factor by which a task's gradient has changed, among the tasks whose gradients may
-     * dominate the sum. */
+    /* The lowest and the highest ratio of a task's new gradient size to its old one. Only tasks count whose
+     * gradients may be so large that they decide the size of the sum over all tasks. */
     double dominant_low, dominant_high;
     double least; /* the lowest factor by which any old task's gradient has changed */
     struct hot_factor most_changed;
@@ -373,7 +375,7 @@ static void add_old_task(const struct hot_gradients *g, const struct hot_gradien
     for (size_t k = 0; k < g->now.n_tasks; k++)
         if (g->changes->tasks[k].old == old && trains(&g->now, k, part->name)) f = g->now.tasks[k].factor;
     if (part->has_task_columns && f.high == 0)
-        return; /* no task trains this task's own column of weights any more, so it is ignored */
+        return; /* each task has its own column here, and this task's is no longer trained */
     const double square = t->size * t->size;
     sum->then += square;
     sum->low += square * f.low * f.low;
@@ -410,8 +412,9 @@ struct hot_factor hot_gradients_factor(const struct hot_gradients *g, const stru
             add_new_task(&g->now.tasks[k], &sum);
     struct hot_factor f = {fmin(sqrt(sum.low / sum.then), sum.dominant_low),
                            fmax(sqrt(sum.high / sum.then), sum.dominant_high), sum.most_changed.cause};
-    /* A new or more heavily weighted task makes the gradient larger, but the optimiser's sum of squared gradients is
-     * not scaled up for that. A larger sum means smaller steps, which would keep that task from learning. */
+    /* For an optimiser that sums squared gradients, such as AdaGrad, the lower bound is used to rescale that sum. It
+     * is not raised above 1 just because a task is new or has a higher weight. A larger sum would mean smaller
+     * updates, and so keep that very task from learning. */
     if (part->is_summed) f.low = fmin(f.low, fmax(1, sum.least));
     return hot_factor_times(f, g->of_all);
 }

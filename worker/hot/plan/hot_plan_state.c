@@ -24,16 +24,18 @@ static const char *table_of(const char *name)
 static struct optimizer_cfg optimizer_of(const struct settings *s, const char *name, bool is_table)
 {
     if (is_table) return model_tables_cfg(s, table_of(name)).optimizer;
-    /* The wide part's tensors are wide/TASK/w/FEATURE. Another block may be called "wide" too. */
+    /* The wide part has an optimiser of its own. Its tensors are recognised by their whole form,
+     * wide/TASK/w/FEATURE, because a user's own block may be called "wide" too. */
     const struct hot_part task = hot_task(name);
     bool is_wide = !strncmp(name + hot_member(name).n, "wide/", strlen("wide/")) && hot_task_of(s, name) != SIZE_MAX &&
                    !strncmp(task.at + task.n, "/w/", 3);
     return is_wide ? s->model.wide_optimizer : s->train.optimizer;
 }
 
-/* Notes in the hot start's plan what becomes of an optimiser's state. For each action, only the first reason among
- * the tables and the first among the tensors are kept. A reset is a warning unless it is to be expected: when a task
- * is added, or for a dense network that the user has not asked to load. */
+/* Adds a line to the hot start's report on what becomes of an optimiser's state (`action`), and why. To keep the
+ * report short, each action is listed once for all embedding tables and once for all dense tensors, with the first
+ * reason given. A reset state gives a warning, unless it is expected: when a task is added, or for a dense network
+ * that the user has not asked to load. */
 static void note(struct planning *pl, const struct hot_target *t, const char *action, const char *reason)
 {
     const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
@@ -64,8 +66,9 @@ static const char *part_of(struct planning *pl, const struct hot_side *side, con
     return task == SIZE_MAX ? "" : hot_text(pl, "task/%s", side->settings->tasks[task].name);
 }
 
-/* Adjusts `f`, the bounds on how much the size of a table's gradients changes, for list features that have changed.
- * A list that was summed or weighted gave its table larger gradients than a mean does. */
+/* `f` bounds the ratio of an embedding table's new gradient size to its old one. This lowers the lower bound to 0 if
+ * the old model fed the table from a summed or weighted list, and that feature has been changed or removed. Such a
+ * list gave larger gradients than a mean does, by an unknown factor. */
 static struct hot_factor with_lists(struct planning *pl, const struct hot_target *t, struct hot_factor f)
 {
     const struct schema *then = pl->changes->then;
@@ -116,13 +119,15 @@ static struct hot_factor factor_of(struct planning *pl, const struct hot_target 
                                          .has_task_columns = t->is_table && hot_is_by_task(&pl->now, t->name),
                                          .is_summed = !optimizer_entry(&t->optimizer)->has_means};
     struct hot_factor share = hot_gradients_share(pl->changes->gradients);
-    /* Adam keeps an average of squared gradients, not their sum. It follows the noise of one step's gradient, which
-     * falls only with the square root of the batch size. */
+    /* `share` is the factor by which one row's part in a batch's mean gradient has changed, as with another batch
+     * size. For an optimiser that averages squared gradients, as Adam does, only its square root applies. That
+     * average tracks the noise of a batch's gradient, which falls with the square root of the batch size. */
     if (!part.is_summed) share.low = share.high = sqrt(share.low);
     struct hot_factor f = hot_factor_times(hot_gradients_factor(pl->changes->gradients, &part), share);
     if (t->is_table && part.is_summed && !part.has_task_columns) f = hot_factor_times(for_new_labels(pl, part.name), f);
-    /* A row-wise optimiser keeps the mean squared gradient of an embedding row. With another dim, the same gradient
-     * spreads over another number of columns, so that mean is rescaled. */
+    /* A row-wise optimiser stores one number for each embedding row: the mean of its columns' squared gradients. If
+     * the hot start changes the table's `dim`, a gradient of the same length is spread over another number of
+     * columns, so that mean is rescaled by the old `dim` over the new. */
     if (optimizer_entry(&t->optimizer)->rowwise_of && t->resized && t->members == t->source_members) {
         const double x = sqrt((double)t->source_cols / (double)t->cols);
         f = hot_factor_times(f, (struct hot_factor){x, x, "`dim` changed"});
@@ -157,7 +162,8 @@ static bool has_slots(const struct planning *pl, const struct hot_target *t, enu
     return same;
 }
 
-/* Whether the optimiser's whole state follows from the weights and its last array, which sums the squared gradients. */
+/* Whether the optimiser's state is just a sum of squared gradients, as AdaGrad's is. It may have one more array that
+ * can be recomputed from the weights and that sum, as FTRL has. */
 static bool sums_squares(const struct optimizer_cfg *cfg)
 {
     const struct optimizer_entry *e = optimizer_entry(cfg);

@@ -40,7 +40,8 @@ static void path_of(const char *run_dir, const char *hash, size_t i, const char 
     }
 }
 
-/* Syncs the folders from that of the file up to the one of length `top`. */
+/* Calls fsync() on the folder of the file `path` and on each folder above it, up to the one whose path has `top`
+ * characters. It shortens `path` as it goes. */
 static enum status sync_folders(char *path, size_t top, struct error *err)
 {
     while (strlen(path) > top) {

@@ -13,14 +13,14 @@
 struct copy {
     const char *hash;        /* of the files' names and contents; NULL: there is no copy */
     struct text_list files;  /* the original files that are copied */
-    struct file_copies each; /* a separate copy of each file; if empty, all lie in the folder `hash` */
+    struct file_copies each; /* each file's own folder; if empty, all files are copied into one, named `hash` */
     const char *lender;      /* another directory that may hold the copied files instead, or NULL */
 };
 #define COPY_OF_EVENTS(b) ((struct copy){.hash = (b)->hash, .files = (b)->files})
 #define COPY_OF(v) ((struct copy){(v)->hash, (v)->files, (v)->copies, NULL})
 
-/* Count and give the folders that hold the copied files of a side table or event log. Each folder is given as a
- * struct copy of its own. */
+/* copies_n_folders() returns how many folders in the run directory hold the copied files of a side table or event
+ * log. copies_folder() returns folder i, as a struct copy with only that folder's files. */
 size_t copies_n_folders(struct copy copy);
 struct copy copies_folder(struct copy copy, size_t i);
 /* Adds the hashes that name the folders of these copied files to the set. False when memory is short. */

@@ -12,12 +12,12 @@ struct delivery {
     size_t n_files, n_lists; /* a list for each counter, then one for data.time */
     struct buffer *lists;    /* [n_lists] counter inputs and times from row_scan_file(), of all files end to end */
     size_t *ends;            /* [n_files, n_lists] where each file's bytes end in `lists` */
-    bool *taken;             /* [n_files] whether rows of the file went into a pass; set by the caller */
+    bool *taken;             /* [n_files] set by the caller: the file has given rows to some pass */
     double arrival;          /* Unix time at which the delivery's last file appeared */
     /* The rows' times, by data.time. */
     struct time_span span; /* the times of the rows, without outliers */
     struct time_span bulk; /* `span` without its tails of late rows (times_bulk()) */
-    double most_until;     /* the end of `span`, or somewhat later if many rows lie just beyond it */
+    double most_until;     /* the latest time to wait for events of: span.last, or later if many rows are */
     struct time_stretches stretches;
     uint64_t n_far; /* rows whose times are so far from the others that they count as wrong */
     struct arena arena;

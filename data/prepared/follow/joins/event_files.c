@@ -69,8 +69,9 @@ enum status event_files_push(struct event_log *l, const struct event_batch *batc
     return ST_OK;
 }
 
-/* Marks events in the pending files, which no rows have needed yet, as wrongly timed if they lie far ahead of the
- * rest of the event log. The events are kept, but no longer advance the watermark. */
+/* Looks in the event files that have arrived but are not used yet (l->pending) for events whose times lie far ahead
+ * of the rest of the event log. Those times are probably wrong, so it warns, and keeps them from advancing the
+ * watermark. The events themselves stay. */
 static void doubt_times_ahead(struct event_log *l)
 {
     double limit = l->clock.highest + log_clock_reach(&l->clock);
@@ -87,8 +88,9 @@ static void doubt_times_ahead(struct event_log *l)
     }
 }
 
-/* Advances the event log's clock to the end of the period without long silences that has most of a file's events.
- * Returns whether the clock has changed. */
+/* Advances the event log's clock with the times of one file's events. `times` has the periods in which the file has
+ * events without a long gap. The clock goes to the end of the period with the most events, so a few wrong times
+ * cannot move it. Returns whether the clock has changed. */
 static bool note_times(struct event_log *l, struct time_stretches times)
 {
     double before = log_clock_now(&l->clock);
@@ -110,9 +112,10 @@ static void note_advance(struct event_log *l, const char *path)
     if (age >= 0) l->advanced_at = fmax(l->advanced_at, clock_seconds() - age);
 }
 
-/* Removes from l->pending the older versions of its last entry, a file that has just arrived. A readable version is
- * recognised by its identity, even under another name. A broken one is recognised by its name, since its repair has
- * other contents. The new entry stays `counted`, or included in the statistics, only if all its versions were. */
+/* The last entry of l->pending is an event file that has just arrived. This removes the entries for earlier versions
+ * of that file. A readable version is recognised even under another name (ledger_is_same_file()). A broken one is
+ * matched by its path, since a repair changes the contents. The new entry keeps its flag `counted`, which says that
+ * the job's statistics include the file, only if every removed version had it. */
 static void drop_earlier_states(struct event_log *l)
 {
     assert(l->n_pending > 0);
@@ -174,8 +177,8 @@ static enum status add_file(struct event_log *l, const struct arrival *a, struct
     return ST_OK;
 }
 
-/* Tells the folder's watch and the event log's clock of the files that earlier processes have read, so that these do
- * not arrive again. */
+/* After a restart, goes through the event files that the job has read before. It marks them as read in the folder's
+ * watch, so that they do not arrive again, and advances the event log's clock by their times. */
 static enum status learn_ledger(struct event_log *l, struct error *err)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -199,8 +202,8 @@ enum status event_log_poll(struct event_log *l, struct error *err)
         if (log_clock_is_confirmed(&l->clock) && !log_clock_is_doubted(&l->clock)) doubt_times_ahead(l);
     }
     l->has_polled = true;
-    /* A broken event file makes rows wait until it is deleted. Files do not count as deleted while their whole
-     * folder is missing. */
+    /* Forgets the broken event files that have been deleted, since rows wait for as long as one is pending. This is
+     * skipped while the whole folder is missing, as when it is not mounted, because the files may still exist. */
     for (size_t i = l->n_pending; !watch_backlog(l->watch).away && i-- > 0;)
         if (l->pending[i].broken && !source_exists(l->pending[i].batch.file.path)) remove_pending(l, i);
     return ST_OK;

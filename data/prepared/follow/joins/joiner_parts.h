@@ -26,7 +26,7 @@ struct followed_join {
     struct side_watch *side;
     struct event_log *log;
     struct join_id id;
-    bool decides; /* the journal predates this event log, so a replay chooses the log's files itself */
+    bool decides; /* a replayed pass records no files of this event log, so they are chosen anew */
 };
 
 struct joiner {
@@ -56,10 +56,11 @@ struct joiner {
     /* is_loaded: the current delivery's events and counter values are in memory. The members from here to the next
      * blank line describe that delivery. */
     bool is_loaded, said_no_time;
-    /* Whether the current delivery is replayed from passes that were recorded without joins. The journal then does
-     * not mark its end, so it ends with the first pass whose record does not say that more rows follow (`more`). */
+    /* Whether the delivery is being replayed from a journal that was written while the job had no joins. Such a
+     * journal has no record of where a delivery ends. So the delivery ends with the first pass whose record lacks
+     * the flag `more`, which says that more rows follow. */
     bool ends_with_record;
-    bool is_timed; /* the pass being made includes this delivery's time span already */
+    bool is_timed; /* the current delivery's times are already in `firsts`, `lasts` and `bulk` */
     struct delivery delivery;
     size_t file;            /* the delivery's file that is being read */
     struct log_clock clock; /* the log's clock before the current delivery, if that is not replayed */
@@ -72,10 +73,10 @@ struct joiner {
     struct join_changes changes;
     size_t max_changes;
     struct arena pass_arena,
-        finished_arena; /* hold the recorded changes of side tables and events, of this pass and the last */
+        finished_arena; /* memory for the lists of changed joined files: of this pass, and of the last */
     struct buffer counted;
-    struct time_list firsts, lasts; /* the first and last time of each delivery in the pass */
-    struct time_span bulk; /* the time span of the pass's rows, without late ones; valid if `firsts` is not empty */
+    struct time_list firsts, lasts; /* the earliest and latest row time of each delivery in the pass being made */
+    struct time_span bulk; /* the time span of the pass's rows, without late rows; unset while `firsts` is empty */
     const struct pass_record *record; /* the journal's record of the pass being replayed; NULL for a new pass */
     size_t next_change, next_record;
 };
@@ -86,8 +87,9 @@ enum status joiner_stopped(struct error *err);
 /* Tells the joins the log's columns, which the first file has given, and checks their expressions against those. It
  * is called once. */
 enum status joiner_bind(struct joiner *j, const struct layout *layout, struct error *err) MUST_USE;
-/* Locks the shared state of joins (join_state_acquire()), once the guard has judged all passes before the one being
- * made. */
+/* Waits until the guard has judged all passes before the one being made, and then locks the state that the joins
+ * share with the training thread (join_state_acquire()). Returns false, without the lock, if the job is cancelled
+ * meanwhile. */
 bool joiner_acquire(struct joiner *j) MUST_USE;
 /* Deletes the run directory's copies of side tables and event files that no pass can need again. */
 void joiner_prune(struct joiner *j);
@@ -95,13 +97,14 @@ void joiner_prune(struct joiner *j);
 /* Records a new change of the side tables or event files in use: applies it to the ledger (ledger.h), and keeps a
  * copy for the pass's journal record. `expired` is as in ledger_change(). */
 enum status joiner_decide(struct joiner *j, struct join_change change, uint64_t *expired, struct error *err) MUST_USE;
-/* Replays the changes of side tables and event files that the current pass's journal record lists, as far as they
- * were made before its data file number `entries`. `parses` says that the pass's rows are being parsed again. */
+/* For a pass that is replayed from the journal: applies the changes of side tables and event files that its record
+ * lists, up to those made when `entries` of its data files had been read. `parses` says that the pass's rows are
+ * being parsed again, so that what they add to the counters must be saved too. */
 enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, struct error *err) MUST_USE;
 
-/* Points j->data, the settings with which rows are parsed, at the current copy of each side table, and waits for
- * tables that have no files yet. Without `may_change`, a table is not checked for a new version if the run directory
- * has a copy of its present one. */
+/* Makes j->data, the settings with which rows are parsed, name the run directory's current copy of each side table.
+ * It waits for a table that has no files yet. With `may_change`, it also looks for a new version of each table.
+ * Without it, it does so only for a table whose copy is missing. */
 enum status joiner_update_sides(struct joiner *j, bool may_change, struct error *err) MUST_USE;
 /* Marks j->data, the settings with which rows are parsed, as outdated if this change gives a side table other
  * contents. Call it before ledger_change(). */

@@ -126,9 +126,10 @@ static bool has_raw_files(const struct pass_record *record)
     return true;
 }
 
-/* Sets *fits if a replayed pass's prepared rows may be reused. Its note file (join_state.h) has a hash of the
- * counter states from which these rows got their values. That must equal the present hash, which it does not if a
- * rollback has dropped earlier passes. The pass is then parsed again, unless its raw files are gone. */
+/* Sets *fits if the rows that were prepared for a pass can be reused when it is replayed. They contain counter
+ * values, and so are valid only if the counters are as they were then. The pass's note file (join_state.h) has a
+ * hash of the counters at that time, which differs from the present one if a rollback has dropped earlier passes.
+ * The rows are reused all the same if the raw files are gone, since they cannot be parsed again. */
 static enum status check_note(struct joiner *j, uint64_t pass, bool *fits, struct error *err)
 {
     uint64_t then, now;

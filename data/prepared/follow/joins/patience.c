@@ -37,9 +37,9 @@ double patience_end(const struct waiting_rows *w)
     if (isnan(w->rows.last) || w->watermark > w->rows.last + cfg->wait) return -INFINITY;
     if (is_ahead_of_host(w, FUTURE_S) || has_log_gone_on_elsewhere(w)) return -INFINITY;
     if (is_ahead_of_host(w, reach)) return w->since + cfg->timeout;
-    /* events.timeout runs from the moment at which the rows' last events should have arrived. For old rows that has
-     * passed, so it runs from the start of the wait, or from the event log's last advance if that is still catching
-     * up. */
+    /* The rows wait for events.timeout after the time at which their last events are due (`expected`). For old rows,
+     * as in a backfill, that time is long past. The timeout then counts from the start of the wait, or from the
+     * event log's last advance, so that it does not expire while that log is catching up. */
     double expected = w->now + (w->rows.last + longest - w->time_of_day);
     double stalled = fmax(w->since, fmax(expected, w->advanced_at));
     return fmin(stalled, w->since + longest) + cfg->timeout;

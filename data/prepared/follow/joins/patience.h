@@ -1,7 +1,9 @@
-/* How long the rows of a delivery wait for an event log whose watermark is still behind them.
+/* Decides how long a delivery's rows wait for their late labels, while the event log's watermark has not yet passed
+ * them.
  *
- * These are pure functions. A *moment* is a time by clock_seconds(), which does not jump. The host's time of day
- * only serves as a hint, so no wrong clock makes rows wait for longer than events.wait, delay and timeout together. */
+ * These are pure functions. Waits are measured by clock_seconds(), which does not jump, and a *moment* is a time by
+ * that clock. The host's time of day is only a hint. So even with a wrong clock, rows wait at most for the sum of
+ * events.wait, events.delay and events.timeout. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_PATIENCE_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_PATIENCE_H
 
@@ -21,7 +23,8 @@ struct waiting_rows {
     double advanced_at;      /* when the event log's time last advanced, by clock_seconds() */
 };
 
-/* Returns when the rows stop waiting for events, by clock_seconds(), or -INFINITY if they have no reason to wait. */
+/* Returns the time, by clock_seconds(), at which a delivery's rows give up waiting for the events that give their
+ * labels. It is -INFINITY if they need not wait. */
 double patience_end(const struct waiting_rows *w);
 
 #endif

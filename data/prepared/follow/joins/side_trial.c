@@ -1,6 +1,6 @@
-/* If a side table has only gained files since its last check, just those are read at first. That shortcut can accept
- * the table, but never refuse it. If it raises any doubt, the whole table is read, so the verdict and its message
- * are the same as without the shortcut. */
+/* Checks a side table by reading it (side_trial.h). If the table has only gained files since its last check, just
+ * the new files are read, and if they are clearly fine, the table is accepted. Otherwise the whole table is read and
+ * checked. So the verdict and its message are always those that a full check would give. */
 #include "data/prepared/follow/joins/side_trial.h"
 
 #include <math.h>
@@ -13,7 +13,7 @@
 
 enum {
     ALWAYS_TOLERATED = 10, /* if data.bad_rows is a share, even a small table may have so many bad rows */
-    PEAK_GROWTH = 3        /* an array that doubles needs this many times its bytes */
+    PEAK_GROWTH = 3        /* while an array is doubled, the old and the new one take 3 times its size */
 };
 
 bool side_trial_has_separate_files(const struct join_cfg *join)
@@ -78,7 +78,8 @@ static bool reads_table(const struct trial *t, const struct feature_plan *f)
     return f->owner == t->join;
 }
 
-/* Computes the features that read this table, with all other columns missing. */
+/* Checks that one row of the side table gives valid feature values, by computing each feature that reads this table
+ * from it. Columns from elsewhere count as missing. */
 static enum status try_row(struct trial *t, uint32_t row, struct error *err)
 {
     const struct schema *s = t->schema;

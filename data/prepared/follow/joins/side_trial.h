@@ -29,11 +29,13 @@ struct side_trial {
  * the original files. */
 enum status side_trial_read(const struct side_trial *spec, struct side_version *v, struct error *err) MUST_USE;
 
-/* Whether each file of this side table can be read by itself. A file's rows replace those of another file only with
- * join->replaces. */
+/* Whether each file of this side table can be read without the others. That is not so with `as_of`, `events`,
+ * `items`, a command, or the format aliccp. With join->replaces, a file's rows may still replace another's, so
+ * callers must check that too. */
 bool side_trial_has_separate_files(const struct join_cfg *join);
-/* Whether new files can be added to a side table one by one: each must be readable by itself, and the table must be
- * configured as a folder or a pattern. `files` are its present files. */
+/* Whether a side table can grow by new files that are checked one at a time. Each file must be readable without the
+ * others, and the configuration must name a folder or a glob, which new files can match. `files` are the table's
+ * present files. */
 bool side_trial_takes_uploads(const struct join_cfg *join, struct text_list files);
 
 /* Returns ST_DATA if a side table or an event file has more bad rows than data.bad_rows allows. `bad` has counted
