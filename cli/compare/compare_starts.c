@@ -55,8 +55,8 @@ enum status starts_apply(struct planner *p, const char *label, struct compare_ce
     return derive(p, start, false, cell);
 }
 
-/* Gives a cell that begins from the old model as `start` says, and has only the settings that all cells share,
- * without any value of --vary. The cell borrows `start`. */
+/* Makes a cell of the comparison that begins from the old model in the way that `start` describes. It has the
+ * settings that all cells share, and no value of --vary. The cell borrows `start`. */
 static enum status plain_cell(struct planner *p, const struct compare_start *start, bool tells,
                               struct compare_cell *out)
 {
@@ -84,14 +84,14 @@ static bool types(const struct planner *p, const char *key)
     return false;
 }
 
-/* Whether the old run's test files can be kept, which may be gone or predate the added task. If not, it warns and
- * unsets data.eval. */
+/* Whether the comparison can test on the old run's test files. They are unusable if they are gone, or lack the added
+ * task's label. It then warns and unsets data.eval. */
 static bool keeps_test_files(struct planner *p, const struct settings *s)
 {
     const struct data_cfg *d = &s->data;
     const bool is_inherited = !p->c->args->files[0] && !types(p, "data.eval");
     if (!is_inherited || old_rows_share_files(&d->train, &d->eval) || old_rows_can_test(s, &d->eval)) return true;
-    if (!old_rows_can_test(s, &d->train)) return true; /* the training rows lack the label too */
+    if (!old_rows_can_test(s, &d->train)) return true; /* they lack the label too, so dropping data.eval cannot help */
     log_line(LOG_WARN, "compare",
              "the old test rows in %s are gone or lack the added labels, so they are not used; "
              "--set data.eval.files=FILE names others",
@@ -161,8 +161,8 @@ static enum status try_start(struct planner *p, const struct compare_start *star
     return planner_decide_start(p, &cell, &out->decided);
 }
 
-/* Logs that a start, which the user has not asked for by name, is left out of the comparison after the failure `st`.
- * Only a lack of memory or a stop remains an error. */
+/* Logs that one way to start from the old model is left out of the comparison, because trying it has failed with
+ * `st`. The user has not asked for it by name, so this returns ST_OK, unless memory ran out or the job was stopped. */
 static enum status leave_out(struct planner *p, const char *label, enum status st)
 {
     if (st == ST_NOMEM || st == ST_STOPPED) return st;
@@ -195,7 +195,7 @@ static enum status list_usual(struct planner *p)
 struct both_rows {
     struct old_rows old;
     struct key_changes keys;
-    struct key_changes without_holdout; /* keys that replace data.holdout, if that selects old rows too */
+    struct key_changes without_holdout; /* keys for a fixed data.eval, if data.holdout selects old rows too */
     const char *obstacle;               /* why such a start is impossible, or NULL */
 };
 
@@ -228,8 +228,9 @@ static void keep_source(struct both_rows *b, const struct source_cfg *train, con
         b->old.where = without(arena, b->old.where, where);
 }
 
-/* Keeps the rows of data.holdout unchanged when the old run's rows are added to the training data, so that all cells
- * are tested alike. `first` are the settings of data.holdout's first training, whose data.eval has those rows. */
+/* Makes data.holdout still select the same test rows after the old run's rows are added to the training data, so
+ * that all cells are tested alike. `first` are the settings of the training that leaves those rows out, and has them
+ * as its data.eval. */
 static enum status keep_holdout(struct planner *p, const struct settings *first, struct both_rows *b)
 {
     struct key_changes *keys = &b->without_holdout;
@@ -290,8 +291,9 @@ static enum status try_on_both(struct planner *p, const struct both_rows *b, uin
     return error_set(p->err, ST_USAGE, "it would be measured on other rows");
 }
 
-/* Adds a cold start and a hot start on the old and new rows together. Only the hot start checks the labels of the
- * old rows. Labels that would ruin it would mislead the cold start too, so both are left out then. */
+/* Adds two starts that train on the old and the new rows together: one from scratch, and one from the old model.
+ * Only trying the hot start checks the old rows' labels. If they are unusable, they would mislead the training from
+ * scratch too, so both starts are left out. */
 static enum status list_on_both(struct planner *p, const struct both_rows *b, uint64_t n_tested)
 {
     struct compare_start cold = start_of(p, "none"), hot = start_of(p, "all");
@@ -310,8 +312,8 @@ static enum status list_on_both(struct planner *p, const struct both_rows *b, ui
 
 /* ---- all starts ---- */
 
-/* Lists all starts that training accepts. If it refuses the default start, the command is at fault, so that is an
- * error. */
+/* Lists all ways to start from the old model that training accepts. If training refuses even the default way, the
+ * user's command is wrong, and the error is returned. */
 static enum status list_all(struct planner *p)
 {
     const struct compare_start first = first_start(p);

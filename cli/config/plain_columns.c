@@ -93,7 +93,8 @@ static bool is_doubtful_id(const struct guess_column *c)
     const unsigned hints = guess_hints(c->name);
     const bool has_numbers = 4 * (p->numbers - p->zero_led + p->signed_numbers) > p->values;
     if (hints & HINT_KEY) return false;
-    /* An empty or constant column is doubtful as an id: it may be a numeric score that the log does not fill yet. */
+    /* Reading an empty column or a constant number as an id may be a mistake: it may be a numeric score that the log
+     * does not fill yet. */
     if (!p->present || (has_numbers && p->tally.n == 1)) return true;
     if (has_numbers && p->whole < p->numbers && !(hints & HINT_ID)) return true;
     uint64_t rows_of_value = 2;
@@ -130,7 +131,8 @@ static struct plain_reading read_possible_list(struct guess *g, const struct gue
     return r;
 }
 
-/* Advice for texts that make poor ids, and that bucketize cannot read either; or NULL. */
+/* Returns a warning for a column of many times written as text, or else NULL. Such a column is read as ids, so the
+ * model will not know any later time. */
 static const char *text_warning(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -222,8 +224,8 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
                                    "label '%s' seems to be numeric, but many of its values cannot be read; "
                                    "set data.decimal for numbers with a comma, or data.missing for words",
                                    c->name)};
-    /* Three values of which one is negative also keep the binary loss, since -1 may stand for a missing label beside
-     * two classes. Training then refuses the -1, and explains what to do. */
+    /* A label with three values, of which one is negative, gets the binary loss too: it may be 0 and 1, with -1 for
+     * a missing label. Training then refuses the -1, and explains what to do. */
     if (loss == LOSS_BCE || (p->tally.n == 3 && p->low < 0))
         return (struct plain_reading){.keys = "{}",
                                       .reason = "the sampled labels are classes or probabilities",

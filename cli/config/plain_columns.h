@@ -15,7 +15,7 @@ enum plain_kind {
     PLAIN_NUMBER,
     PLAIN_LIST,
     PLAIN_VECTOR,
-    PLAIN_ID_AND_NUMBER, /* `keys` then describes the id */
+    PLAIN_ID_AND_NUMBER, /* read in both ways; plain_reading.keys is for the id */
     PLAIN_DOUBTFUL_ID,
     N_PLAIN_KINDS
 };
@@ -26,7 +26,7 @@ struct plain_reading {
     enum plain_kind kind; /* how a feature's column is read */
     const char *keys;     /* the settings for the column, as a YAML flow mapping */
     const char *reason;
-    const char *warning; /* or NULL; all doubtful ids share one warning */
+    const char *warning; /* for the user, or NULL; columns that may not be ids share one */
 };
 
 /* Choose how a column is read as a feature, and which loss it gets as a label. The column's values must have been

@@ -65,7 +65,7 @@ static bool contains(const cpu_set_t *whole, const cpu_set_t *part)
 
 bool binding_looks_default(const struct binding_place *p)
 {
-    if (!CPU_COUNT(&p->core) || !CPU_COUNT(&p->socket)) return true; /* /sys is hidden, so the topology is unknown */
+    if (!CPU_COUNT(&p->core) || !CPU_COUNT(&p->socket)) return true; /* no topology in /sys: assume the default */
     if (p->n_ranks > 2) return contains(&p->given, &p->node);
     if (!contains(&p->core, &p->given)) return false;
     const size_t first = first_of(&p->given);

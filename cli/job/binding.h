@@ -8,7 +8,7 @@
 
 enum binding_kind {
     BINDING_SETTLED,  /* no doubt remains: the CPU binding is kept or removed for good */
-    BINDING_DOUBTFUL, /* removed as mpirun's default, but it may be a wrapper script's, and be restored */
+    BINDING_DOUBTFUL, /* removed for now; it is restored if it proves to be a wrapper script's */
     BINDING_OF_WRAPPER
 };
 
@@ -27,7 +27,8 @@ void binding_move_threads(const cpu_set_t *cores);
  * words in place. */
 bool binding_is_in_command(char *line);
 
-/* What a rank knows of the cores that it runs on. All sets hold processors that it is allowed to use. */
+/* What a rank knows about its CPU binding and the host's topology. Each CPU set has only processors that the rank is
+ * allowed to use. */
 struct binding_place {
     long n_ranks, rank_on_host;
     cpu_set_t given;

@@ -1,12 +1,14 @@
-/* A new run keeps the erasures of the folder that it publishes into (serve/versions/erasures.h), so that it skips the
- * old rows of those ids. Only the leader calls these functions. */
+/* When a new run publishes into an existing folder of versions, it takes over that folder's list of ids that `mtps
+ * forget` has erased (serve/versions/erasures.h). It then skips those ids' rows from before the erasure. Only the
+ * leader calls these functions. */
 #ifndef MTPS_CLI_JOB_KEPT_ERASURES_H
 #define MTPS_CLI_JOB_KEPT_ERASURES_H
 
 #include "data/prepared/fit/carried.h"
 
-/* Adds the erased ids of this folder or address, which may be NULL, to those of `run`. `source` is the checkpoint of
- * the hot start, or NULL. ST_MISMATCH if that checkpoint still knows an erased id, and would so bring it back. */
+/* Adds the ids that were erased from a folder of versions to the erased ids in `run`. `folder` may be an address, or
+ * NULL. `source` is the checkpoint of the hot start, or NULL. ST_MISMATCH if that checkpoint still has an erased id,
+ * because loading it would bring the id back. */
 enum status kept_erasures_take(const struct settings *s, const char *folder, struct ckpt *source, struct carried *run,
                                struct error *err) MUST_USE;
 

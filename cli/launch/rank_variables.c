@@ -30,7 +30,7 @@ static size_t get_count(const char *name)
 {
     const char *text = getenv(name);
     size_t count = text ? strtoul(text, NULL, 10) : 0;
-    return count <= INT16_MAX ? count : 0; /* a product of two must fit an int */
+    return count <= INT16_MAX ? count : 0; /* hosts times ranks per host must fit an int */
 }
 
 void rank_variables_set_plan(struct planned_hosts plan)

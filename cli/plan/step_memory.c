@@ -16,11 +16,12 @@
 
 enum {
     BATCH_KEY = 28,  /* bytes of a key in a batch, with its indices */
-    MERGED_KEY = 20, /* bytes of a key among those of several lanes (worker/step/lanes.c) */
-    PULLED_KEY = 28  /* bytes of a key in a pull that a server remembers (ps/pulls.c) */
+    MERGED_KEY = 20, /* bytes per key when the lanes' keys are merged (worker/step/lanes.c) */
+    PULLED_KEY = 28  /* bytes that a server keeps for each pulled key (ps/pulls.c) */
 };
 
-/* What the busiest worker has in a step. */
+/* The sizes that decide the memory of a training step, such as the numbers of lanes and embedding keys, for the
+ * worker with the most lanes. */
 struct step_sizes {
     const struct session *s;
     const struct table_ids *ids;
@@ -117,8 +118,8 @@ static uint64_t rounding_of_weights(const struct net *net)
     return 2 * bytes;
 }
 
-/* Returns the bytes to subtract from waves_bytes(), which counts packed copies of all weights for the matrix
- * products. The first layer's weights for projected inputs have no such copies. */
+/* Returns by how many bytes waves_bytes() overestimates. That function assumes that every weight has packed copies
+ * for the matrix products, but the first layer's weights for inputs with `project` set have none. */
 static uint64_t unpacked_bytes(const struct model *m)
 {
     uint64_t rows = 0;

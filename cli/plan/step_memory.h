@@ -17,7 +17,8 @@ struct step_memory {
 enum status step_memory(const struct session *s, const struct table_ids *ids, const struct memory_layout *layout,
                         struct step_memory *out, struct error *err) MUST_USE;
 
-/* The bytes that huge pages add to a block from mem_hot(). */
+/* Returns the extra bytes that an allocation of this size from mem_hot() takes, because it is rounded to whole huge
+ * pages. */
 uint64_t step_memory_rounding(uint64_t bytes);
 
 /* The bytes of an example in memory (data/prepared/read/store.h), and in a batch. */
@@ -25,7 +26,7 @@ struct example_bytes {
     uint64_t stored, batched;
 };
 enum status step_memory_example(const struct session *s, struct example_bytes *out, struct error *err) MUST_USE;
-/* Returns the bytes of an example whose lists have so many more ids than `example`. */
+/* Returns the sizes in `example`, increased for `ids` more ids in the example's list features. */
 struct example_bytes step_memory_longer(struct example_bytes example, uint64_t ids);
 
 #endif

@@ -186,9 +186,9 @@ static void add_checkpoints(struct whole_job *w, const struct settings *s, const
     w->run_bytes += bytes_of_checkpoints(w, s, e, n);
 }
 
-/* Estimates the bytes of prepared rows that the hosts fetch from the shared disk. A host's page cache keeps what it
- * has read or written, as far as its memory reaches. So it has the rows that it prepared from the start, and fetches
- * no row twice if all fit. */
+/* Estimates the bytes of prepared rows that all hosts read from the shared disk during training. A host's page cache
+ * holds what the host has read or written, as far as it fits into `memory`. So a host need not fetch the rows that
+ * it has prepared itself, and fetches no row twice if all rows fit. */
 static double fetched_rows(const struct whole_job *w, double hosts, uint64_t memory)
 {
     const double bytes = (double)w->row_bytes;
@@ -228,7 +228,8 @@ static void estimate_times(struct whole_job *w, const struct settings *s, const 
     const double hosts = (double)speed->hosts;
     const double row_s = speed->rows_per_s > 0 ? 1 / speed->rows_per_s : 0;
     const double pooled_s = cpu->pooled_s / hosts / (double)cores;
-    /* Each worker does the serial work of its own rows. */
+    /* The single-threaded part of preparing the data is divided by the hosts, because each worker does it only for
+     * its own rows. */
     w->serial_s = cpu->serial_s / hosts + fmax(cpu->longest_s - pooled_s, 0);
     w->prepare_s = w->serial_s + pooled_s;
     w->pretrain_s = w->pretrain.rows * row_s;
@@ -249,7 +250,8 @@ void whole_job_estimate(struct whole_job *w, const struct settings *s, const str
     w->traffic = (uint64_t)traffic_of(w, s, e, (double)hosts, host.memory);
     w->disk_s = (double)w->traffic / host.disk_speed;
     add_checkpoints(w, s, e, most_checkpoints(s, &w->own, w->train_s));
-    /* A finished first training keeps only its two newest checkpoints and its best one. */
+    /* Adds the checkpoints of data.holdout's first training. Once it has finished, it keeps only its two newest ones
+     * and its best one. */
     if (w->holdout.steps)
         add_checkpoints(w, s, e, smaller(most_checkpoints(s, &w->holdout, w->holdout_s), 2 + s->train.early_stop));
     if (w->pretrain.steps)

@@ -10,7 +10,8 @@
 #include "cli/plan/step_advice.h"
 #include "common/base/cpu_account.h"
 
-/* One training of the job. It is zeroed if the job has no such one. */
+/* The size of one of a job's trainings: the main one, the pretraining, or the first training of data.holdout. It is
+ * zeroed if the job lacks that training. */
 struct planned_training {
     uint64_t steps, epoch_steps;
     double rows;                    /* the rows of all the training's steps */

@@ -1,8 +1,7 @@
-/* The rows are cut into stripes. In each round, the workers score and format consecutive
- * stripes, one each, and the leader writes their text in that order. The others score the next
- * round meanwhile, so the leader's stripes are shorter by the time that writing takes. The
- * file's bytes do not depend on where stripes end. Within a stripe, each thread formats and
- * compresses the blocks that it has scored. */
+/* Scores and writes the rows in *stripes*, which are ranges of consecutive rows. In each round, every worker scores
+ * and formats one stripe, and the leader writes their texts in order. While it writes, the other workers already
+ * score the next round, so the leader takes a shorter stripe to keep up. The file's bytes do not depend on where
+ * stripes end. Within a stripe, each thread formats and compresses the blocks of rows that it has scored. */
 #include "cli/predict/from_checkpoint.h"
 
 #include <time.h>
@@ -12,7 +11,7 @@
 #include "worker/eval/named_scores.h"
 
 enum {
-    STRIPE_VALUES = 1 << 18, /* scores in a stripe, the rows that a worker formats at once: about 3 MB of text */
+    STRIPE_VALUES = 1 << 18, /* scores that a worker formats at once: about 3 MB of text */
     MOST_STRIPE_BLOCKS = 64,
     LEAST_THREAD_BLOCKS = 4 /* the fewest blocks of rows that are worth a thread's start-up cost */
 };
@@ -38,13 +37,13 @@ struct prediction {
     struct arena arena;
 };
 
-/* What one thread owns. */
+/* The buffers with which one thread turns the scores of rows into lines of the output. */
 struct formatter {
     _Alignas(64) const struct prediction *prediction;
     struct score_lines *lines;
-    float *values;  /* [SCORE_BLOCK, width] what users see; NULL for vectors */
+    float *values;  /* [SCORE_BLOCK, width] the scores to write; NULL if vectors are written */
     float *logits;  /* [width] scratch */
-    size_t skipped; /* the index of the next unreadable row, among all unreadable ones */
+    size_t skipped; /* the bad input rows so far, which get lines with empty scores */
     struct kept_reader kept;
     struct named_scores named;
 };
@@ -70,7 +69,8 @@ static enum status put_skipped(struct formatter *f, size_t end, struct error *er
     return ST_OK;
 }
 
-/* Formats the rows of a batch. An unreadable row belongs to the block of the next readable one. */
+/* Formats the scores of a batch as lines. A bad input row gets a line with empty scores, which is written just
+ * before the line of the next good row, in the same block. */
 static enum status put_rows(struct formatter *f, const struct batch *b, const float *values, struct error *err)
 {
     const struct prediction *p = f->prediction;

@@ -131,8 +131,8 @@ static bool reads_input_of_mpirun(const char *const *inputs, size_t n_inputs)
     return false;
 }
 
-/* Decides whether this rank prints its scores, when mpirun's command line does not show whether other ranks print
- * the same. Of a host's ranks with the same folder and arguments, only one does. */
+/* Decides whether this rank scores and prints the rows, when mpirun's command line does not show whether other ranks
+ * would print the same. Among a host's ranks that have the same working folder and arguments, only one prints. */
 static bool prints_own_work(struct copies_of_command copies, const char *const *inputs, size_t n_inputs)
 {
     const bool is_one_host = launcher_host().size == launcher_size();
@@ -140,7 +140,8 @@ static bool prints_own_work(struct copies_of_command copies, const char *const *
         warn(copies.work ? EACH_HOST : EVERY_RANK);
     if (!copies.work) return true;
     const bool works = reads_input_of_mpirun(inputs, n_inputs) ? launcher_rank() == 0 : work_claim_take(copies.work);
-    /* Only one idle rank should warn: the first to claim the hash's complement (work_claim.h). */
+    /* Only one of the idle ranks should print the warning. They compete for a second claim (work_claim.h), under the
+     * inverted hash, and the winner prints it. */
     if (!works && is_one_host && work_claim_take(~copies.work))
         warn("only one of the ranks with the same folder and arguments works");
     return works;
@@ -150,13 +151,13 @@ bool one_rank_works(struct copies_of_command copies, const char *const *inputs, 
 {
     struct stat out;
     const bool prints = output_is_stdout(output);
-    /* If stdout is a regular file, a script has redirected this rank's output, so the rank works. A launcher would
-     * collect it through a pipe or a terminal. */
+    /* If stdout is a regular file, a script has given this rank an output of its own, so the rank must write its
+     * scores. If mpirun collected the output, stdout would be a pipe or a terminal. */
     if (prints && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode)) return true;
     const struct launcher_host host = launcher_host();
     const bool is_one_host = host.size == launcher_size();
-    /* Under MPICH with several hosts, only the ranks on mpirun's host can see its command line. All ranks must
-     * decide alike, so none uses it then. */
+    /* Under MPICH with several hosts, only the ranks on mpirun's host can see mpirun's command line. All ranks must
+     * decide in the same way, so in that case they all ignore what the command line shows. */
     if (copies.certainty != COPIES_CERTAIN || (!is_one_host && launcher_kind() == LAUNCHER_HYDRA))
         return !prints || prints_own_work(copies, inputs, n_inputs);
     const bool is_once = is_one_host || hosts_share_files(inputs, n_inputs, output);

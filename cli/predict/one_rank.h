@@ -10,12 +10,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Whether other ranks run the same command. */
+/* How certain it is that mpirun has started the very same command on other ranks too. */
 enum copy_certainty { COPIES_NONE, COPIES_POSSIBLE, COPIES_CERTAIN };
 
 struct copies_of_command {
     enum copy_certainty certainty; /* how surely other ranks run the same command, by mpirun's command line */
-    uint64_t work;                 /* a hash of the launch, folder and arguments, or 0 (work_claim_identify()) */
+    uint64_t work;                 /* equal on ranks with the same launch, folder and arguments; or 0 */
 };
 
 /* Finds out whether other ranks run the same command. Call it before cli_parse(), which changes argv. */

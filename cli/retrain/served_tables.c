@@ -16,9 +16,9 @@ struct table_work {
     bool lists_items;
     struct raw_join *listed; /* today's keys; NULL if the files cannot be read */
     bool is_whole;
-    struct raw_join *unfiltered; /* today's keys without `where`, or NULL */
+    struct raw_join *unfiltered; /* the keys in today's files, ignoring `where`; or NULL */
     size_t n_hidden;             /* served keys that today's files still have, but that the filter `where` drops */
-    struct key_set viewed;       /* items that stay in the catalogue without a row in the side table */
+    struct key_set viewed;       /* items that the catalogue keeps even if the side table lacks them */
 };
 
 /* ---- today's files ---- */
@@ -38,14 +38,15 @@ static bool has_key(const struct raw_join *files, uint64_t key)
     return files && lookup_find(&raw_join_table(files)->keys, key) != SIZE_MAX;
 }
 
-/* Whether the files still have the key, but `where` drops it. */
+/* Whether today's files of the side table have this key, but the table's filter `where` drops its row. */
 static bool is_hidden(const struct table_work *t, uint64_t key)
 {
     return has_key(t->unfiltered, key) && !has_key(t->listed, key);
 }
 
-/* Counts the served keys that today's side table still has, but that its filter `where` drops. If those are over
- * half of all, the filter's column is probably broken, and none is counted. */
+/* Sets t->n_hidden to the number of served keys that today's files still have, but that the side table's filter
+ * `where` drops. If `where` drops over half of the served keys, the column that it reads is probably broken, so
+ * t->n_hidden is 0. */
 static void find_hidden(struct table_work *t)
 {
     const struct lookup_keys *keys = &t->served->keys;
@@ -74,9 +75,9 @@ static bool has_shrunk(size_t before, size_t now)
     return now + 1 < before && side_watch_may_be_cut(before, now);
 }
 
-/* Gives ST_DATA if today's side table of items looks broken: it has shrunk a lot, or lacks over half of the served
- * items. Short-lived items leave in great numbers, but new ones keep the table's size. If most are gone, the
- * spelling of their ids has probably changed. */
+/* Returns ST_DATA if today's side table of items looks broken. One sign is that it has shrunk a lot: even if many
+ * items expire, new ones normally keep its size. The other is that it lacks over half of the served items, which
+ * suggests that their ids are now spelt differently. */
 static enum status check_whole(const struct table_work *t, struct error *err)
 {
     const struct lookup_keys *keys = &t->served->keys;
@@ -106,9 +107,9 @@ static enum status find_viewed(struct table_work *t, struct error *err)
 
 /* ---- one table ---- */
 
-/* Warns that an erasure may be incomplete, if a broken side table has a key of several columns. Its served rows that
- * today's files lack are kept, and the version stores only a hash of such a key, which does not show whether it
- * includes an erased id. */
+/* Warns that rows of erased ids may stay in a side table whose key has several columns. If today's files of that
+ * table look broken, the served rows that they lack are kept. The served version stores only the hash of each row's
+ * key, so it cannot tell which of those rows contain an erased id. */
 static void warn_of_kept_rows(const struct table_work *t)
 {
     const size_t n = count_unlisted(t) - t->n_hidden;
@@ -193,8 +194,8 @@ static enum status take_table(const struct served_tables_spec *spec, size_t join
     return st;
 }
 
-/* Whether the served version contains side table `join`, with the same key as `cfg`. It may not if its run is
- * damaged, and an older run with other joins is exported in its place. */
+/* Whether the served version contains side table `join`, with the same key as `cfg`. The tables can differ if the
+ * served version's run is damaged, so that an older run with other joins is exported instead. */
 static bool has_table(const struct mtps_model *m, size_t join, const struct join_cfg *cfg)
 {
     const struct data_cfg *data = &m->settings->data;

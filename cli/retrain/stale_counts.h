@@ -1,4 +1,5 @@
-/* Detects changed test files, which with --count-test are an input of the served version too (counted.h). */
+/* Detects that the test files have changed since the served version was exported. That matters with --count-test,
+ * which has added their rows to that version's counters (counted.h). */
 #ifndef MTPS_CLI_RETRAIN_STALE_COUNTS_H
 #define MTPS_CLI_RETRAIN_STALE_COUNTS_H
 

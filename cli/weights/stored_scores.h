@@ -1,9 +1,8 @@
-/* All that a search needs to know of the examples of a data set. They are scored once, and
- * kept in a file for later searches.
+/* Holds a record of scores and labels for each example of a data set, on which `mtps weights` searches the weights
+ * of a named score. The examples are scored once, and the records are cached in a file for later searches.
  *
- * The file is a cache: the records as they lie in memory, and a checksum that is seeded with
- * a key. Nothing in it says how to read it, and one whose size or checksum is not the
- * expected one is made again. */
+ * The file has the records as they lie in memory, and a checksum that is seeded with a hash of what they depend on.
+ * It has no header. If its size or checksum is not the expected one, the examples are scored again. */
 #ifndef MTPS_CLI_WEIGHTS_STORED_SCORES_H
 #define MTPS_CLI_WEIGHTS_STORED_SCORES_H
 
@@ -20,7 +19,7 @@ struct stored_scores {
 struct stored_row {
     uint64_t *group;
     double *terms;                    /* [n_terms] the terms of the named scores */
-    float *scores, *labels, *weights; /* [n_scores] as in settings.scores */
+    float *scores, *labels, *weights; /* [n_scores] a value for each output in settings.scores */
 };
 struct stored_row stored_scores_row(const struct stored_scores *s, size_t row);
 
@@ -30,7 +29,8 @@ enum status stored_scores_open(const struct ranking *r, const struct dataset *da
                                struct stored_scores *out, struct error *err) MUST_USE;
 void stored_scores_close(struct stored_scores *s);
 
-/* Reads the records from a file, and returns false if it does not hold these records. */
+/* Reads the examples' cached scores from a file. Returns false if the file is missing or damaged, or was written for
+ * another checkpoint, data set or settings. */
 bool stored_scores_read(struct stored_scores *s, const char *path);
 enum status stored_scores_write(const struct stored_scores *s, const char *path, struct error *err) MUST_USE;
 

@@ -13,17 +13,17 @@ double auto_epochs_most(const struct settings *s);
 /* The epochs of a training on so many rows, with or without auto. */
 double auto_epochs_for(const struct settings *s, uint64_t rows);
 
-/* Returns `epochs`, but at most train.continued_epochs unless that is 0. The limit is for a hot start that continues
- * an unchanged model on new rows. */
+/* Returns the epochs for a hot start that continues an unchanged model on new rows: the smaller of `epochs` and
+ * train.continued_epochs. A train.continued_epochs of 0 sets no limit. */
 static inline double auto_epochs_continued(const struct settings *s, double epochs)
 {
     const double most = (double)s->train.continued_epochs;
     return most > 0 && most < epochs ? most : epochs;
 }
 
-/* Whether a hot start that continues an unchanged model trains on the validation rows too, instead of splitting them
- * off. It does if it has only one epoch: early stopping then gains little, and the next day's run would never learn
- * those rows. A run with test rows is an experiment, and still splits them off. */
+/* Whether a hot start that continues an unchanged model skips the validation split, and trains on all rows. It does
+ * if it has only one epoch, because early stopping then gains little, and the rows split off would never be learnt,
+ * not even by the next day's run. A run with test rows is taken for an experiment, and keeps its split. */
 static inline bool auto_epochs_continue_unsplit(const struct settings *s)
 {
     const struct valid_cfg *valid = &s->data.valid;

@@ -12,7 +12,7 @@
 enum {
     LEAST_EPOCH_STEPS = 8,       /* steps that an epoch needs, since its last batch is not full */
     MOST_BATCH = 1 << 24,        /* the limit of train.batch_size in the option table */
-    DEFAULT_WINDOW = 65536,      /* the default shuffle window in the option table */
+    DEFAULT_WINDOW = 65536,      /* the default of data.shuffle_window in the option table */
     MOST_INPUT_BYTES = 256 << 20 /* the most bytes of a batch's inputs, since one process may hold them all */
 };
 
@@ -36,8 +36,8 @@ bool shape_batch_is_auto(const struct settings *s)
     return is_auto(s, "train.batch_size");
 }
 
-/* Tests where the key was written, and not where its value was: shape_set() replaces a written `auto` by a number,
- * which then comes from no file. */
+/* Checks the origin of the key batch_size, and not that of its value. shape_set() replaces a written `auto` by a
+ * number, so the value may come from no file even though the user wrote the key. */
 bool shape_batch_is_named(const struct settings *s)
 {
     const struct node *train = config_node(s, "train");
@@ -49,9 +49,9 @@ static bool names_auto(const struct settings *s)
     return shape_batch_is_auto(s) && config_given(s, "train.batch_size");
 }
 
-/* Sets a batch setting in the effective configuration. If the user left it out or wrote `auto`, the new value gets
- * no place in a file, so shape_is_open() still knows that mtps chose it. A new key is inserted in the order of the
- * option table. */
+/* Sets a batch setting in the effective configuration. If the user left it out or wrote `auto`, the new value is
+ * marked as coming from no file, by which shape_is_open() later knows that mtps chose it. A new key is inserted in
+ * the order of the option table. */
 static enum status put_text(struct settings *s, const char *section, const char *key, const char *text,
                             struct error *err)
 {
@@ -181,8 +181,8 @@ enum status shape_reopen(struct settings *s, struct error *err)
     return shape_reopen_lanes(s, err);
 }
 
-/* Tests only the batch's ratio to the base batch, and not the length of the run. Earlier releases raised the batch
- * by the same factors, but from other run lengths on. */
+/* Tests only whether the ratio of the batch to the base batch is one that `auto` can give. The run's length is not
+ * tested, because earlier releases used the same ratios with other thresholds for the length. */
 bool shape_may_be_automatic(struct run_shape shape)
 {
     const size_t k = shape.batch / shape.base;

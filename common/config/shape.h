@@ -30,7 +30,7 @@ struct run_shape {
 
 /* What `batch_size: auto` needs to know beside the settings. Nothing here may depend on the hosts. */
 struct shape_facts {
-    uint64_t rows;        /* training rows of an epoch */
+    uint64_t rows;        /* the number of training rows in one epoch */
     size_t params;        /* dense parameters */
     size_t row_floats;    /* floats in the embeddings and numbers of one example */
     bool continues_model; /* the run continues a model, so train.continued_epochs applies */
@@ -39,11 +39,12 @@ struct shape_facts {
 /* Returns the fewest steps that a run must still have for `batch_size: auto` to raise its batch to `factor` base
  * batches. */
 size_t shape_least_steps(size_t factor);
-/* Returns how many base batches `batch_size: auto` puts into one batch of a run of so many epochs, if no setting
- * prevents a large batch. */
+/* Returns the batch size that `batch_size: auto` chooses for a run of `epochs` epochs, as a multiple of the base
+ * batch. It does not check whether another setting forbids a raised batch. */
 size_t shape_factor(size_t base, struct shape_facts facts, double epochs);
 
-/* Whether the configuration lacks this key, or has it as auto. That holds after shape_set() too. */
+/* Whether mtps is free to choose this batch setting, because the user has left the key out or written `auto`. The
+ * answer stays the same after shape_set() has put a number in. */
 bool shape_is_open(const struct settings *s, const char *key);
 bool shape_batch_is_auto(const struct settings *s);
 struct run_shape shape_of(const struct settings *s);
@@ -69,17 +70,17 @@ const char *shape_key_in_steps(const struct settings *s);
 
 /* Chooses the batch settings of a new run. `workers` matters only for the lanes of a batch that is not raised. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers);
-/* Gives a new run the default of train.rescale_beta2, which is true for a raised batch, as shape_for() does. That
- * default cannot be applied when a configuration is loaded, because a stored one that lacks the key was trained
- * without rescaling. */
+/* Returns `shape` with the default of train.rescale_beta2 for a new run, which is true for a raised batch.
+ * shape_for() applies the same default. Loading a configuration cannot apply it, because an old run whose stored
+ * configuration lacks the key was trained without rescaling, and must resume so. */
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape);
 /* Chooses the batch settings of a resumed run, which had the settings `then`. A setting that the file leaves out or
  * has as `auto` keeps its value from `then`, except that the lanes are adapted if the batch size changes. */
 struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 
-/* Returns the rows of each lane's shuffle window. If a raised batch has more than SHAPE_LEAST_FACTOR lanes, the
- * windows shrink, and together take only the memory of SHAPE_LEAST_FACTOR full ones, because one process may hold
- * all lanes. A checkpoint that does not record its batch settings was trained with this window. */
+/* Returns the size, in rows, of each lane's shuffle buffer. One process may hold the buffers of all lanes. So if a
+ * raised batch has more than SHAPE_LEAST_FACTOR lanes, the buffers shrink to a total of SHAPE_LEAST_FACTOR full
+ * ones. This size is also assumed for a checkpoint that does not record its batch settings. */
 size_t shape_shared_window(const struct settings *s);
 /* Puts batch settings into `s` and its effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
@@ -94,12 +95,12 @@ enum status shape_reopen(struct settings *s, struct error *err) MUST_USE;
 bool shape_may_be_automatic(struct run_shape shape);
 /* Whether `batch_size: auto` on a resume should choose the batch size anew, instead of keeping the run's.
  *
- * In the configuration file, `auto` does so only if the run has never had `auto` or changed its batch size. So it
- * acts once.
+ * `auto` in the configuration file does so only if the run has never had `auto`, and has never changed its batch
+ * size. So it takes effect on one resume only.
  *
- * On the command line, it also does so if the run's batch size was lowered, cannot have come from `auto`, or was
- * chosen for fewer epochs. In other cases the user is probably repeating the command, so the size stays, even if
- * this release would choose another. */
+ * `auto` on the command line also does so in three more cases: the run's batch size was lowered, is one that `auto`
+ * never gives, or was chosen for fewer epochs. Otherwise the user is probably just repeating the first command, so
+ * the size stays, even if this release would choose another. */
 bool shape_asks_for_auto(const struct settings *s, const struct settings *then, bool was_lowered);
 
 /* Returns a sentence on what these batch settings may cost in quality, with the remedy; or NULL. `rows` are those of

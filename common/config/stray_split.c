@@ -28,7 +28,8 @@ static bool covers(const char *pattern, const char *path)
 
 static const char *find_other_file(const struct list_cfg *train, const struct list_cfg *eval)
 {
-    /* The lists of training and test files mostly have the same order, so each search goes on from the last match. */
+    /* Looks for each test file among the training files. The two lists mostly have the same order, so each search
+     * begins after the previous match. */
     for (size_t i = 0, at = 0; i < eval->n; i++, at++) {
         const size_t end = at + train->n;
         while (at < end && !covers(train->v[at % train->n], eval->v[i])) at++;

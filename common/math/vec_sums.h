@@ -1,5 +1,6 @@
-/* Inline versions of vec_dot() and vec_sum(), for loops over short rows in which a call would cost more than the
- * sum. There are sixteen running sums, which are then added in pairs, so the order of additions depends on n alone. */
+/* Inline versions of vec_dot() and vec_sum(), for vectors so short that a function call would cost more than the
+ * sum. They use sixteen accumulators and add those pairwise at the end, so the order of additions, and thus the
+ * rounding, depends only on the vector's length. */
 #ifndef MTPS_MATH_VEC_SUMS_H
 #define MTPS_MATH_VEC_SUMS_H
 

@@ -8,7 +8,7 @@
 enum {
     LINE = 64,               /* a copy is only cut at multiples of so many bytes */
     THREAD_BYTES = 32 << 10, /* the fewest bytes for which a thread is woken */
-    SPREAD_BYTES = 128 << 10 /* fewer bytes take no longer than waking the threads */
+    SPREAD_BYTES = 128 << 10 /* one thread copies less than this faster than it can wake others */
 };
 
 static size_t lines_of(size_t bytes)

@@ -1,5 +1,5 @@
-/* Takes the place of mpi.h in a build that loads Open MPI at run time. The names of MPI stand for the
- * members of one table, which open_mpi_load() fills. */
+/* Replaces mpi.h in a build that loads Open MPI at run time. Each MPI name that mtps uses stands for a member of one
+ * struct, which open_mpi_load() fills from the loaded library. */
 #ifndef MTPS_NET_OPEN_MPI_CALLS_H
 #define MTPS_NET_OPEN_MPI_CALLS_H
 

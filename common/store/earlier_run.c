@@ -1,4 +1,5 @@
-/* The files of a run are first gathered in RUN/.leaving, which one rename then takes away. */
+/* Moves a run out of its directory for --fresh. Its files are first gathered in the folder RUN/.leaving, and one
+ * rename then moves that whole folder to its new place. */
 #include "common/store/earlier_run.h"
 
 #include <fnmatch.h>
@@ -19,7 +20,8 @@
 
 enum { MOST_COPIED_BYTES = 1 << 28 };
 
-/* The patterns of all that moves with a run. e2e.fresh fails if a job writes something that they lack. */
+/* The name patterns of the files and folders that --fresh moves out of a run directory. The test e2e.fresh fails if
+ * a job writes something that no pattern matches. */
 // clang-format off
 static const char *const RUN_PARTS[] = {
     RUN_DECISIONS, RUN_ENVIRONMENT, RUN_DATA_READ, RUN_MODEL, RUN_HOT_START, RUN_HOT_BEFORE,
@@ -100,7 +102,8 @@ static enum status gather(const char *run_dir, const char *leaving, struct error
 
 /* ---- the new place ---- */
 
-/* Renames `leaving` to the first unused STEM.N. `relative` is the stem as seen from the run directory. */
+/* Renames the folder `leaving` to the first unused path of STEM.1, STEM.2 and so on, and records the new path in
+ * RUN/earlier.txt. `relative` is `stem` relative to the run directory. */
 static enum status rename_numbered(const char *run_dir, const char *leaving, const char *stem, const char *relative,
                                    struct error *err)
 {

@@ -1,12 +1,12 @@
-/* The lock that keeps two jobs out of one folder, from any host and on any file system.
+/* The lock that keeps a second job out of a folder, from any host and on any file system.
  *
- * The owner locks DIR/LOCK (common/base/os/file_lock.h), names itself in it, and touches it
- * every second from a thread of its own. The lock is free at once when its owner has
- * released it or has died on this host. An owner on another host counts as lost when the
- * file has not changed for LOCK_SILENCE_S. No two clocks are ever compared.
+ * The owner locks DIR/LOCK (common/base/os/file_lock.h), writes its identity into that file, and touches it every
+ * second from a thread of its own. The lock is free at once when its owner has released it or has died on this host.
+ * An owner on another host counts as dead when the file has not changed for LOCK_SILENCE_S. The clocks of two hosts
+ * are never compared.
  *
- * An owner that was only frozen or cut off may so lose the lock. It must therefore ask
- * lock_is_ours() before each write that another owner could not ignore. */
+ * So an owner that was only suspended or cut off from the disk can lose the lock while it is alive. It must
+ * therefore call lock_is_ours() before each write that would disturb a new owner. */
 #ifndef MTPS_STORE_LOCK_H
 #define MTPS_STORE_LOCK_H
 

@@ -15,7 +15,8 @@ enum status dropped_columns_take(struct guess *g, const struct guess_request *q,
 enum status dropped_columns_check(const struct guess *g, const struct raw_columns *known, struct error *err) MUST_USE;
 /* Removes the columns of --drop that are listed in g->hidden from `known`, so that later stages do not see them. */
 void dropped_columns_hide(const struct guess *g, struct raw_columns *known);
-/* Keeps the dropped columns that a label reads from becoming features. Call it after guess_tasks(). */
+/* Makes sure that a column of --drop becomes no feature, even though it stays visible because a task's label reads
+ * it. Call it after guess_tasks(). */
 void dropped_columns_leave_out(struct guess *g);
 
 bool guess_is_dropped(const struct guess *g, const char *name);

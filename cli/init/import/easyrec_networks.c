@@ -5,8 +5,9 @@
 #include "cli/init/import/easyrec.h"
 #include "common/base/text/number.h"
 
-/* The search skips din_towers, and networks named like final_dnn. The latter come after the outputs of the model's
- * parts are summed, where mtps has no layers. */
+/* Finds the first message with hidden_units in an EasyRec model's configuration. It skips the field din_towers, and
+ * fields such as final_dnn. EasyRec applies a final network after summing the outputs of the model's parts, and mtps
+ * has no layers there. */
 struct proto *easyrec_network(struct proto *m)
 {
     struct proto *net = proto_peek(m, "hidden_units") ? m : NULL;

@@ -59,9 +59,9 @@ static const char *duration(struct guess *g, double seconds)
 /* ---- kinds of counters ---- */
 
 struct drafted_counter {
-    const char *comment; /* above this counter and the following ones; may be NULL */
+    const char *comment; /* a YAML comment to write above the counter, or NULL */
     const char *name, *of, *keys;
-    const char *feature; /* an expression, mostly between -2 and 2; NULL for the history */
+    const char *feature; /* its feature's expression, mostly from -2 to 2; NULL for the item history */
 };
 
 struct counter_draft {
@@ -123,8 +123,8 @@ static const char *of_label(struct counter_draft *d, const char *kind, const str
     return guess_print(g, "%s: %s%s, %s, delay: %s", kind, scalar(g, t->label), where, period, d->delay);
 }
 
-/* Adds a counter of a count. A large count is divided by `typical`, so that a busy log gives the model the inputs of
- * a quiet one. */
+/* Adds a counter of rows, whose feature is the logarithm of the count. If the `typical` count is large, the count is
+ * first divided by it, so that the feature has the same range in a busy log as in a quiet one. */
 static void add_count(struct counter_draft *d, const char *name, const char *keys, double typical)
 {
     if (typical < 2)
@@ -169,7 +169,8 @@ static const struct guess_task *main_task(const struct guess *g)
     return best;
 }
 
-/* Adds counters of the label rates of a few tasks. That of main_task() is called just `name`. */
+/* Adds a counter of the label's rate for each of a few tasks. The counter of main_task() is called `name`, and the
+ * others NAME_TASK. */
 static void add_rates(struct counter_draft *d, const char *name, const char *period)
 {
     struct guess *g = d->g;
@@ -184,8 +185,8 @@ static void add_rates(struct counter_draft *d, const char *name, const char *per
 static void add_item_counters(struct counter_draft *d, const struct guess_task *task)
 {
     const struct periods *p = &d->periods;
-    /* The typical value of the decayed count, which scales its feature. About a quarter of an item's rows lie within
-     * its latest half-life. */
+    /* Estimates the typical value of the counter item_shown, by which its feature is divided. The count decays, and
+     * about a quarter of an item's rows lie within the last half-life. */
     double typical = d->g->survey->item_rows / 4;
     d->comment = "How often the item is chosen, how much it is shown, and how old it is.";
     group_by(d, d->g->impressions->item, NULL);
@@ -194,8 +195,8 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     add_count(d, "item_shown", fading(d, p->longer), typical);
     add_count(d, "item_shown_lately", fading(d, p->brief), typical * p->brief / p->longer);
     add_seconds(d, "item_pause", "seconds");
-    /* The next two counters never decay. For items that do not expire, they would only tell how long the log has
-     * run, so they are left out. */
+    /* The counters item_shown_ever and item_age never decay. They are left out if items do not expire, because they
+     * would then only tell how long the log has run. */
     if (!isfinite(d->g->survey->lifetime)) return;
     add_count(d, "item_shown_ever", lasting(d), typical);
     add_seconds(d, "item_age", "age");
@@ -233,8 +234,8 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
     }
 }
 
-/* Adds counters of each label's rate. A shared embedding mostly learns the frequent labels, whereas each rate helps
- * its own label. */
+/* Adds counters of each label's rate by item and by user. They help rare labels, because an embedding that all tasks
+ * share mostly learns the frequent ones. */
 static void add_label_rates(struct counter_draft *d)
 {
     const struct guess *g = d->g;
@@ -289,8 +290,9 @@ unsigned drafted_counters_allowed(const struct guess *g)
     if (!has_lists(g) && !g->survey->is_short_lived) return sets;
     sets |= DRAFTED_ITEM;
     if (g->survey->repeats >= 0.02) sets |= DRAFTED_PAIR;
-    /* Allows no user counters if the rows of one shown list may differ in time. A row's counters would include the
-     * list's earlier rows, and so leak its position, or that it carries the time of its click. */
+    /* Allows no counters by user if the rows of one shown list may differ in time. A row's counters would then
+     * include the earlier rows of its own list. That leaks its position, or even its label if a clicked row has the
+     * later time of the click. */
     if (g->impressions->spans_times || g->impressions->may_be_torn) return sets;
     /* Allows no user counters either if the user's id is also the list's id, since the user's label rate would leak
      * the earlier labels of the same list. */
@@ -350,8 +352,8 @@ static void write_number(const char *name, const char *expression, struct buffer
     text_entry(b, ", expr: ", expression, "}\n");
 }
 
-/* Appends flag features for an id column, which are of use even if its values are new, such as whether it is the
- * shown item. */
+/* Appends 0/1 features that are derived from an id column: whether it equals the shown item, and whether it is
+ * missing. Unlike an embedding, they also work for ids that training has never seen. */
 static void write_flags(struct guess *g, size_t column, struct buffer *b)
 {
     const struct guess_column *c = &g->columns[column];

@@ -17,7 +17,8 @@ enum drafted_counters {
     DRAFTED_HISTORY = 16 /* the items that the user chose last */
 };
 
-/* Return the sets of counters that the log allows, and those that a draft without trials has. */
+/* Both return bits of enum drafted_counters. The first gives the counters that can be used on this log. The second
+ * gives those that a draft gets if no trial trainings choose them. */
 unsigned drafted_counters_allowed(const struct guess *g);
 unsigned drafted_counters_by_rule(const struct guess *g);
 /* Returns the number of counters in g->plan. */

@@ -44,8 +44,8 @@ static void take_lists(struct log_reading *l, struct guess_impressions *m)
     if (m->list && list != l->user.c) guess_leave_out(list->column, "the id of a list, which does not come again");
     for (size_t k = 0; k < list->keys.n && !m->list && !g->data.train.items.given; k++)
         m->may_be_torn |= list->values[k].rows == 1;
-    /* Drops columns that tell the user's reaction to a whole shown list. Comparing them with the labels would not
-     * reveal such a leak, so their names must. */
+    /* Drops columns that describe the user's reaction to a whole shown list, since they leak the labels. They are
+     * recognised by their names, because comparing them with single rows' labels would not reveal the leak. */
     LOG_COLUMNS (c, l)
         if (c->column->kind < GUESS_LABEL && c->column->said != SAID_TOKEN && !log_has_role(l, c) &&
             name_tells_reaction(c->column->name) && log_decides(l, list, c))
@@ -101,8 +101,8 @@ static enum status read_rows(struct log_reading *l, struct error *err)
     m->item = id_of(&l->item);
     m->time = log_has_clock(l) ? l->time.c->column : NULL;
     m->is_user_unsure = m->user && !l->user.why;
-    /* guess_leaks() may have dropped the position: if the log puts the chosen items first, it gives the label away.
-     * Otherwise it becomes a training-only bias feature. */
+    /* The position column becomes a training-only feature for the position bias, unless guess_leaks() has dropped
+     * it. That happens if the log lists the chosen items first, so that the position gives the label away. */
     if (l->position.c && l->position.c->column->kind != GUESS_OUT) {
         m->position = l->position.c->column;
         m->is_position_unsure = !l->position.why;

@@ -8,17 +8,17 @@
  * an item, lists or positions. A column that it lacks is NULL. */
 struct guess_impressions {
     const struct guess_column *user, *item;
-    const struct guess_column *time;     /* g->when, if it can be data.time */
+    const struct guess_column *time;     /* the column that orders the rows (g->when), if it suits data.time */
     const struct guess_column *list;     /* the id of the rows that were shown together */
     const struct guess_column *position; /* the column with the item's position in its list */
-    /* The log has lists of items shown together. g->group tells them apart: it is `list`, or else an expression of
-     * the user and the time. */
+    /* Whether the log has lists of items that were shown together. A list's id, g->group, is then the column `list`,
+     * or else an expression of the user and the time. */
     bool has_lists;
     bool contiguous;       /* the rows of each shown list are neighbours in the files */
     bool spans_times;      /* the rows of some shown list differ in their time */
-    bool may_be_torn;      /* lists are told apart by time, and a one-row list may be a split-off part */
+    bool may_be_torn;      /* a one-row list may really belong to a list with another time */
     double mean_length;    /* the mean rows of a shown list; 0 without lists */
-    double user_rows;      /* the rows of a typical row's user; 0 without users or items */
+    double user_rows;      /* how many rows the user of a typical row has; 0 without users or items */
     const char *list_text; /* with lists: an expression for each list's id as a text, never missing */
     bool is_user_unsure, is_position_unsure;
 };

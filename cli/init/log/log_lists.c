@@ -36,16 +36,16 @@ static enum position_sign sign_of_position(struct log_reading *l, const struct e
     if (n.distinct <= 0.95) return POSITION_NONE;
     if (name_tells_place(name) || name_says(name, ROLE_POSITION)) return POSITION_NAMED;
     if (n.consecutive > 0.9 && n.rising > 0.99) return POSITION_COUNTS;
-    /* A column whose commonest value occurs once in nearly every list may be the position, with that value as the
-     * first place. A rank by price looks the same, so this evidence is weak. */
+    /* If the column's commonest value occurs once in nearly every shown list, that value may mean the first
+     * position. But a rank by price has the same pattern, so the column is only a likely position. */
     bool has_first = n.distinct > 0.995 && 10 * pattern_commonest(c) > 9 * list->keys.n;
     return has_first && !is_other && c->keys.n > 2 ? POSITION_LIKELY : POSITION_NONE;
 }
 
 static double as_position(struct log_reading *l, const struct event_column *c)
 {
-    /* The column is rated as a position both by its values within each list and by its name alone. The values would
-     * mislead for a grid, in which several items share a position. */
+    /* Rates the column as a position twice, by its values within each shown list and by its name alone, and takes
+     * the higher rating. The values alone would miss a grid, in which several items share a position. */
     return fmax(sign_of_position(l, l->list.c, c), log_decides(l, l->list.c, c) ? 0 : sign_of_position(l, NULL, c));
 }
 
@@ -68,8 +68,8 @@ static double as_list(struct log_reading *l, const struct event_column *c)
     /* Ranking libraries call a list a group, and keep its rows together. */
     is_named |= is_contiguous && !strncasecmp(column->name, "group", 5);
     if (c->keys.n < (is_named && is_contiguous ? FEWEST_LISTS / 2 : FEWEST_LISTS)) return 0;
-    /* A list must average 1.5 rows. Less suffices if only the first rows of a shuffled log were read, since they
-     * hold only a part of each list. */
+    /* For the column to be the id of a shown list, each of its values must have 1.5 rows on average. 1.05 is enough
+     * if only the start of a shuffled log was read, because most rows of each list are then unseen. */
     double length = (double)c->present / (double)c->keys.n;
     if (length < (l->g->whole || is_contiguous ? 1.5 : 1.05) || length > LONGEST_MEAN) return 0;
     if (l->user.c && !log_decides(l, c, l->user.c)) return 0;
@@ -114,9 +114,9 @@ static enum status find_without_list_id(struct log_reading *l, struct error *err
     const struct log_role user = l->user, item = l->item, session = l->session;
     if (log_has_clock(l) && !(user.c && item.c)) log_find_other_ids(l);
     TRY(find_moments(l, err));
-    /* Keeps the guessed columns of the user and the item only if shown lists were found, or each user's rows come in
-     * short bursts of time. Otherwise the guess is undone: many tables that are no logs also have a time and two
-     * columns of ids. */
+    /* Keeps the columns just guessed as the user and the item only if the log has shown lists, or each user's rows
+     * come in short bursts of time. Otherwise the earlier choices are restored, because a time and two id columns
+     * alone do not prove a log of users and items. */
     if (l->list.c || log_has_visits(l, l->user.c, l->item.c)) return ST_OK;
     l->user = user;
     l->item = item;
@@ -158,8 +158,8 @@ enum status log_find_lists(struct log_reading *l, struct error *err)
     if (!l->list.c) return ST_OK;
     if (l->position.c && as_position(l, l->position.c) > POSITION_LIKELY)
         l->position.why = "it numbers the rows of a list";
-    /* Chooses the item's column again, now as one whose values do not repeat within a list. The earlier choice stays
-     * if a list is all rows of a user, because a user may see an item twice. */
+    /* Now that the shown lists are known, chooses the item's column anew, as one whose values do not repeat within a
+     * list. The earlier choice stays if the list's id is the user's id, because a user may see an item twice. */
     if (!l->q->item && l->list.c != l->user.c) l->item.c = NULL;
     log_choose(l, &l->item, as_item, "it differs within a list");
     if (l->list.c != &l->moments) log_find_other_ids(l);

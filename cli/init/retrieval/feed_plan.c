@@ -36,12 +36,13 @@ const char *feed_duration(struct guess *g, double seconds)
 
 /* ---- rules ---- */
 
-/* A log of a few weeks cannot show how late users come back, so the duration is whole years, which covers seasonal
- * returns. It is multiples of three months if the items are short-lived or the users are sessions. */
+/* Rounds the log's span up to whole years. A log of a few weeks cannot show after how long users come back, and a
+ * year covers those who return each season. The unit is 90 days if the items are short-lived or the users are
+ * sessions. */
 const char *feed_memory(struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
-    const double most_days = 36500, margin = 1.25; /* the span below lacks the held-out rows, hence the margin */
+    const double most_days = 36500, margin = 1.25; /* margin: for the held-out rows, which `span` lacks */
     if (r->order && !r->is_real_time) return NULL;
     double unit = g->feed->is_short_lived || r->user_is_session ? 90 : 365;
     /* Measures the log's span by quantiles, so that a few wrong times do not decide. */

@@ -13,7 +13,8 @@
 #include "data/feature/values/digit_times.h"
 #include "data/feature/values/values.h"
 
-/* Seconds since 1970. A clock that was never set shows 1970, and 32 bits end on 2038-01-19. */
+/* Unix times that bound the plausible dates. A clock that was never set shows 1970, and a 32-bit Unix time ends on
+ * 2038-01-19. */
 static const double YEAR_1902 = -2145916800.0, YEAR_1971 = 31536000.0, YEAR_1980 = 315532800.0,
                     END_OF_32_BITS = 2147472000.0, YEAR_2099 = 4070908800.0;
 
@@ -274,8 +275,9 @@ static bool convert_serial_dates(struct guess *g, const struct guess_request *q)
 
 /* ---- placeholders ---- */
 
-/* Whether the time column has placeholders, such as 9999-12-31, to turn into missing values. Dates of birth and
- * large quantities have many unlikely values, and must stay as they are. */
+/* Whether the time column has placeholders, such as 9999-12-31, to turn into missing values. It is false if many of
+ * its other values are implausible times too, since the column may then hold dates of birth or large quantities,
+ * which must not be changed. */
 static bool has_placeholders(const struct time_census *k)
 {
     return k->odd_text && k->placeholders < k->real && guess_few(k->unlikely, k->real) &&
@@ -324,8 +326,8 @@ enum status times_prepare(struct guess *g, struct guess_request *q, struct error
     return has_changed ? guess_profile_again(g, q->rows, err) : ST_OK;
 }
 
-/* A time that some rows lack may be the time of an outcome, such as a click. So up to a tenth of the rows may lack
- * it only if its name shows it to be the row's own time. */
+/* Nearly all rows must have a value, because a column with gaps may be the time of an outcome, such as a click. If
+ * the column's name shows that it is the row's own time, up to a tenth of the rows may lack a value. */
 bool times_cover_rows(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;

@@ -31,14 +31,15 @@ struct row_expressions {
     const char *const *texts;
     double *numbers;
     size_t n;
-    bool keeps_cells; /* rows keep their raw time cells, and get no computed ones */
+    bool keeps_cells; /* do not replace time columns by the values of their formulas */
     uint64_t n_true;  /* the result: rows in which texts[0] holds */
     /* The expressions' values for each reading thread. If several threads read the rows, each fills its array here
      * instead of `numbers`, and n_true is not counted. */
     double *of_reader[ROW_READERS];
 };
-/* Like row_sample_read(), but a time column that an expression replaces (guess_column.formula) has that expression's
- * values. Either `more` or h->visit may be NULL. Afterwards, the columns and the functions in *h are not valid. */
+/* Reads a sample of rows like row_sample_read(), but a time column that has a guess_column.formula gets that
+ * expression's values. It also evaluates the expressions in `more` on each row. Either `more` or h->visit may be
+ * NULL. It overwrites the columns and callbacks in *h, so do not use them afterwards. */
 enum status times_sample(const struct guess *g, const struct data_cfg *data, struct row_sample *h,
                          struct row_expressions *more, struct error *err) MUST_USE;
 
@@ -47,8 +48,8 @@ const char *times_expression(struct guess *g, const struct guess_column *c);
 /* Like times_expression(), but the expression yields a string. Functions such as seconds() need that, because they
  * would read a bare column as a number. */
 const char *times_text(struct guess *g, const struct guess_column *c);
-/* Like times_expression(), for a column of plain numbers that only order the rows. It adds 0 or a small fraction to
- * the column, so that a value such as 20260105 is never read as a date. */
+/* Like times_expression(), for a column whose numbers are no dates, and only give the order of the rows. The
+ * expression adds 0 or a small fraction to the column, so that a value such as 20260105 is never read as a date. */
 const char *times_plain_number(struct guess *g, const struct guess_column *c);
 /* Whether an expression is a sum from times_plain_number(). */
 bool times_is_plain_number(const char *expression);
@@ -56,7 +57,7 @@ bool times_is_plain_number(const char *expression);
  * name without backticks. */
 const char *times_setting(const struct guess_column *c);
 
-/* Whether enough rows have a value for the column to be the time of rows with labels. */
+/* Whether the column is missing in so few rows that it can serve as the time of each row in a labelled log. */
 bool times_cover_rows(const struct guess_column *c);
 
 /* Returns the value that stands for "never" among the column's dates, such as 1970-01-01, unless the draft turns it

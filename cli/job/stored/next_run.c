@@ -37,7 +37,8 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
     TRY(spec.config ? run_home_find(&spec, &home, err) : config_no_memory(err));
     *is_guess = home.is_guess;
     key_changes_add(keys, of_the_job, sizeof of_the_job / sizeof *of_the_job);
-    /* `mtps compare` sets these keys for the runs that it starts, so a hot start from such a run resets them. */
+    /* `mtps compare` sets these two keys for each run that it starts. A hot start from such a run must not inherit
+     * them, so they go back to their defaults. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
     stored_keys_unresolve(stored, keys);
@@ -141,9 +142,10 @@ static void add_train_keys(struct key_changes *to, const char *const *sets, size
         if (sets[i] && is_in_section(sets[i], "train")) key_changes_add(to, &sets[i], 1);
 }
 
-/* Whether the new run has a fractional number of epochs above 1. The configuration is loaded with the keys `off`,
- * which turn off evict.each_epoch, or it would be refused. Only the command's keys under `train` are applied, and
- * early stopping is removed, because the rest may name tasks that are not added yet. */
+/* Whether the new run's train.epochs is above 1 and not whole, such as 1.5. It loads the configuration to find out,
+ * with three precautions. The keys `off` turn off evict.each_epoch, which is refused with such epochs. Early
+ * stopping is removed, and the command's keys outside `train` are ignored, because both may name tasks that are not
+ * added yet. */
 static bool has_partial_epoch(const char *config, const struct key_changes *off, const struct key_changes *keys,
                               const struct common_args *typed)
 {
@@ -188,15 +190,16 @@ void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes 
         if (t->evict.each_epoch && !strchr(t->name, '.'))
             key_changes_put(&off, arena_printf(keys->arena, "tables.%s.evict.each_epoch", t->name), "false");
     keys->failed |= off.failed;
-    /* A run that has begun keeps evict.each_epoch as it has stored it, even if it resumes with other epochs. */
+    /* Turns off evict.each_epoch if the epochs are fractional. A run that has already begun keeps its stored choice
+     * instead, even if it resumes with another number of epochs. */
     if (spec->begun ? !restarts_a_table(spec->begun) : has_partial_epoch(spec->config, &off, keys, spec->typed))
         key_changes_add(keys, off.v, off.n);
 }
 
 /* ---- the folder ---- */
 
-/* Whether an assignment enters the hash in the run's name. The source's path does not, nor do the keys that only say
- * how a job runs. */
+/* Whether a KEY=VALUE setting enters the hash in the new run's name. hot_start.from does not, nor do the sections
+ * log, cluster and checkpoint, which only say how a job runs. */
 static bool tells_runs_apart(const char *set)
 {
     return !is_in_section(set, "log") && !is_in_section(set, "cluster") && !is_in_section(set, "checkpoint") &&
@@ -333,15 +336,15 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     return ST_OK;
 }
 
-/* Uses the configuration file that the user has given, in place of the old run's. It is loaded without the command
- * line's keys, which may refer to tasks that are not added yet. They are included only if it does not load without
- * them. */
+/* Uses the configuration file that the user has given, in place of the old run's. It first tries to load the file
+ * without the command line's keys, because those may refer to tasks that are not added yet. If that fails, it tries
+ * again with them. */
 static enum status take_own_config(struct opening *o, struct error *err)
 {
     struct key_changes keys = {.arena = o->keys.arena};
     o->config = o->typed->config;
     key_changes_put_text(&keys, "hot_start.from", o->next.source);
-    if (!o->next.n_files && !o->next.n_tasks) return ST_OK; /* nothing needs the file yet, and it may be a pipe */
+    if (!o->next.n_files && !o->next.n_tasks) return ST_OK; /* do not read it needlessly: it may be a pipe */
     if (key_changes_load(&keys, o->config, &o->old, err) == ST_OK) return ST_OK;
     if (o->next.n_files) key_changes_put_texts(&keys, "data.train.files", o->next.files, o->next.n_files);
     key_changes_add(&keys, o->typed->sets, o->typed->n_sets);

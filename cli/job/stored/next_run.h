@@ -35,9 +35,9 @@ size_t next_run_stem(const char *name);
 
 /* ---- the parts of next_run_open() ---- */
 
-/* Appends the keys that turn a run's configuration into one for a new run in the current folder. `likely_home` is
- * the folder that the run was probably started in (run_home.h). *is_guess says that the run's relative paths may
- * lead to other files here. */
+/* Appends the configuration changes that make an old run's configuration usable for a new run in the current folder.
+ * `likely_home` is the folder that the old run was probably started in (run_home.h). *is_guess is set if that folder
+ * is uncertain, so that the old relative paths may now lead to the wrong files. */
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err) MUST_USE;
 

@@ -28,8 +28,9 @@ struct search {
 
 typedef bool folder_test(const struct search *x, const char *folder);
 
-/* Whether the run may have been started in `folder`, because its stored relative run_dir leads from there to the
- * run. A run_dir with ".." would do so from many folders, so it is tested only for x->likely. */
+/* Whether the run's stored run_dir, taken relative to `folder`, leads to the run. If so, the run may have been
+ * started in `folder`. A run_dir with ".." would lead there from many folders, so it counts only for the likeliest
+ * folder, x->likely. */
 static bool has_run(const struct search *x, const char *folder)
 {
     char path[2 * PATH_MAX];
@@ -149,7 +150,8 @@ enum status run_home_find(const struct run_home_spec *spec, struct run_home *out
     return ST_OK;
 }
 
-/* Finds the run directory at or above `path`. The first training of data.holdout belongs to its run. */
+/* Finds the run directory that `path` is, or lies in. For a path in RUN/holdout, where the first training of
+ * data.holdout is kept, that is RUN. */
 static bool find_run(const char *path, char run[PATH_MAX], char config[PATH_MAX])
 {
     if (!realpath(path, run)) return false;

@@ -101,7 +101,7 @@ static enum status train_earlier(const struct training_options *a, struct job *j
     struct session *session = j->session;
     struct training_options own = {
         .resume = a->resume, .is_restart = a->is_restart, .draws_curve = a->draws_curve, .is_earlier = true};
-    if (own.resume == RESUME_REQUIRE) own.resume = RESUME_AUTO; /* only the run itself must have a checkpoint */
+    if (own.resume == RESUME_REQUIRE) own.resume = RESUME_AUTO; /* only the main training must resume */
     j->settings = earlier;
     j->session = NULL;
     enum status st = job_outcome(j, train(&own, j, place, err), err);
@@ -180,7 +180,8 @@ static enum status train_first(const struct training_options *a, struct job *j, 
     return job_agree(j, j->leader ? take_held_out(s, p, err) : ST_OK, "data.holdout", err);
 }
 
-/* Gives the leader the result of the first training of data.holdout in p->held_out, unless that training is skipped. */
+/* Runs the first training of data.holdout, which leaves the held-out rows out, unless its result is stored already.
+ * The leader gets that result in p->held_out, which stays NULL if the training is skipped. */
 static enum status hold_out(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -250,8 +251,8 @@ static void warn_of_age(const struct settings *s)
              (unsigned long long)shape_steps(&s->train, s->publish.max_age));
 }
 
-/* Accepts the command and stores its decisions, at the leader. From here on it is no longer refused, and the run's
- * files describe it. */
+/* Stores the run's configuration and decisions in the run directory, at the leader. This is the point after which
+ * the command is no longer refused, so the run's files may now describe it. */
 static enum status commit(const struct job *j, struct place *p, struct error *err)
 {
     if (p->publisher) TRY(publisher_check(p->publisher, j->session, err));
@@ -329,9 +330,9 @@ static enum status decide(const struct training_options *a, struct job *j, struc
     return p->start.run && !p->start.resume ? decide_if_skipped(j, st, &p->is_skipped, err) : st;
 }
 
-/* The order of a run, on every rank. It takes the run directory, finds what to start from, reads the data and builds
- * the model (decide), and stores the configuration (commit). Then the servers serve, while the workers load the start
- * and run the loop up to the last checkpoint (work). */
+/* Runs the phases of a training, on every rank. It locks the run directory and finds the checkpoint to start from,
+ * if any. decide() reads the data and builds the model, and commit() stores the configuration. Then the servers
+ * answer requests, while the workers load that checkpoint and train to the end, in work(). */
 static enum status train(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -354,9 +355,9 @@ static enum status train(const struct training_options *a, struct job *j, struct
     return j->is_server ? ST_OK : work(a, j, p, err);
 }
 
-/* Trains, and tells all ranks if the hot start's checkpoint is damaged, which in a large one shows only while its
- * rows are loaded. It gives ST_MISMATCH if the caller has found another checkpoint to start from, and should so try
- * again. */
+/* Trains, and tells all ranks if the hot start's checkpoint is damaged. In a large checkpoint, that shows only while
+ * its embedding rows are loaded. If the callback a->sequel.replaces_source then finds another checkpoint to start
+ * from, this returns ST_MISMATCH, and the caller should try again. */
 static enum status train_or_give_way(const struct training_options *a, struct job *j, struct place *p,
                                      struct error *err)
 {
@@ -372,7 +373,8 @@ static enum status train_or_give_way(const struct training_options *a, struct jo
     return has_other ? ST_MISMATCH : st;
 }
 
-/* Trains and publishes. The servers stop serving first, so that all ranks learn of a refused version. */
+/* Trains, and publishes the model as a version. The servers leave their request loop before the result is shared, so
+ * that all ranks return the error if publishing was refused. */
 static enum status train_and_publish(const struct training_options *a, struct job *j, struct place *p,
                                      struct error *err)
 {

@@ -1,5 +1,6 @@
-/* All that `mtps train` does between job_open() and job_close(): it takes the run directory (place.h),
- * decides (decide.h), runs the trainings that come before the run's own, and trains. */
+/* Runs `mtps train` between job_open() and job_close(). It locks the run directory (place.h), makes the run's
+ * automatic decisions (decide.h), runs any pretraining and the first training of data.holdout, and then trains the
+ * model. */
 #ifndef MTPS_CLI_JOB_TRAINING_TRAINING_H
 #define MTPS_CLI_JOB_TRAINING_TRAINING_H
 

@@ -20,8 +20,8 @@ static bool precedes(const char *path, const struct mtps_model *version)
                                                 : a.st_mtim.tv_nsec <= b.st_mtim.tv_nsec;
 }
 
-/* Reads the record of the rows that the served version has learnt. Returns false if its checkpoint is gone, or if a
- * later run has taken its place. */
+/* Reads from the served version's checkpoint which rows it has learnt. Returns false if that checkpoint is gone, or
+ * if a later run in the same directory has overwritten it. */
 static bool read_record(const struct mtps_model *served, struct learnt *into)
 {
     char path[PATH_MAX];
@@ -94,7 +94,7 @@ bool unseen_rows_find(const struct unseen_rows *u, const struct session *s, cons
     *old_until = NAN;
     if (has_dates ? until < u->times.first : until < 0) return true;
     *old_until = until;
-    /* Some test rows are known to a model, so only the newer ones can be used. That needs dates, and does not work
-     * for a retrieval task, which is always measured on all test rows. */
+    /* One of the two models has seen the test rows up to the time `until`, so only later ones can be used. Selecting
+     * them needs dates, and does not work for a retrieval task, which is always measured on all test rows. */
     return has_dates && until < u->times.last && !s->spec.settings->retrieve;
 }

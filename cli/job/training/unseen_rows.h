@@ -1,7 +1,8 @@
-/* Finds the rows of data.eval that neither a run's model nor the served version has learnt or counted.
+/* Finds the rows of data.eval on which a run's model and the served version can be compared fairly: those that
+ * neither has trained on or added to its counters.
  *
- * The checkpoint of the served version knows what it has learnt. If that is gone, a version is still known not to have
- * learnt its own test files, nor rows that are later than its newest one. */
+ * The served version's checkpoint records the rows that it has learnt. If that checkpoint is gone, two kinds of rows
+ * still count as unseen: those of the version's own test files, and those later than its newest row. */
 #ifndef MTPS_CLI_JOB_TRAINING_UNSEEN_ROWS_H
 #define MTPS_CLI_JOB_TRAINING_UNSEEN_ROWS_H
 

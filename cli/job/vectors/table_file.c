@@ -362,8 +362,8 @@ static enum status refuse_repeat(const struct reading *r, size_t first, size_t s
     return error_hint(r->err, ST_DATA, "keep one row for each; ids such as 7 and 7.0 may count as the same");
 }
 
-/* Sorts the rows by key, and refuses repeated ids. If the normalized form of one id is itself an id in the file, the
- * latter keeps its own vector. */
+/* Sorts the rows by key, and refuses repeated ids. An id such as 1005.0 also gives its vector to its normalized form
+ * 1005, unless the file has a row for 1005 too. */
 static enum status sort_rows(struct reading *r, struct keyed_rows *t)
 {
     if (!keyed_rows_sort(t)) return mem_error(r->err, r->file.path, t->n_places * sizeof *t->places);

@@ -1,7 +1,7 @@
 /* Reads the file of an embedding table, in any format that the readers of training data know. Its columns are:
  *
- *   id, or the table's name   the id; a missing one stands for all missing values
- *   key                       the key itself, which is used unless the model can make it of the id
+ *   id, or the table's name   the id; a row without one has the embedding for missing values
+ *   key                       the row's 64-bit key, used only if the model cannot compute it from the id
  *   vector, or w0, w1, ...    the weights; without these names, all other columns are the weights
  *   count, last_step          optional
  *

@@ -7,8 +7,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Weak symbols of the runtimes of Open MPI 4 and 5. A wrapper around mpirun has neither, and passes this library on
- * to the program that it starts. */
+/* These weak symbols tell whether this process is mpirun: Open MPI 4 defines the first, and Open MPI 5 the second. A
+ * wrapper around mpirun has neither, so it keeps this library preloaded for the program that it starts. */
 extern void orte_init(void) __attribute__((weak));
 extern void prte_init(void) __attribute__((weak));
 
@@ -17,7 +17,7 @@ static bool is_mpirun(void)
     return orte_init || prte_init;
 }
 
-/* Removes this library, the last of the list, from the preloaded ones, because ranks must not load it. */
+/* In mpirun, removes this library from LD_PRELOAD, whose last entry it is, so that the ranks do not inherit it. */
 __attribute__((constructor)) static void hide_from_ranks(void)
 {
     char *list = getenv("LD_PRELOAD");

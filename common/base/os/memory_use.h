@@ -30,12 +30,13 @@ uint64_t memory_use_limit(void);
  * hangs or crashes when an allocation fails. */
 bool memory_use_can_map(size_t bytes);
 
-/* Returns malloc's free memory to the system, if a phase has freed enough bytes to be worth the time.
- * malloc would keep blocks of up to 32 MiB, into which the next phase's arrays seldom fit. */
+/* Returns malloc's free memory to the system, if `freed`, the bytes that the caller has just freed, is enough to be
+ * worth the time. Otherwise malloc would keep freed blocks of up to 32 MiB, although the arrays allocated next
+ * seldom fit into them. */
 void memory_use_give_back(uint64_t freed);
 
-/* A callback that is told that the process is about to take so many more bytes. `what` names their contents, such as
- * "the bundle", and `path` their file. Either may be NULL. Any thread may call it. */
+/* A callback that is called before the process allocates `bytes` more bytes. `what` says what they will hold, such
+ * as "the bundle", and `path` names the file concerned. Either may be NULL. Any thread may call it. */
 typedef void memory_listener(uint64_t bytes, const char *what, const char *path);
 /* Sets the callback that is told of large allocations. A process has none at first. */
 void memory_use_listen(memory_listener *listener);

@@ -45,8 +45,8 @@ static enum status add_pattern(struct settings *s, const char *key, struct list_
     return ST_OK;
 }
 
-/* Makes the hot start load the experts too. They expect inputs that are scaled as before, so the features'
- * statistics are kept. */
+/* Makes the hot start load the experts beside the embeddings. The experts need their inputs scaled as before, so
+ * hot_start.statistics defaults to `keep`. */
 static enum status include_experts(struct settings *s, struct error *err)
 {
     struct node *section = node_get(s->tree->root, "hot_start");

@@ -1,5 +1,6 @@
-/* The words of `--load`, which hot_start.mode takes too. Each stands for a mode and perhaps a pattern. Loading writes
- * those into the settings and their tree, so no other code and no stored configuration sees such a word. */
+/* The shorthands of `--load`, such as `embeddings+experts`, which hot_start.mode takes too. Each stands for a mode,
+ * and perhaps for a pattern of parameters to include or exclude. A shorthand is expanded when the configuration is
+ * loaded, so no other code and no stored configuration sees it. */
 #ifndef MTPS_CONFIG_CHECK_HOT_WORDS_H
 #define MTPS_CONFIG_CHECK_HOT_WORDS_H
 

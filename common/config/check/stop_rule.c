@@ -8,8 +8,9 @@
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 
-/* The origins that mark a key of train.early_stop as replaced by mtps. They stand where a written key has the name
- * of its file. A task marked CHOSEN may be chosen again once the hot start's checkpoint is known. */
+/* When mtps replaces a key of train.early_stop, it stores one of these texts as the key's origin, in place of the
+ * name of a configuration file. A task whose origin is CHOSEN may be replaced again once the hot start's checkpoint
+ * is known. */
 static const char CHOSEN[] = "the hot start", RENAMED[] = "hot_start.rename";
 
 const char *stop_rule_metric(bool is_binary)

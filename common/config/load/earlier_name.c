@@ -24,7 +24,8 @@ static const char *declared_name(const struct node *root, const char *task)
     return NULL;
 }
 
-/* Ignores an entry of hot_start.rename that the checkpoint's configuration has too, since it was applied then. */
+/* Ignores a rename that is also in hot_start.rename of the checkpoint's own configuration. The checkpoint's run has
+ * applied it, so the checkpoint has the new name already. */
 const char *earlier_task_name(const struct node *written, const struct node *earlier, const char *task)
 {
     const char *old = declared_name(written, task), *spent = declared_name(earlier, task);

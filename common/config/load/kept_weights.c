@@ -1,5 +1,5 @@
-/* Keeps the task weights with which a run has begun (auto_weight.h). It is a file of its own because it reads YAML,
- * which the scoring library does not link. */
+/* Makes a run keep the tasks' loss weights with which it has begun (auto_weight.h). This is apart from the other
+ * code of that header because it edits the YAML tree, and the scoring library does not link YAML. */
 #include <string.h>
 
 #include "common/config/auto_weight.h"

@@ -115,8 +115,8 @@ static struct node *input_block(const struct node *model)
     return find_entry(child(model, "blocks"), "name", text_at(child(model, "bottom"), "of"));
 }
 
-/* Whether model.blocks has just the form that `mtps init` writes to shorten vector features: an mlp block for each
- * of them, and one block that concatenates their outputs with all other features. */
+/* Whether model.blocks has only the blocks that `mtps init` writes to reduce the dimension of vector features: an
+ * mlp for each such feature, and one block that concatenates the outputs of those with all other features. */
 static bool only_shortens(const struct node *model)
 {
     const struct node *blocks = child(model, "blocks"), *input = input_block(model);

@@ -1,4 +1,4 @@
-/* Values that all sections of the settings use. */
+/* The basic types that all sections of the settings use, such as lists, mappings and expressions. */
 #ifndef MTPS_CONFIG_SECTIONS_BASICS_H
 #define MTPS_CONFIG_SECTIONS_BASICS_H
 
@@ -9,7 +9,7 @@
 #include "common/base/status.h"
 #include "common/base/text/number.h"
 
-/* Where a value was written; file is "--set" or "default" otherwise. */
+/* Where a configuration value was written. For a value that comes from no file, `file` is "--set" or "default". */
 struct origin {
     const char *file;
     unsigned line, column; /* from 1; 0 = none */

@@ -49,11 +49,11 @@ struct feature_cfg;
  * (data/raw/convert/raw_items.h). In a side table, those rows are aggregated into statistics for each item. */
 struct items_cfg {
     bool given;
-    const char *of, *split; /* the column with the list, and the separator of its items */
-    const char *name;       /* the name of the new column that holds each row's item */
-    struct pairs_cfg in;    /* {NEW: LIST}: adds a column NEW, which is 1 if the column LIST has the item too */
-    const char *count;      /* side tables: the name of a new column that counts each item's rows; or NULL */
-    double smooth;          /* side tables: each item's `in` rates get so many pseudo-rows with the overall rate */
+    const char *of, *split;        /* the column with the list, and the separator of its items */
+    const char *name;              /* the new column, which holds one item of the list in each row */
+    struct pairs_cfg in;           /* {NEW: LIST}: the new column NEW is 1 if the row's item is in LIST, else 0 */
+    const char *count;             /* side tables: the name of a new column that counts each item's rows; or NULL */
+    double smooth;                 /* side tables: weight, in rows, of the overall rate in each item's `in` rates */
     const struct source_cfg *rows; /* the original source, before its lists are exploded into rows */
 };
 
@@ -63,20 +63,20 @@ struct named_files {
     bool given;
     enum decimal_sign decimal; /* the command line's decimal sign; DECIMAL_OPEN: inferred from the files */
     enum date_order dates;
-    bool doubts_decimal; /* the files' delimiter suggests another decimal sign than the model's */
-    bool mixes_markers;  /* only some of the files are data.eval's, whose `missing` markers differ */
+    bool doubts_decimal; /* the delimiter hints at another decimal sign, as ; does at a comma */
+    bool mixes_markers;  /* an error: the files mix data.eval's with others, and `missing` differs */
 };
 
-/* A source of rows: data.train, data.eval, data.valid or a side table. Keys that it does not write are inherited
- * from `data`, and already filled in here. */
+/* The settings of a source of rows: data.train, data.eval, data.valid or a side table. Settings that the user has
+ * not given for the source are already filled in from the section `data`. */
 struct source_cfg {
     const char *key;         /* the source's path as --set takes it, such as "data.joins.0"; for hints */
     struct list_cfg files;   /* globs, folders, "-"; empty = source not given */
-    struct list_cfg command; /* arguments of a program that makes the rows; empty = none */
+    struct list_cfg command; /* argv of a program that prints the rows; empty = none */
     bool as_listed;          /* read the files in this order, repeats too; else sorted, each file once */
     struct text_cfg where;
     enum source_format format;
-    struct list_cfg columns; /* names; empty = from the header line */
+    struct list_cfg columns; /* the columns' names; empty = take them from the header line */
     bool header;             /* the first line (after skip_lines) is a header */
     const char *delimiter;   /* any non-empty string; "," for csv, tab for tsv */
     size_t skip_lines;
@@ -91,10 +91,10 @@ struct source_cfg {
     struct items_cfg items;
     struct named_files named;
     const struct values_cfg *values;    /* how cells are read as values; filled in */
-    const char *cache;                  /* filled in: data.cache; NULL = none */
-    const struct feature_cfg *features; /* [n_features] their `split` gives a list column's separator */
+    const char *cache;                  /* the cache folder, copied from data.cache; NULL = none */
+    const struct feature_cfg *features; /* [n_features] the model's features, for their lists' separators */
     size_t n_features;
-    const struct settings *settings; /* filled in: the settings whose tasks read the rows; NULL in a side table */
+    const struct settings *settings; /* the whole configuration; NULL in a side table */
     struct origin at;
 };
 
@@ -109,8 +109,8 @@ bool source_is_command(const struct source_cfg *source);
 /* Makes a side table a log of events (data/raw/join/events.h). Durations are in seconds. */
 struct events_cfg {
     bool given;
-    double wait, early;    /* an event belongs to a row of time t in [t - early, t + wait] */
-    double delay, timeout; /* in a followed log: how late an event may come, and when the log has stalled */
+    double wait, early;    /* an event labels a row of time t if it is in [t - early, t + wait] */
+    double delay, timeout; /* with --follow: how late events may arrive; the longest wait for them */
     struct text_cfg time;  /* when an event happened; data.time if it is not given */
     struct list_cfg match; /* further columns that must match between an event and its row */
     const char *flag;      /* column that says whether a row has an event, or NULL */
@@ -121,20 +121,20 @@ enum { JOIN_MAX_KEYS = 8 };
 struct join_cfg {
     struct source_cfg source;
     struct list_cfg keys;           /* columns present in the main rows and in the side table */
-    struct text_cfg key;            /* filled in: the names of the key columns, with ", " between them */
+    struct text_cfg key;            /* the names in `keys`, joined by ", "; set by loading */
     struct text_cfg as_of;          /* gives the time from which a row of the side table is valid */
     bool replaces;                  /* if several files have the same key, the row of the last file wins */
-    bool never_hides, always_hides; /* old releases: a row failing `where` never, or always, hides older ones */
+    bool never_hides, always_hides; /* old releases: if `where` drops a row, is its key's older row dropped? */
     struct events_cfg events;
-    const char *kept; /* [n_kept] stored statistics of each item, which replace reading the files; or NULL */
+    const char *kept; /* [n_kept] item statistics stored in a model, used instead of the files; or NULL */
     size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */
 };
 
 /* Whether the column is one of those that the side table is joined on. */
 bool join_has_key(const struct join_cfg *join, const char *column);
 
-/* What a count gives: the number of the group's earlier rows, the seconds since its previous row, a session id, or
- * the seconds since its first row.
+/* What a counter without a sum, mean or list gives a row: the number of earlier rows in its group, the seconds since
+ * the group's previous row, a session id, or the seconds since the group's first row.
  *
  * struct counter_cfg describes a counter, a column that is computed from earlier rows
  * (data/counters/arithmetic/state.h). Its durations are in seconds, and 0 where they are not given. */
@@ -142,23 +142,23 @@ enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS, COUNTER_SESSION, COUNTER_AGE
 enum counter_kind { COUNTER_COUNT, COUNTER_SUM, COUNTER_MEAN, COUNTER_LIST };
 struct counter_cfg {
     const char *name;
-    struct list_cfg of;   /* expressions that group the rows: those with the same values count */
+    struct list_cfg of;   /* the group-by expressions, such as user_id */
     struct text_cfg time; /* when a row happened; data.time if it is not given */
     double gap;           /* seconds without an event, after which a group starts anew */
     enum counter_gives gives;
     struct text_cfg where, sum, mean, value;
-    struct text_cfg once_per; /* repeats of this value count once */
+    struct text_cfg once_per; /* rows with the same value of this expression count only once */
     size_t last;              /* a list counter keeps so many of the latest values */
-    size_t others;            /* in a log without times: the length of a training row's random history */
-    double smooth, prior;     /* the smoothing and the prior of a mean */
+    size_t others;            /* without times: how many other items of its group a row's list samples */
+    double smooth, prior;     /* a mean starts as `smooth` pseudo-rows with the value `prior` */
     bool prior_from_log;
     double window, half_life, delay;
     /* The fields from here on are not set by the user: loading derives them from the others. */
     enum counter_kind kind;
     double settles; /* so many seconds after a row, all its outcomes are known */
-    /* For a list counter that one `sequence` block aligns with others, such as a user's items with their categories.
-     * `beside` has the `value` expressions of all those lists, sorted. `filler` is the id that pads this list when a
-     * row has a value only for the others. */
+    /* These are set if a `sequence` block reads this list counter side by side with others, such as a user's items
+     * and those items' categories. `beside` has the `value` expressions of all those lists, sorted. If a row has a
+     * value only for the other lists, this list gets the id `filler`, so that all keep the same length. */
     struct list_cfg beside;
     const char *filler;
     struct origin at;
@@ -171,8 +171,8 @@ static inline bool counter_is_plain(const struct counter_cfg *c)
            c->half_life == 0 && c->delay == 0;
 }
 
-/* Whether a counter is a list without times, which is made of the training rows after they have been prepared
- * (data/prepared/retrieval/histories.h). */
+/* Whether a counter is a history for a log without times. Such a list is not computed with the other counters, but
+ * from the training rows after they have been prepared (data/prepared/retrieval/histories.h). */
 static inline bool counter_is_untimed(const struct counter_cfg *c)
 {
     return c->others > 0;
@@ -183,16 +183,16 @@ enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED, EVAL_COUNT
 /* The validation rows, which training leaves out: a source of their own, or a part of the training rows. */
 struct valid_cfg {
     bool given;
-    struct source_cfg source; /* source.files.n > 0: rows of these files */
-    struct text_cfg where;    /* without files: the training rows for which this condition holds */
-    double fraction;          /* without files or `where`: this fraction of the training rows, by a hash */
-    struct text_cfg by;       /* the expression that is hashed; NULL: the row number */
+    struct source_cfg source; /* separate validation files, if source.files.n > 0 */
+    struct text_cfg where;    /* else: the condition that selects validation rows among training rows */
+    double fraction;          /* else: the share of training rows to validate on, chosen by a hash */
+    struct text_cfg by;       /* what is hashed to choose that share; NULL: the row number */
 };
 
 struct slot_cfg {
     enum slot_order order;
     const char *separator; /* the text between the values of a row */
-    struct list_cfg fixed; /* the names of the positional values that precede a row's slots */
+    struct list_cfg fixed; /* names of the unnamed values that begin a line, before its slot:value pairs */
 };
 
 /* The sampling of training rows without any positive label (docs/serve/ranking.md). Both rates are above 0. */
@@ -205,7 +205,7 @@ struct negatives_cfg {
 
 struct data_cfg {
     struct source_cfg train, eval;
-    struct text_cfg holdout; /* chooses the training rows that the first training leaves out, and is tested on */
+    struct text_cfg holdout; /* selects the holdout: training rows that a first training only tests on */
     struct valid_cfg valid;
     struct join_cfg *joins;
     size_t n_joins;
@@ -214,7 +214,7 @@ struct data_cfg {
     enum eval_counters eval_counters;
     /* The states from a checkpoint with which the counters continue (data/counters/snapshots.h); or NULL. */
     const struct counter_past *counter_past;
-    struct text_cfg user; /* column of the user whose events a request may bring */
+    struct text_cfg user; /* the user's id column; a request may bring this user's recent events */
     struct slot_cfg slot;
     struct negatives_cfg negatives;
     struct values_cfg values;         /* how all sources, requests and expressions read values */

@@ -1,5 +1,5 @@
-/* Reads the large arrays of a checkpoint without keeping them. A run holds the checkpoint that it
- * started from open until it ends. */
+/* Reads the large arrays of a checkpoint without leaving them cached in struct ckpt. A run keeps the checkpoint that
+ * it started from open to its end, so cached arrays would take memory for the whole run. */
 #ifndef MTPS_STORE_CKPT_CKPT_ARRAYS_H
 #define MTPS_STORE_CKPT_CKPT_ARRAYS_H
 

@@ -5,8 +5,8 @@
 #include "common/store/mirror/haul.h"
 #include "common/store/mirror/start.h"
 
-/* The state of copying a run directory to its mirror. The caller sets the fields up to `arg`, and `known` to the
- * files that the mirror has already. */
+/* The state of copying a run directory to its mirror. The caller sets the members from the first to `arg`. It also
+ * sets the member `known`, to the files that the mirror has already. */
 struct copier {
     const struct mirror_tenure *tenure;
     const struct lock *lock;
@@ -23,14 +23,14 @@ struct copier {
     uint64_t next_object, next_index;
     struct {
         struct index_name name; /* the mirror's index, its list of files, that was last written and checked */
-        uint64_t hash;          /* a hash of the index's text; 0 if the outcome of a newer upload is unknown */
+        uint64_t hash;          /* of the index's text, to skip equal uploads; 0: unknown */
         uint64_t checkpoints;   /* a hash of the checkpoint files that the index lists */
         struct checkpoint_name newest;
         char last_journal[64];
     } index;
     struct {
         struct index_name index;
-        uint64_t number, checkpoints; /* next_index and index.checkpoints when this clean-up of objects began */
+        uint64_t number, checkpoints; /* the copier's next_index and index.checkpoints as a clean-up began */
     } swept, sweeping;
     struct haul haul;
     enum status haul_status; /* the outcome of the last background upload (haul.h) */
@@ -39,8 +39,8 @@ struct copier {
 
 /* How much of the run directory the mirror has after one call of copier_round(). */
 enum copier_reach {
-    COPIER_WAITS,       /* a checkpoint must be uploaded before the mirror's index can be written */
-    COPIER_HAS_JOURNAL, /* the address has the journal, but lacks checkpoints or has objects to delete */
+    COPIER_WAITS,       /* nothing new is listed yet: a checkpoint must be uploaded first */
+    COPIER_HAS_JOURNAL, /* the journal is mirrored; checkpoint uploads or deletions remain */
     COPIER_HAS_ALL
 };
 
