@@ -66,8 +66,9 @@ void mean_update(struct server *s, size_t first, size_t n)
         const struct rate_now rate = s->n_rates ? s->rates_now[s->rate_of[f]] : (struct rate_now){RATE_PLAIN, 0};
         if (is_frozen(rate, optimizer_from(s, f, &unused))) continue;
         if (s->mean_counts[f] < RUNNING_MEAN_MOST) s->mean_counts[f]++;
-        /* For weights that a schedule sets, such as a gate's bias, the mean is simply the current value. An average
-         * that included the bias of the closed gate would keep the gate closed after the schedule has opened it. */
+        /* Weights that a schedule sets, such as the bias that opens a gate, are not averaged: their mean is their
+         * current value. An average would still include the old bias, and so keep the gate closed after the schedule
+         * has opened it. */
         const float limit = rate.kind == RATE_SET ? 1 : s->mean_limit;
         running_mean_add(length, s->mean_counts[f], limit, s->params + f, s->mean + f);
     }

@@ -17,7 +17,7 @@
 #include "ps/server_impl.h"
 
 enum {
-    CHUNK_ROWS = 2048,         /* so many rows stay in the cache until they are written */
+    CHUNK_ROWS = 2048,         /* rows per write; few enough to stay in the CPU cache */
     THREAD_ROWS = 1 << 14,     /* fewer rows are not worth starting a thread */
     COPY_BUDGET_DIVISOR = 4,   /* copied rows may take a quarter of the tables' memory */
     MIN_COPY_BUDGET = 16 << 20 /* bytes that copied rows may always take */
@@ -50,7 +50,7 @@ struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table *tables; /* embedding tables; their ids awaiting admission; copies for evict.each_epoch */
+    struct ckpt_table *tables; /* to write: embeddings, ids awaiting admission, evict.each_epoch copies */
     size_t n_tables;
     struct source *sources; /* [n_tables][n_shards] each shard's snapshot of each table */
     size_t n_sources;
@@ -383,8 +383,8 @@ static enum status start(struct save *save, const char *temp, struct error *err)
                             err);
 }
 
-/* Ends a shard's snapshots, which also removes the rows that were evicted during the save. After an epoch, that may
- * be every row. */
+/* Ends the snapshots of a shard's tables. Rows that were evicted during the save are really removed only now. That
+ * can take long, since evict.each_epoch may have evicted every row. */
 static enum status end_snapshots(void *arg, UNUSED size_t thread, size_t shard, UNUSED struct error *err)
 {
     const struct save *save = arg;

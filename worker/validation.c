@@ -49,8 +49,8 @@ static bool freezes_old_tasks(const struct train_run *r)
     return rates && rates->ramp_from >= r->total_steps;
 }
 
-/* Whether early stopping watches a task whose training labels are all equal, as after a day of broken logs, and that
- * is not frozen. Training on such labels ruins the task. */
+/* Whether early stopping watches a task that this run is ruining: the task is not frozen, and all its training
+ * labels are equal, as after a day of broken logs. */
 static bool watches_equal_labels(const struct train_run *r)
 {
     const struct settings *s = r->settings;
@@ -60,9 +60,9 @@ static bool watches_equal_labels(const struct train_run *r)
     return false;
 }
 
-/* Makes early stopping in *s watch another task and metric, and logs that once; returns whether it did. It is for a
- * hot start, whose rule was written for the old rows: the new validation rows may lack the labels that the rule
- * needs. `names` lists the watched scores, none of which has a value. */
+/* In a hot start, switches early stopping in *s to another task and metric, logs that once, and returns whether it
+ * did. The configured task and metric were chosen for the old data, and the new validation rows may lack the labels
+ * for them. `names` lists, for the log, the watched scores whose metric is undefined. */
 static bool replace_rule(struct train_run *r, struct settings *s, const char *names)
 {
     if (!s->hot_start.from || s->hot_start.mode == HOT_COLD || watches_equal_labels(r)) return false;
@@ -90,9 +90,9 @@ static bool replace_rule(struct train_run *r, struct settings *s, const char *na
     return true;
 }
 
-/* Gives the value in r->results that early stopping watches. *s gets a copy of the settings, in which another rule
- * replaces the configured one if that has no value. A task without a value is left out of a mean over tasks, and is
- * named in the log once. */
+/* Gives the metric in r->results that early stopping watches. *s gets a copy of the settings. If the configured
+ * metric is undefined on the validation rows, that copy may name another task and metric, which are then used. In a
+ * mean over tasks, a task whose metric is undefined is left out, and is named in the log once. */
 static enum status watch(struct train_run *r, struct settings *s, double *value, struct error *err)
 {
     char names[512];
@@ -150,7 +150,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data, const 
     TRY(update_factors(r, err));
     struct scorer_spec scorer = scorer_of(r, data);
     scorer.members = last;
-    scorer.uncalibrated = !last; /* so that calibration never changes what is trained */
+    scorer.uncalibrated = !last; /* early stopping must not depend on the calibration */
     enum status st = health_create(session->model, &scorer.health, err);
     if (st == ST_OK && last) st = unseen_create(session, &scorer.unseen, err);
     if (st == ST_OK && last)
@@ -206,7 +206,8 @@ enum status validation_trace(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Keeps r->results as the run's validation metrics, because the run would end with the model of this step. */
+/* Stores r->results as the validation metrics to report at the run's end. Call it when the model of this step would
+ * be the run's result if training stopped now. */
 static void keep_valid(struct train_run *r, uint64_t step)
 {
     memcpy(r->valid, r->results, r->settings->n_scores * sizeof *r->valid);
@@ -225,7 +226,8 @@ static void warn_of_frozen_watch(struct train_run *r, const struct settings *s)
              s->train.early_stop_task);
 }
 
-/* Makes the model of this step the best one, if r->results say so. */
+/* Records this step's model as the best so far, and sets *better, if the metric that early stopping watches in
+ * r->results beats the earlier best. */
 static enum status compete(struct train_run *r, uint64_t step, bool *better, struct error *err)
 {
     struct settings s;
@@ -284,9 +286,9 @@ static bool result_is_scored(const struct train_run *r)
            spec->publisher || spec->sequel.run;
 }
 
-/* Loads the checkpoint that is the run's result. If nothing will score it, it only has to be verified, and a single
- * process just checks its files. With remote servers it is loaded all the same, which verifies it faster, because
- * each server reads only its own rows. */
+/* Loads the checkpoint that is the run's result, and so verifies it. If nothing will be scored with it, a job of one
+ * process only checks its files. A job with separate servers loads it anyway, because that is the faster way to
+ * verify it: each server reads only its own rows. */
 static enum status take_result(const struct train_run *r, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
@@ -296,8 +298,8 @@ static enum status take_result(const struct train_run *r, const char *path, stru
     return ST_OK;
 }
 
-/* Leader. Loads the best checkpoint. A damaged one gives way to the last one, which is loaded again because the
- * servers may hold a part of the damaged one. */
+/* Leader. Loads the best checkpoint. If that is damaged, the run's last checkpoint becomes the result. That one must
+ * be loaded too, because the failed load may have overwritten some of the servers' parameters. */
 static enum status load_best_or_last(struct train_run *r, uint64_t *step, struct error *err)
 {
     assert(leads(r) && r->state.has_best);

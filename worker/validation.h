@@ -19,12 +19,14 @@ enum status validation_trace(struct train_run *r, struct error *err) MUST_USE;
  * watches is the best so far; r->state then records it. */
 enum status validation_look(struct train_run *r, bool *better, struct error *err);
 
-/* Loads the best checkpoint, if early stopping has chosen an earlier one. *step is the
- * step of the resulting model. If nothing will score that model, its files may only be checked. */
+/* Loads the best checkpoint, if early stopping has chosen one from before the last step. *step gets the step of the
+ * model that is the run's result. If nothing will be scored with that model, the checkpoint may be just verified
+ * instead of loaded. */
 enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
 
-/* Verifies the best checkpoint of a resumed run, before its first step. A damaged one gives way to the resumed one,
- * or its value would keep every later model from being saved as the best. */
+/* Verifies a resumed run's best checkpoint so far, before the first step. If it is damaged, the checkpoint that the
+ * run resumes from takes its place. Otherwise later models would have to beat the metric of a model that is lost,
+ * and none might be saved as the best. */
 enum status validation_check_best(struct train_run *r, struct error *err) MUST_USE;
 
 /* Chooses the best model again, before the first step of a run that resumes with another early stopping. The resumed
@@ -37,9 +39,9 @@ enum status validation_rejudge(struct train_run *r, uint64_t earlier_best, struc
 enum status validation_calibrate(struct train_run *r, struct calibration **out, struct error *err) MUST_USE;
 /* Gives the session the calibration of the checkpoint that is the run's result. */
 enum status validation_load_calibration(struct train_run *r, struct error *err) MUST_USE;
-/* For a run without data.eval, measures on data.valid what the calibration changes. r->calibrated gets the metrics
- * before and after it, and r->results the calibrated ones. With data.eval, validation_measure() does that on the
- * test rows instead. */
+/* For a run without data.eval, measures the effect of the calibration on data.valid. r->calibrated gets the metrics
+ * without and with calibration, and r->results those with it. For a run with data.eval, validation_measure() does
+ * the same on the test rows. */
 enum status validation_compare(struct train_run *r, struct error *err) MUST_USE;
 
 /* Leader, after validation_compare(). Gives the warnings about the metrics on data.valid, unless data.eval has given

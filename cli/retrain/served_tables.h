@@ -1,6 +1,7 @@
-/* Makes the side tables for exporting the served model again without removed ids (reissue.h). That export is
- * published without a test, and today's files may be the very reason why the retraining was refused. So all values
- * are copied from the served version, and today's files only help to decide which keys are removed:
+/* Makes the side tables with which the served model is exported again, so that removed ids disappear from it even if
+ * the retrained model is refused (reissue.h). That export is published without a test, and today's files may be the
+ * very reason for the refusal. So all values are copied from the served version, and today's files only help to decide
+ * which keys are removed:
  *
  *   - an item that its table no longer lists, unless the table looks broken;
  *   - an erased id (serve/export/erased_sides.h). */

@@ -1,5 +1,5 @@
-/* The reader of bundles: it gives an open bundle of an earlier release the values that keep its scores. It is a part
- * of libmtps_infer, so it uses neither YAML nor HDF5. */
+/* Adapts an open bundle that an earlier release has exported, by filling in the settings with which it gives the
+ * same scores as it did then. This code is part of libmtps_infer, so it uses neither YAML nor HDF5. */
 #ifndef MTPS_UPGRADE_BUNDLE_H
 #define MTPS_UPGRADE_BUNDLE_H
 

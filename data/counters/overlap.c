@@ -7,9 +7,9 @@
 #include "common/base/hash.h"
 #include "data/counters/arithmetic/rows.h"
 
-/* Limits on the share of rows that lie in the time which an earlier run has counted. Above MOST_LATE, they are taken
- * for repeats and not for late arrivals. The stricter MOST_AT_CUT applies to rows that have the very time at which
- * the earlier run's files ended. */
+/* If more than the share MOST_LATE of the rows lie in the time that an earlier run has counted, these old rows are
+ * taken for repeats, and not for late arrivals. The stricter limit MOST_AT_CUT applies if the rows begin at the very
+ * time at which the earlier run's files ended. */
 static const double MOST_LATE = 0.25, MOST_AT_CUT = 0.05;
 /* Late arrivals are sparse: in the time that an earlier run has counted, they have less than this share of the rows
  * per second that the time after it has. */
@@ -165,8 +165,8 @@ static bool note_changed(struct overlap *o, size_t era, const struct counter_row
 {
     if (row->lacks_outcome) return false;
     struct overlap_marked_row *m = find_marked_row(&o->pending[era], row->key, row->fingerprint);
-    /* The row is no match if it is later than the stored event, or earlier than the time span that is delivered
-     * again. Its fingerprint then agrees only by chance, as happens in a large group. */
+    /* The row cannot be the one that gave the stored event if it is later than that event, or earlier than the time
+     * span that is delivered again. Their hashes then agree only by chance, as happens in a large group. */
     if (!m || row->event.time > m->known || row->event.time < o->again.from) return false;
     if (isnan(row->event.known) && m->version == fingerprint_version(row->fingerprint)) return false;
     m->n_changed++;
@@ -217,9 +217,10 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
     g->has_last_folded = true;
 }
 
-/* Whether an earlier run may have counted a row of this time, and then dropped its group's state. A followed job may
- * drop any group; its snapshots are those whose times.origin is NaN. A finished run drops a group only if the
- * counter has a gap, window or half-life, and the group's events lie before times.folded. */
+/* Whether an earlier run may have counted a row of this time, although no state is stored for the row's group,
+ * because the run has dropped it since. A followed job, whose snapshots have a times.origin of NaN, may drop any
+ * group. A finished run drops a group only if the counter has a gap, window or half-life, and all the group's events
+ * lie before times.folded. */
 static bool may_be_forgotten(const struct overlap *o, double time)
 {
     const struct snapshot_times *t = &overlap_newest(o)->times;
@@ -244,7 +245,7 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row, struc
     overlap_note_later(o, event->time);
     o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
     struct overlap_group *g = &o->groups[out->group];
-    bool is_changed = false; /* the row replaces a stored event; the newest snapshot decides */
+    bool is_changed = false; /* the row has other labels than its stored event, which it replaces */
     for (size_t e = 1; e <= newest; e++) {
         const bool is_folded = overlap_has_folded(o, g, e, event->known);
         out->repeats[e] = !isnan(event->known) && !is_folded && take_repeated(o, e, row);
@@ -281,10 +282,11 @@ static bool are_few_old(const struct overlap_evidence *all, double share)
     return (double)all->n_old_rows <= share * (double)all->n_rows;
 }
 
-/* Whether rows that begin at the very time at which the earlier run's rows ended are new, and not a second delivery.
- * Both are plausible, since a log is often cut into files within one second or date. A second delivery would repeat
- * all stored events of that time, so the rows are new if they repeat fewer. If those events are only summed up and
- * cannot be matched, the rows are new if few of them have that time. */
+/* Decides the case that the rows begin at the very time at which the earlier run's rows ended. Returns true if the
+ * rows of that time are new, and false if they are delivered a second time. Both are plausible, since a log is often
+ * cut into files within one second or date. A second delivery would repeat every stored event of that time, so the
+ * rows are new if some event is not repeated. If the stored states have only sums of those events, the rows are new
+ * if only a small share of all rows has that time. */
 static bool continue_latest_time(const struct overlap *o, const struct overlap_evidence *all)
 {
     const struct counter_snapshot *s = overlap_newest(o);
@@ -300,12 +302,13 @@ static bool are_old_rows_sparse(const struct overlap_evidence *all, double secon
     return are_few_old(all, MOST_AT_CUT) && old_rate < LATE_RATE * new_rate;
 }
 
-/* The rows are repeats if most groups have a row at exactly the time of the last event in their stored totals. Files
- * that are read again contain that event, while a late row has that time only by chance.
+/* The old rows are taken for repeats if most groups have a row at exactly the time of the last event in their stored
+ * totals. A file that is read again contains the row of that event, whereas a late arrival hits that time only by
+ * chance.
  *
- * The time at which the earlier files ended is an exception, since a busy group has rows of that time in both the
- * old and the new files. Matches at that time are ignored if the rows from already counted times are as sparse as
- * late rows would be. */
+ * The time at which the earlier files ended proves less, because a busy group has rows of that time in both the old
+ * and the new files. So matches at that time are ignored if there are as few old rows per second as late arrivals
+ * would give. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all, double first)
 {
     assert(!o->are_new && all->n_last_folded <= all->n_folded_groups);

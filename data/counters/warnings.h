@@ -9,10 +9,12 @@
  * label may also read something known in advance, such as a video's length. */
 void counter_warn_labels(const struct schema *schema);
 
-/* Returns ST_USAGE if a counter is computed from files that hold only a sample of the negative rows, since serving
- * counts all rows. A counter whose `sum` or `where` reads a label is allowed, because it is taken to count only
- * positive rows. `then` is NULL, or the settings of a hot start's checkpoint. A counter that was computed from
- * sampled files there is allowed too. */
+/* Returns ST_USAGE if a counter is computed from files that hold only a sample of the negative rows. Serving counts
+ * all rows, so its values would differ from those of training.
+ *
+ * Two kinds of counter are allowed. One has a `sum` or `where` that reads a label, and so presumably counts only
+ * positive rows. The other was already computed from sampled files under `then`, which is the settings of a hot
+ * start's checkpoint, or NULL. */
 enum status counter_check_sampling(const struct schema *schema, const struct settings *then,
                                    struct error *err) MUST_USE;
 

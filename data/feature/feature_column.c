@@ -20,7 +20,8 @@ static struct expr_range range_of_counter(const struct counter_cfg *c)
     return (struct expr_range){c->gives == COUNTER_SESSION ? -most_count : 0, most_count};
 }
 
-/* Sets the ranges of the inputs, and says whether the result then fits a float. */
+/* Sets the allowed range of each input of the feature: a counter's own range, or else from `lowest` to EXACT. *fits
+ * says whether the feature's value fits a float for all inputs within these ranges. */
 static enum status try_ranges(struct feature_column *c, const struct schema *s, const bool *is_counted, double lowest,
                               bool *fits, struct error *err)
 {

@@ -7,8 +7,8 @@ void field_room_close(struct field_room *room)
 
 /* ---- markers ---- */
 
-/* Whether a missing-value marker may spell a number. Markers are texts, so a value is compared as its text; this
- * test spares most values that step. */
+/* Whether a missing-value marker begins like a number or a boolean. A typed value must be printed before it can be
+ * compared with such a marker. If there is none, that printing is saved. */
 
 static bool may_name_number(const char *marker)
 {

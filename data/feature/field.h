@@ -14,14 +14,14 @@ struct field_form {
     const struct values_cfg *values;
     enum column_use use;
     const struct list_cfg *missing;
-    bool alone, is_numeric;   /* no defaults beside `missing` mean missing; its markers are also compared as numbers */
-    bool has_comma_items;     /* commas separate list items despite data.decimal: comma, so -1,0 is not -1 */
+    bool alone, is_numeric;   /* only `missing` marks missing values, no defaults; compare them as numbers too */
+    bool has_comma_items;     /* a comma separates list items and is no decimal sign: -1,0 has two */
     const char *split, *pair; /* the `split` and `weight_split` of its lists, or NULL */
     bool keeps_gaps;          /* the column is a list of numbers, whose missing elements keep their positions */
     bool joins;               /* a list is written as a|b where that is unambiguous, instead of as JSON */
 };
 
-/* The memory of one field. A zeroed struct is ready. */
+/* Scratch memory that holds the converted value of one field of a row. A zeroed struct is ready. */
 struct field_room {
     struct datum datum;
     struct text text;
@@ -43,8 +43,9 @@ bool field_marks_numbers(const struct field_form *form);
 /* Whether a flat list in this column is passed on as typed values, instead of being turned into a text. */
 bool field_takes_lists(const struct field_form *form);
 
-/* Turns a datum into the field *out, which then points into the room and into the datum's bytes and items. Returns
- * false when memory is short. The caller refuses a list that the column cannot take, and unwraps lists of one value. */
+/* Converts a typed value `d` into the row's field *out. The field points into `room` and into the memory of `d`, so
+ * both must outlive it. Returns false when memory is short. It is up to the caller to refuse a list that the column
+ * cannot take, and to replace a list of one value by that value. */
 bool field_of_datum(const struct field_form *form, const struct datum *d, struct field_room *room,
                     struct raw_field *out) MUST_USE;
 

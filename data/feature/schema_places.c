@@ -82,7 +82,7 @@ static void place_id(struct schema *s, struct schema_feature *f, struct feature_
     f->weighted = f->multi && c->weight_split;
     f->pool = c->pool;
     if (c->bucketize && !f->multi) {
-        p->store = STORE_NUMBER; /* the raw number is stored, after those of the dense features */
+        p->store = STORE_NUMBER; /* a row stores the number, not its bucket, after the dense features */
         p->width = 1;
     } else if (f->multi) {
         p->store = STORE_MULTI;

@@ -1,4 +1,4 @@
-/* The step of building a schema that says where each feature's values are kept. */
+/* The step of building a schema that decides where in a parsed row each feature's values are stored. */
 #ifndef MTPS_DATA_FEATURE_SCHEMA_PLACES_H
 #define MTPS_DATA_FEATURE_SCHEMA_PLACES_H
 

@@ -12,8 +12,8 @@ bool side_gaps_show_in(const struct schema *s, size_t feature, size_t join)
 {
     const struct feature_plan *plan = &s->plan->features[feature];
     const struct join_cfg *table = &s->settings->data.joins[join];
-    /* Only ordinary side tables count. In an event log or in statistics of lists, it is normal for a key to have no
-     * row. */
+    /* Ignores event logs, and side tables that are aggregated from a list column (`items`). In those, it is normal
+     * for a key to have no row. */
     if (plan->owner != (int)join || table->events.given || table->source.items.given) return false;
     if (s->features[feature].cfg->training_only || plan->from == FROM_CROSS) return false;
     const bool has_several_values = plan->store == STORE_MULTI || (plan->store == STORE_NUMBER && plan->width > 1);

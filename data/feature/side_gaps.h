@@ -13,7 +13,7 @@ enum { SIDE_GAPS_TEXT = 1024 };
 struct side_gaps {
     size_t join;
     uint64_t rows, lacking; /* all rows, and those that get no values from the side table */
-    double in_training;     /* at most this share of the training rows lacked the table's values; NaN if unknown */
+    double in_training;     /* upper bound on the share of training rows without a match; NaN if unknown */
 };
 
 /* Whether the skew statistics (skew.h) count this feature as missing in every row without a match in the side table

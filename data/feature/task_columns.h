@@ -10,11 +10,13 @@
  * It is NULL if there is none, and also if a feature, a filter, a join, data.time or data.group
  * names the column, because then no file may lack it. */
 const struct task_cfg *task_columns_reader(const struct settings *s, const char *column);
-/* Whether features name the column, and no task, filter, join, data.time or data.group does. It is false in a
- * followed job, which leaves a file without such a column out until it is repaired. */
+/* Whether a file may lack the column because only features read it, and no task, filter, join, data.time or
+ * data.group. It is always false in a followed job, which skips a file that lacks a feature's column until the file
+ * is repaired. */
 bool task_columns_only_features_read(const struct settings *s, const char *column);
-/* Whether the column is read only because the fingerprints of an earlier run's rows cover it (data.counter_past). The
- * log may have dropped it, so any file may lack it without a warning. */
+/* Whether the column is read only to recognise rows that an earlier run's counters include, because that run has
+ * hashed it into each row's fingerprint (data.counter_past). The log may no longer have the column, so any file may
+ * lack it without a warning. */
 bool task_columns_is_retired(const struct source_cfg *source, const char *column);
 
 /* Whether the task's label, `present` or `duration` reads the column. */
@@ -24,15 +26,15 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column);
  * end. */
 #define TASK_COLUMNS_WHOLE_RUN 1000000000000ULL
 
-/* Whether a label's column is expected to be absent, so that it needs no warning. That is so in a hot start that
- * loads the network and lists the column in data.optional_columns, as --from does for the old tasks' labels. In
- * addition, either that setting must come from the command line, or the loaded weights must be frozen for the whole
- * run. `s` may be NULL. */
+/* Whether the files may lack this column of a label without a warning. Three conditions must hold. The run is a hot
+ * start that loads the network. The column is in data.optional_columns, where --from puts the old tasks' labels. And
+ * either that key was set on the command line, or the loaded weights are frozen for the whole run. `s` may be NULL. */
 bool task_columns_expects_absent(const struct settings *s, const char *column);
 /* Whether a file may lack the column without a warning. In a hot start, the older files lack the label of an added
  * task, but they have some other label. `absent` has all the wanted columns that the file lacks. */
 bool task_columns_may_come_later(const struct settings *s, const char *column, const struct list_cfg *absent);
-/* Whether the task's label reads a column that is expected to be absent. */
+/* Whether the task's label reads a column that the files may lack without a warning, according to
+ * task_columns_expects_absent(). */
 bool task_columns_expects_no_label(const struct settings *s, const struct task_cfg *t);
 
 /* Whether these columns suffice for the label of at least one task. */

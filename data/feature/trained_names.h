@@ -4,7 +4,8 @@
 
 #include "data/feature/schema_plan.h"
 
-/* Names of features, in the order of the rows' columns. Those without a column come last. */
+/* The names of a trained model's features that came from a name pattern. v[i] is the feature named like column i of
+ * the rows, or NULL. Features whose column the rows lack come after those. */
 struct trained_names {
     const char **v; /* [n] the names, with NULL in the gaps; in the schema's arena */
     size_t n;

@@ -60,8 +60,9 @@ static unsigned need_of_expression(const struct text_cfg *text, const char *colu
     return need;
 }
 
-/* Returns in which form (NEEDS_ flags) an expression needs the column, if the expression gives a number, a time or a
- * condition. NEEDS_TEXT is left out, because no embedding key is made from such a result. */
+/* Returns whether an expression needs the column as a single value or as a list (NEEDS_ flags). It is for
+ * expressions whose result is a number, a time or a condition. It never returns NEEDS_TEXT, which matters only if an
+ * embedding key is hashed from the result. */
 static unsigned need_of(const struct text_cfg *text, const char *column)
 {
     return need_of_expression(text, column, NEEDS_VALUE) & ~(unsigned)NEEDS_TEXT;
@@ -97,8 +98,8 @@ static unsigned need_of_named_features(const struct source_cfg *source, const ch
         need |= need_of_feature(f, 0);
         is_id = true;
     }
-    /* An id feature accepts both forms: it can hash a list's text, or the list's single value. So it decides the
-     * column's form only if no other feature needs a particular one. */
+    /* An id feature works with either form of a value such as [17]: it can hash the whole text, or just 17. So it
+     * decides whether the column is unwrapped only if no other feature needs a particular form. */
     if (!need && is_id) return source->items.given ? NEEDS_TEXT : NEEDS_VALUE;
     return need == (NEEDS_VALUE | NEEDS_TEXT) ? NEEDS_VALUE : need;
 }
@@ -136,9 +137,9 @@ static unsigned need_of_times_and_amounts(const struct settings *s, const char *
     return need;
 }
 
-/* Returns in which form (NEEDS_ flags) data.user, a join or a counter needs the column. With retrieval, data.user
- * needs a single value even if no feature reads it, because a request for recommendations names its user by a plain
- * id. */
+/* Returns the form (NEEDS_ flags) in which the column is needed as the user's id, a join's key, or a counter's `of`
+ * or `value`; 0 if it is none of these. With retrieval, data.user must be a single value and no list, because a
+ * request for recommendations names its user by a plain id. */
 static unsigned need_of_keys(const struct settings *s, const char *column)
 {
     const struct data_cfg *d = &s->data;

@@ -28,11 +28,11 @@ struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
     bool has_fraction_as_id, has_whole_as_id; /* an id has a comma: with a fraction as in 4,5, or whole as in 4,0 */
-    bool has_grouped_id, has_dotted_code;     /* such as 4.804, and 1.10 */
+    bool has_grouped_id, has_dotted_code;     /* some id has a thousands point (4.804); some id another point (1.10) */
     bool has_semicolons;                      /* semicolons separate the file's cells */
-    /* Evidence from the columns that have an ambiguous number such as 2.375. The first flag: such a column also has
-     * a number that proves the decimal sign. The second: such a column has no proof, but has small whole numbers
-     * such as 7, which suggests that 2.375 means 2375. */
+    /* Both flags are about the columns that have an ambiguous number such as 2.375. has_proof_beside_open: one of
+     * them also has a number that proves the decimal sign. has_thousands: one of them has no such proof, but has
+     * small whole numbers such as 7, which suggests that 2.375 means 2375. */
     bool has_proof_beside_open, has_thousands;
 };
 
@@ -89,8 +89,8 @@ static struct text comma_id(struct text t, char *buf)
     return cell_has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
 }
 
-/* Whether the point in an id such as 4.804, in a file with decimal commas, is dropped as a thousands separator. It
- * is kept if the model may have been trained on such files, and so has learnt the id as it is written. */
+/* Whether an id such as 4.804, in a file with decimal commas, is read as 4804. It is not if the model may have been
+ * trained on such files, because it has then learnt the id with its point. */
 static bool ungroups_ids(const struct values_cfg *configured)
 {
     return configured->decimal != DECIMAL_COMMA && !configured->matches_spelling;
@@ -134,7 +134,7 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
             if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
         return false;
     }
-    if (is_usual(s->want->source)) return true; /* cheaper than testing each row: examine the file's start */
+    if (is_usual(s->want->source)) return true; /* examining the file once is cheaper than testing every row */
     if (lacks_signs(row)) return false;
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
@@ -341,8 +341,9 @@ bool raw_spelling_has_other_sign(const struct source_cfg *source)
 
 /* ---- the spelling of a file ---- */
 
-/* Whether this file may well have another decimal sign than data.decimal, because that setting was detected from
- * other files or made for them. */
+/* Whether it is plausible that this file has another decimal sign than data.decimal. That is so if the setting was
+ * detected from other files, or if the file is given on the command line and the setting was written for the
+ * training files. */
 static bool may_differ(const struct raw_spelling *s)
 {
     const struct source_cfg *source = s->want->source;
@@ -352,9 +353,9 @@ static bool may_differ(const struct raw_spelling *s)
     return cfg && open_keys_is_found(cfg, "data.decimal") && !is_separated_by(s->spec->form, s->rows, ";");
 }
 
-/* Whether the file probably has another decimal sign than the training files, because commas separate its cells. If
- * data.train.delimiter is a comma too, further evidence is needed. That setting may only be the default, while
- * another delimiter was detected in training. */
+/* Whether the file probably has another decimal sign than the training files, judging by the commas that separate
+ * its cells. That is enough if data.train.delimiter is something else. If it is a comma too, it may just be the
+ * default, while training has detected another delimiter, so the file's values must not speak against it. */
 static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e)
 {
     if (!may_differ(s) || !is_separated_by(s->spec->form, s->rows, ",")) return false;
@@ -370,9 +371,8 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     const bool *forms = e->forms, has_no_proof = proven == DECIMAL_OPEN && !forms[FORM_POINT];
     *sign = key;
     if (key == DECIMAL_OPEN) {
-        /* Adopt the sign that the file proves. A model that matches values by their spelling (`matches_spelling`)
-         * was trained without this translation, so for it that happens only if the file has an ambiguous number such
-         * as 1,234. */
+        /* Uses the decimal comma if the file proves it. A model with `matches_spelling` was trained on untranslated
+         * files, so for such a model that is done only if the file also has an ambiguous number such as 1,234. */
         if (forms[FORM_COMMA_OPEN] || (proven == DECIMAL_COMMA && !s->configured->matches_spelling)) *sign = proven;
         const bool is_new = !named->given || named->doubts_decimal;
         return has_no_proof && e->has_semicolons && e->has_thousands && is_new
@@ -382,8 +382,9 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     const bool has_comma = key == DECIMAL_COMMA;
     if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s))
         return "the file's delimiter suggests another sign than that of the training files";
-    /* A decimal point in one column does not prove that 2.375 in another has one too. Files with points between
-     * thousands often have decimal points in some column, such as a latitude. */
+    /* A number that proves a decimal point in one column does not settle what 2.375 means in another column. Files
+     * that use the point as a thousands separator often still have real decimal points in some column, such as a
+     * latitude. */
     if (has_comma && proven == DECIMAL_POINT && forms[FORM_POINT_OPEN] && !looks_foreign(s, e) &&
         (e->has_thousands || !e->has_proof_beside_open)) {
         const bool is_clear = e->has_thousands ? !e->has_proof_beside_open : !named->given && !may_differ(s);
@@ -420,9 +421,9 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
     return ST_OK;
 }
 
-/* Refuses a row of JSON Lines or Parquet with a string, such as "2.375", that data.decimal would read as 2375.
- * Unlike in CSV, the other rows are not searched for proof of the decimal sign, since typed numbers say nothing
- * about how strings are spelt. */
+/* Refuses a row of JSON Lines or Parquet that has an ambiguous string such as "2.375", which data.decimal would read
+ * as 2375. In CSV, other rows may prove the decimal sign. Here they are not searched, because typed numbers say
+ * nothing about how strings are spelt. */
 static enum status check_strings(const struct raw_spelling *s, const struct raw_row *row, struct error *err)
 {
     for (size_t i = 0; i < s->want->n; i++)
@@ -465,8 +466,9 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     if (!is_table(s->spec->form) && !cell_has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
     const struct text number = column_kind_has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
-    /* A model that matches values by their exact spelling may have learnt an id such as 17,0 with its comma. So ids
-     * are left untranslated for it, unless the configuration or the command sets a decimal sign. */
+    /* A model with `matches_spelling` compares ids as written, and so may have learnt the id 17,0 with its comma.
+     * Ids are therefore not normalized for such a model, unless the configuration or the command sets a decimal
+     * sign. */
     const bool keeps_ids =
         to.matches_spelling && s->configured->decimal == DECIMAL_OPEN && s->want->source->named.decimal == DECIMAL_OPEN;
     if (!has_ids(kind) || s->of_file.decimal != DECIMAL_COMMA || keeps_ids) return t;
@@ -548,8 +550,9 @@ void raw_spelling_begin(struct raw_spelling *s, void *rows)
     memcpy(s->stage, s->first_stage, sizeof s->stage);
 }
 
-/* Returns whether a file is read as configured, is translated, or must first be examined. `stated` is the decimal
- * sign or the order of dates that the command gives for it, and `configured` the model's; 0 means not set. */
+/* Returns whether a file is read as configured, is translated, or must first be examined, with regard to either its
+ * decimal sign or its order of dates. `stated` is what the command line says about the file, and `configured` is the
+ * model's setting; 0 means not set. `may_be_other` says that the file may differ from that setting. */
 static enum stage first_stage(int stated, int configured, bool may_be_other)
 {
     if (stated) return stated == configured ? AS_CONFIGURED : TRANSLATED;

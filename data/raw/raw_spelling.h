@@ -32,9 +32,9 @@ enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, 
 /* Gives the text that this column of the row had before it was translated. Its `s` is NULL if it is unchanged. */
 struct text raw_spelling_written(const struct raw_spelling *s, size_t column);
 
-/* Finds whether the first rows of the source prove a decimal comma. If semicolons separate the cells, they also need
- * a value that data.decimal would change, such as 1.234 or the id 4,0. It reads only local files, and the source
- * must be no stream. */
+/* Finds whether the source needs `data.decimal: comma`, because its first rows prove that decimal sign. For a file
+ * whose cells are separated by semicolons, some value must also depend on the setting, such as 1.234 or the id 4,0.
+ * It reads only local files, and the source must not be a stream. */
 enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
 /* Whether the source's first file proves another sign than data.decimal names. False if it is not local or cannot be
  * read. The source must be no stream. */

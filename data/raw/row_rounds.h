@@ -14,8 +14,8 @@ struct row_rounds {
     void (*assign)(void *arg, size_t reader, size_t piece);
     /* Reads on in the piece of the files that b->reader has, until the block is full. True if the piece has ended. */
     bool (*read)(void *arg, struct row_block *b);
-    /* Is called when a reader has finished its piece (range) of the files. It may set *again to have this piece and
-     * all later ones assigned to readers anew. The rows that this piece has given so far are kept. */
+    /* A callback for when a reader has finished its piece of the files. If it sets *again, that piece and all later
+     * ones are assigned to the readers once more. The rows already read from the piece are not discarded. */
     enum status (*finish)(void *arg, size_t reader, bool *again, struct error *err);
     void *arg;
     struct row_consumers consumers; /* may be all zero */

@@ -122,7 +122,8 @@ static void add_utf8(struct row_encoder *e, struct text t)
     if (added < t.n) add_to_array(e, t.s + added, t.n - added);
 }
 
-/* Ends a text or a list, whose elements have this size. */
+/* For Parquet, appends the offset at which the current column's latest text or list ends. The offset counts elements
+ * of `size` bytes. It does nothing for other formats. */
 static void add_end(struct row_encoder *e, size_t size)
 {
     if (!e->arrays) return;

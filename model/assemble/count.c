@@ -141,8 +141,8 @@ static enum status try_graph(struct arena *a, const struct settings *s, const st
     struct model *model;
     TRY(assemble_graph_spec(a, s, NULL, NULL, &spec, err));
     TRY(describe(a, &spec, g, &m, err));
-    /* Each one_hot feature is assumed to have one level. If the blocks do not fit with that, it is no error: the
-     * data may have the numbers of levels that they need. */
+    /* The data is not read yet, so each one_hot feature is assumed to have width 1. If the blocks' widths do not fit
+     * together then, no error is reported, because they may fit with the real widths. */
     spec.features = m.features;
     enum status st = graph_build(&spec, &exact, err);
     if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;

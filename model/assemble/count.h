@@ -1,4 +1,4 @@
-/* The numbers of dense parameters of a model's blocks, before any rows are read. */
+/* Counts the dense parameters in each block of a model. Most functions need only the configuration, and no data. */
 #ifndef MTPS_MODEL_ASSEMBLE_COUNT_H
 #define MTPS_MODEL_ASSEMBLE_COUNT_H
 
@@ -8,7 +8,7 @@
 struct param_counts {
     size_t *of_block; /* [graph.n_blocks] */
     size_t total;     /* parameters of all blocks of one ensemble member */
-    bool is_open;     /* lower bounds only: each one_hot feature was assumed to have one level */
+    bool is_open;     /* the counts are lower bounds, since the one_hot widths are not known yet */
 };
 
 /* Counts the dense parameters of each block of g, the graph of the specification. The result is in the arena. */

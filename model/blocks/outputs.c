@@ -21,8 +21,9 @@ static bool leaves_base_to_others(const struct block *term)
     return term->kind->flags & BLOCK_WIDE_WEIGHTS || graph_starts_at_zero(term);
 }
 
-/* Chooses the block whose bias starts at the task's base rate: the first term of the task's logit that can have a
- * bias, unless it is asked to start at zero. A block that several tasks share has no single base rate. */
+/* Chooses the block whose bias is initialised from the task's base rate. Among the blocks that add up to the task's
+ * logit, it takes the first that is no wide part and is not set to start at zero. A block that several tasks share
+ * gets no such bias, since their base rates differ. */
 static void give_base(struct builder *b, size_t task)
 {
     const struct block_list *output = &b->graph->tasks[task].output;
@@ -126,8 +127,8 @@ static void note_reads(struct builder *b, const struct block *block)
     }
 }
 
-/* If a list feature is read and is pooled by attention, marks the attention's target feature, such as the candidate
- * item, as read too. */
+/* For each list feature that the model reads and pools by attention, also marks the attention's query feature
+ * (`target`) as read. That is usually the candidate item. */
 static void note_targets(struct builder *b)
 {
     struct graph *g = b->graph;

@@ -6,7 +6,7 @@
 #include "model/infer/infer_impl.h"
 #include "model/infer/infer_split.h"
 
-/* Inputs of the model, in order of name. */
+/* A list of the model's inputs, as indices, sorted by the inputs' names. */
 struct input_list {
     size_t *v, n;
     size_t width; /* the sum of the inputs' widths */
@@ -19,7 +19,8 @@ struct role_weights {
     uint32_t *rounded; /* the weights rounded to bf16, for products in that format */
 };
 
-/* Where one of the model's inputs is copied to: a buffer of the net, and its columns there. */
+/* The destination to which one of the model's inputs is copied for the forward pass: a buffer of activations, and
+ * the input's columns in it. */
 struct role_gathered {
     const struct net_part *part;
     const struct net_gathered *at;
@@ -33,9 +34,9 @@ struct role_plan {
     struct input_list direct;
     struct role_gathered *gathered;
     struct net_level *steps;  /* the nodes to run for the user, the item or the pair, in order */
-    struct net_columns *kept; /* the user's or item's activations to store: logits, and inputs of per-pair nodes */
+    struct net_columns *kept; /* activations to store for a user or item: logits, and what pairs need */
     size_t n_gathered, n_steps, n_kept;
-    size_t n_early_steps; /* so many of `steps` run before the first layer */
+    size_t n_early_steps; /* the first so many `steps` must run before the first dense layer */
     /* The layout of what one ensemble member precomputes for a user or an item: the first layer's sums, if any, then
      * the `kept` activations from at_kept on, and the logits from at_logits on. It has `width` floats. */
     size_t at_kept, at_logits, width;

@@ -22,7 +22,7 @@ struct bin {
 
 struct totals {
     __int128_t label_logit;                             /* the sum of weight * label * logit */
-    struct exact_sum weight, label, entries[N_METRICS]; /* as in task_sums */
+    struct exact_sum weight, label, entries[N_METRICS]; /* sums of weights, labels and per-row metrics */
     bool is_undefined[N_METRICS];
     uint64_t rows;
 };

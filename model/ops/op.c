@@ -53,9 +53,10 @@ void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
 
 /* ---- partial sums ---- */
 
-/* Returns the row width of a buffer for partial sums of these parameters' gradients. An op keeps one partial sum of
- * each for every block of NET_BLOCK examples, and spreads them over that block's rows of the buffer. This works
- * because in training, an op's rows begin at a block's start, and buffers hold whole blocks. */
+/* Returns the row width of a buffer for partial sums of these parameters' gradients. For every block of NET_BLOCK
+ * examples, an op stores one partial sum per parameter, spread over the NET_BLOCK buffer rows of that block. So a
+ * row needs room for 1 / NET_BLOCK of the parameters. All those rows exist, because in training an op's rows begin
+ * at a block's start, and buffers hold whole blocks. */
 size_t op_partials_width(struct range params)
 {
     return net_round(net_blocks(params.end - params.first), NET_PAD);

@@ -1,5 +1,6 @@
-/* Writes scheduled nodes into the net. It fuses the first layers of the stacks that read one value,
- * and gives every output its columns and every layer its parameters. */
+/* The last step of compiling a model: turns the scheduled nodes of its graph into the layers and buffers of struct
+ * net. The first layers of all MLPs that read the same input are fused into one matrix. Every output gets its
+ * columns in a buffer, and every layer its parameters. */
 #include <assert.h>
 #include <string.h>
 
@@ -39,7 +40,7 @@ static bool is_computed(const struct plan *p, const struct plan_node *node, size
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
-    if (p->outputs[node->first_out].n_reads == 0) return; /* only the model's first layer reads it: no buffer */
+    if (p->outputs[node->first_out].n_reads == 0) return; /* no buffer: the first layer reads the features directly */
     size_t buf = place_alone(p, node->first_out);
     if (node->is_bias) {
         net->bias.x = buf;
@@ -52,7 +53,8 @@ static void place_part(struct plan *p, const struct plan_node *node)
     net->parts[net->n_parts++] = (struct net_part){buf, inputs, n, node->items, node->name};
 }
 
-/* Adds the ops that copy lists pooled by attention into a node's buffer of gathered features. */
+/* A node that concatenates features has a buffer for them. For each list feature that is pooled by attention, this
+ * adds an op that copies the attention's result into that buffer. */
 static void place_copies(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
@@ -190,7 +192,8 @@ static struct net_block empty_block(const struct plan *p, const struct plan_node
                               .first_unit = p->m->net.n_units};
 }
 
-/* Fuses the first layers of all stacks that read the same input as `first` into one matrix (a net_block). */
+/* Fuses the first layers of all MLPs that read the same input as the MLP `first` into one weight matrix (a
+ * net_block), so that one product computes them all. */
 static void place_block(struct plan *p, const struct plan_node *first)
 {
     struct net *net = &p->m->net;
@@ -214,9 +217,9 @@ static void place_block(struct plan *p, const struct plan_node *first)
         if (shares_block(node, first)) place_unit(p, b, node);
 }
 
-/* Lets the node that reads a ReLU's output apply the ReLU's derivative in the backward pass, since it has the output
- * and its gradient in registers anyway. Returns the ReLU's layer. It returns NULL, and the layer applies its own
- * derivative, unless `output` comes from a ReLU and is read exactly `reads` times. */
+/* Moves a ReLU's backward step into the node that reads the ReLU's output, which has that output and its gradient in
+ * registers anyway. That is possible only if `output` comes from a ReLU and has exactly `reads` readings, those of
+ * that node. Returns the ReLU's layer, or NULL if the layer must apply its derivative itself. */
 static const struct net_layer *hand_over_relu(struct plan *p, size_t output, size_t reads)
 {
     const struct plan_output *o = &p->outputs[output];

@@ -43,13 +43,13 @@ bool sharing_couples_tasks(const struct graph *g)
 
 /* ---- forks ---- */
 
-/* Counts the nodes that read some columns of activations, and so pass a gradient back to them. */
+/* Statistics of the graph's nodes that read one range of activations, and so pass a gradient back to it. */
 struct readers {
     size_t *reads; /* [K] for each task, how often its nodes read the columns */
     size_t n, n_tasks;
-    size_t n_stacks, n_mixes; /* the readers that are stacks of dense layers; those that are mixtures in one level */
+    size_t n_stacks, n_mixes; /* how many readers are MLPs, and mixtures of experts at mix_level */
     size_t mix_level;
-    bool is_shared; /* some reader works for several tasks */
+    bool is_shared; /* one of the reading nodes is shared by several tasks */
 };
 
 static void find_readers(const struct plan *p, struct plan_piece piece, struct readers *r)

@@ -23,12 +23,12 @@ struct item_thread {
 
 /* What each retrieval task has of its own. */
 struct task {
-    size_t k;                /* its index among all tasks */
+    size_t k;                /* this retrieval task's index among all tasks of the model */
     struct net_columns user; /* the columns of the user's vector, in the whole model */
-    struct net_columns bias; /* the column of the item's bias, in the item's side */
+    struct net_columns bias; /* where the item tower's activations have the item's bias */
     float *offset;           /* [M] what is added to a negative's score: its bias, less its log sampling probability */
     float *d_bias;           /* [M] the gradient of each negative's bias */
-    uint32_t *rank;          /* [B + 1] the positive rows before each row, including those of earlier tasks */
+    uint32_t *rank;          /* [B + 1] for each row of the batch: its row in `u` and `p`, if it is positive */
 };
 
 struct softmax {
@@ -49,7 +49,7 @@ struct softmax {
     size_t n_tasks;
 
     /* The users' vectors. Only the positive rows take part in the products. */
-    float *u; /* [positive rows, ldu] */
+    float *u; /* [positive rows, ldu] row-major, with the stride ldu */
     float *p; /* [positive rows, ldp] the rows' scores, and then the gradients of those */
     size_t ldu, ldp;
 
@@ -204,7 +204,8 @@ static struct range own_items(const struct softmax *s, size_t thread)
     return (struct range){smaller(blocks.first * NET_BLOCK, n), smaller(blocks.end * NET_BLOCK, n)};
 }
 
-/* Returns the thread's view of the activations for the first chunk of the negatives `items`. */
+/* Points the thread's view of the item tower's activations at the negatives in the range `items`, at most NET_CHUNK
+ * of them, and returns that view. It also sets their dropout keys, if there is dropout. */
 static struct level_chunk *chunk_of(const struct softmax *s, size_t thread, struct range items)
 {
     struct item_thread *t = &s->thread[thread];

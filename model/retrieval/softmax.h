@@ -32,16 +32,17 @@ uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items
  * softmax_losses(). */
 void softmax_begin(struct softmax *s, const float *params, const struct batch *b, const struct model_rows *rows,
                    const double *scale);
-/* 2. Packs the weights of the item's side. */
+/* Step 2: copies the item tower's weights into the packed layout that the matrix products need. */
 void softmax_pack_weights(const struct softmax *s, struct share *share);
 /* 3. Computes the vectors of a thread's negatives. */
 void softmax_items_forward(const struct softmax *s, size_t thread);
 /* 4. Packs the negatives' vectors for the products. */
 void softmax_pack_items(const struct softmax *s, struct share *share);
 
-/* 5. Computes the retrieval losses of one chunk of rows, which begins at row `first` of the lane. It writes the
- * gradients of the retrieval tasks' logits and of the user vectors, and those tasks' columns of loss[blocks of the
- * chunk, K]. scale[K] and factor[K] are those of chunk_losses(). */
+/* Step 5: computes the retrieval losses for one chunk of rows, which begins at row `first` of the lane. It writes
+ * the gradients of the retrieval tasks' logits and of the user vectors into the chunk. loss[blocks of the chunk, K]
+ * gets each retrieval task's summed loss for each block of rows, where K is the number of tasks. As in
+ * chunk_losses(), scale[K] multiplies losses and gradients, and factor[K] only the gradients. */
 void softmax_losses(const struct softmax *s, size_t first, const double *scale, const double *factor,
                     struct level_chunk *c, double *loss);
 

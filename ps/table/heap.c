@@ -1,5 +1,5 @@
-/* Segregated free lists with boundary tags. A freed block merges with its free neighbours,
- * so the parts that an index has outgrown make space for larger ones.
+/* An allocator with segregated free lists and boundary tags. A freed block merges with its free neighbours, so the
+ * small arrays that a growing hash index frees can be reused for larger ones. Each block begins with a header (head):
  *
  *   chunk:  | padding | head | memory | head | memory | ... | head of size 0 | */
 #include "ps/table/heap.h"
@@ -24,7 +24,7 @@ enum {
 
 struct heap_block {
     size_t size;                        /* the block's bytes, with this header; a multiple of LINE */
-    size_t size_before;                 /* of the block before this one; 0: there is none */
+    size_t size_before;                 /* the bytes of the block just below this one in memory; 0 if there is none */
     struct heap_block *next, *previous; /* link the free blocks of a bin; a block in use has its memory here */
 };
 

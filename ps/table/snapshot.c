@@ -39,7 +39,7 @@ struct snapshot {
     struct snapshot_budget *budget;
     _Atomic uint8_t *tags;     /* [n] each row's state, by row number; later rows are not in the snapshot */
     struct row_usage *spilled; /* the table's overflowed counts and steps (spill.h) when the snapshot began */
-    unsigned char **blocks;    /* a copy of the table's list of blocks, which may grow */
+    unsigned char **blocks;    /* pointers to the table's row blocks, copied since its own list may grow */
     size_t n, stride;
     struct table *table;
     uint64_t since; /* rows last changed before this step are left out */
@@ -48,7 +48,7 @@ struct snapshot {
 
     unsigned char **copies;   /* blocks of COPIES_PER_BLOCK rows */
     size_t n_copies;          /* the number of blocks in `copies` */
-    uint32_t free;            /* 1 + the first free slot for a copy; each free slot's key links to the next */
+    uint32_t free;            /* the list of free slots for row copies: 1 + the first; `key` links them */
     bool done;                /* all rows are read */
     uint32_t reserved[BATCH]; /* free slots for row copies, held by the updating thread */
     size_t n_reserved;
@@ -62,7 +62,7 @@ struct snapshot {
     uint32_t *by_bucket; /* the numbers of the rows to save, sorted by bucket */
     size_t start[N_BUCKETS + 1], bucket, until;
     size_t n_taken;           /* the number of rows in all buckets whose saving has begun */
-    bool is_ahead;            /* earlier buckets have unsaved rows, so `finished` must not advance */
+    bool is_ahead;            /* buckets are saved out of order now, so `finished` must not advance */
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
     struct row *row;      /* the row that is being handed to put() */
@@ -121,8 +121,8 @@ static struct row *copy_at(const struct snapshot *s, uint32_t number)
 
 static size_t max_copies(const struct snapshot *s)
 {
-    /* The result is in blocks of COPIES_PER_BLOCK. It allows one copy of each row, which is the most that a row
-     * gets, and some spare slots. */
+    /* Counts in blocks of COPIES_PER_BLOCK copies. No row is copied more than once, so there is room for one copy of
+     * each row, plus the free slots that the two threads may hold in reserve. */
     return (s->n + (size_t)2 * BATCH) / COPIES_PER_BLOCK + 2;
 }
 
@@ -244,8 +244,9 @@ static void preserve_row(struct snapshot *s, const struct row *r, uint32_t numbe
 {
     while (settled_state(s, number) == UNTOUCHED) {
         if (table_usage(s->table, r).last_step < s->since) {
-            /* The row has not changed since the base of this incremental snapshot, so it needs no copy. Mark it
-             * DONE, or the coming update would make it look like a part of the snapshot. */
+            /* An incremental snapshot has only the rows that changed since the previous checkpoint. This row has
+             * not, so it needs no copy. It is marked DONE, because after the coming update it would look changed,
+             * and be saved by mistake. */
             if (claim(s, number, DONE)) return;
         } else if (!s->n_reserved && !reserve_copies(s)) {
             return;
@@ -399,7 +400,7 @@ static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
     size_t peak = s->by_bucket ? list_by_bucket(s, list, n, buckets) : 0;
     mem_free(buckets);
     if (!s->by_bucket) return mem_error(err, "embedding rows for a checkpoint", n * sizeof *s->by_bucket);
-    s->sorted = mem_array(2 * peak, sizeof *s->sorted); /* the second half is scratch for sorting */
+    s->sorted = mem_array(2 * peak, sizeof *s->sorted); /* one bucket's rows, and scratch for sorting them */
     return s->sorted ? ST_OK : mem_error(err, "embedding rows for a checkpoint", peak * sizeof *s->sorted);
 }
 

@@ -51,8 +51,8 @@ enum status snapshot_select(struct snapshot *s, struct range buckets, size_t *mo
 /* Takes a row of the snapshot, and must copy what it needs. It may call table_read() on
  * the row, but not table_usage(). */
 typedef void snapshot_put(void *arg, size_t i, const struct row *r, struct row_usage usage);
-/* Passes the snapshot's next rows, at most n, to put() with their index in this call. *got < n means that no rows
- * are left. Called by the thread that reads the snapshot. */
+/* Calls put() for each of the snapshot's next n rows, with i counting from 0. *got is the number of calls, which is
+ * below n once no rows are left. Only the thread that saves the snapshot may call it. */
 enum status snapshot_read(struct snapshot *s, size_t n, snapshot_put *put, void *arg, size_t *got,
                           struct error *err) MUST_USE;
 

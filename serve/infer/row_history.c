@@ -87,13 +87,13 @@ static struct valid_times span_of(const struct row_history *h, const struct load
     double settled = fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
     double asked = h->times[c->clock];
     if (time > settled && settled <= h->model->counters.until) return (struct valid_times){settled, INFINITY};
-    /* A row without a time gets an empty range: the time at which it reads counters depends on the request's events,
-     * so its value must not be reused. */
+    /* The value is valid only for exactly the row's time. A row without a time gets an empty range, so that its
+     * value is never reused: the time at which such a row reads counters depends on the request's events. */
     return (struct valid_times){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
 }
 
-/* Returns the metered work of adding a request's events to a counter's state. They are added anew for each row that
- * has another group or time than the last. */
+/* Returns the cost of adding n events of a request to a counter's state, in the units of the request's work limit.
+ * It arises again for each row whose group or time differs from that of the previous row. */
 static uint64_t steps_to_fold(const struct counter_event *events, size_t n)
 {
     enum { EVENT_STEPS = 40 };
@@ -200,8 +200,8 @@ void row_history_find_states(struct row_history *h, struct counter_choice counte
         struct text *states = h->batch_states + *i * HISTORY_BATCH;
         const struct counter_states *all = h->model->history.counters[*i].states;
         const uint64_t *keys = h->batch_keys + *i * HISTORY_BATCH;
-        /* Packed states are only prefetched here. They are decoded when their row is read, once for all counters
-         * that are packed together. */
+        /* If the bundle stores this counter packed together with others, its states are only prefetched here. They
+         * are decoded later, when their row is read, once for all counters of that pack. */
         if (all->packed && all->packed != asked) packed_family_prefetch(all->packed, keys, n_rows);
         asked = all->packed;
         if (asked) continue;
@@ -294,8 +294,8 @@ static void choose_groups(const struct row_history *h, const struct loaded_count
             g->of_row[i] = g->of_row[i - 1];
         } else {
             if (may_have_events) request_events_of(&h->events, index_of(h, c), keys[i], &n_events);
-            /* A group without a state or events maps to entry 0. This avoids a branch, which would often be
-             * mispredicted. */
+            /* A row whose group has neither a stored state nor events gets entry 0, which all such rows share.
+             * Multiplying by is_walked avoids a branch, which would often be mispredicted. */
             size_t is_walked = states[i].n + n_events > 0;
             g->keys[next] = keys[i];
             g->states[next] = states[i];
@@ -420,8 +420,8 @@ static enum status find_late_event(const struct row_history *h, const struct loa
     return ST_OK;
 }
 
-/* Sets an event log's columns for the counters as the join of training leaves them: the flag is 1 or 0, and a row
- * without an event has none of the others. */
+/* Sets the fields that counters read from an event log, just as the join in training would. The log's flag column
+ * becomes 1 if the row has an event, and 0 if not. Without an event, the log's other columns become missing. */
 static void set_joined_fields(struct row_history *h, const struct loaded_event_log *log, bool has_event)
 {
     static const struct text flags[] = {{"0", 1}, {"1", 1}};
@@ -435,9 +435,9 @@ static void set_joined_fields(struct row_history *h, const struct loaded_event_l
     }
 }
 
-/* Reads a row's late label of one event log, and sets the fields that the join of training would give. `row_time` is
- * the row's data.time, which all counters on such a log use. The label's time is noted, so that a request without a
- * time is read as later than the labels that it reports. */
+/* Reads the late label that a request's event row reports for one event log, and sets the row's fields as the join
+ * in training would. `row_time` is the row's data.time, which all counters on an event log use. The label's time is
+ * also recorded, so that a request without a time is scored as of a moment after all the labels that it reports. */
 static enum status read_late_event(struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, struct error *err)
 {

@@ -10,8 +10,8 @@
 #include "data/counters/arithmetic/fading.h"
 #include "data/counters/request/request_events.h"
 
-/* A range of a row's time t, with after < t <= until. t is that of the model's first time expression, and INFINITY
- * for a row without a time. */
+/* The row times t, with after < t <= until, for which a computed value stays valid. A row's time is the value of the
+ * model's first time expression, or INFINITY if it has none. */
 struct valid_times {
     double after, until;
 };
@@ -26,22 +26,22 @@ enum { HISTORY_BATCH = FINDER_MOST_KEYS };
 struct row_history {
     const struct mtps_model *model;
     double *times; /* [n_clocks] the current row's times, in seconds; INFINITY: it has none */
-    /* The range of times within which the current row's time could move without changing its values from dated side
-     * tables, or from the counters that change only with new rows. */
+    /* The range of times in which the current row would get the same values from dated side tables, and from the
+     * counters that do not change as time passes. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
-    /* Whether a row that is earlier than the bundle's latest gets missing values for its counters, whose states may
-     * hold its own outcome. */
+    /* If true, a row that is older than the latest row in the bundle's counters gets missing values for them. Their
+     * states may already include that row's own label, which would leak. */
     bool hides_states_from_early_rows;
     struct counter_ages ages;
     struct request_events events;
     /* The request's events that some counter has left out, because they lack a value of its `of`. */
     size_t n_incomplete_events;
     char events_warning[512]; /* a warning about the first event that lacks a value of a counter's `of` */
-    size_t batch_row;         /* the next parsed row's index in batch_keys and batch_states; SIZE_MAX: none */
+    size_t batch_row;         /* index of the next row to parse in batch_keys; SIZE_MAX: no batch */
     /* This member and those after it are private. */
     struct meter *meter;
-    uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
+    uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] each counter's group key for each row */
     struct text *batch_states; /* [n_counters, HISTORY_BATCH] each counter's stored state for each row of a batch */
     struct state_finder finder;
     struct counter_reading *reading;
@@ -49,7 +49,7 @@ struct row_history {
     struct remembered_value *remembered; /* [n_counters] each counter's last computed value, as a cache */
     double *happened;                    /* [data.n_joins] the time of the row's late label in each event log */
     struct expr_scratch *scratch;
-    struct text *texts; /* the inputs of a time expression */
+    struct text *texts; /* scratch: the column texts that a time expression reads */
     struct arena arena;
 };
 
@@ -72,8 +72,8 @@ void row_history_begin_counters(struct row_history *h, const struct raw_field *f
 /* Computes a counter for the current row. The field is valid until the counter is asked for another row. */
 enum status row_history_count(struct row_history *h, const struct loaded_counter *counter, struct raw_field *out,
                               struct error *err) MUST_USE;
-/* Visits the ids in the request's events that a list counter did not yet include for the last row, as with a
- * `delay`. */
+/* Calls `visit` for each id that the request's events add to a list counter, but that the list did not yet contain
+ * for the last row read. That happens if the counter has a `delay`, for example. */
 void row_history_visit_pending(const struct row_history *h, const struct loaded_counter *list, event_id_visitor *visit,
                                void *arg);
 
@@ -118,8 +118,9 @@ enum status row_history_read_part(struct row_history *h, struct counter_part_pla
                                   const struct raw_field *fields, uint64_t *part, struct error *err) MUST_USE;
 enum status row_history_count_groups(struct row_history *h, const struct loaded_counter *c, const uint64_t *keys,
                                      size_t n, double *values, struct error *err) MUST_USE;
-/* Gives one group's total as the bundle stores it, for a counter that decays with time and that a request's events
- * do not update. It never changes, so the caller may cache it as long as the model lives. */
+/* Gives the value that the bundle stores for one group of a counter with a half-life, before it is decayed to a
+ * row's time. It is only for a counter that a request's events do not update. The result never changes, so the
+ * caller may cache it as long as the model lives. */
 enum status row_history_stored_total(struct row_history *h, const struct loaded_counter *c, uint64_t key,
                                      struct fading_total *out, struct error *err) MUST_USE;
 /* Decays n totals from row_history_stored_total() to the current row's time, into values[n]. Returns false if the
@@ -133,7 +134,8 @@ bool row_history_fade_totals(struct row_history *h, const struct loaded_counter 
 void row_history_clear_events(struct row_history *h);
 /* Adds an event from a row whose fields and times have been read. */
 enum status row_history_add_event(struct row_history *h, const struct raw_field *fields, struct error *err) MUST_USE;
-/* Completes the events. Call it after the last one has been added. */
+/* Sorts the request's events into their counters' groups, and drops those that the bundle's states include already.
+ * Call it after the last event has been added. */
 enum status row_history_settle_events(struct row_history *h, struct error *err) MUST_USE;
 
 #endif

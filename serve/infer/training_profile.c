@@ -6,7 +6,7 @@
 
 struct stored_arrays {
     const struct bundle *bundle;
-    struct named_array found[SKEW_ARRAYS]; /* a ring of the results that find_array() has returned */
+    struct named_array found[SKEW_ARRAYS]; /* a ring buffer that keeps find_array()'s results valid */
     size_t n;
 };
 

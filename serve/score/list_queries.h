@@ -1,10 +1,12 @@
-/* The rows of raw files as *queries*, and threads that put them to a bundle. Inside serve/score.
+/* Turns the rows of test files into requests for recommendations (*queries*), and runs them against a bundle on
+ * several threads. Internal to serve/score.
  *
- * The positive rows of one user with the same time and the same request are one query, and their
- * distinct items are its *targets*. Its events are the user's earlier rows of the files.
+ * One query stands for a user's positive rows that have the same time and the same request inputs. The distinct
+ * items of those rows are its *targets*, which the recommended list should contain. It sends the user's earlier rows
+ * in the files as events.
  *
- * A bot or a guest id must not take most of the time. So a user keeps at most 200 queries, or ten times as many as
- * the median user has if that is more. They are spread evenly. */
+ * A bot or a shared guest id must not take most of the running time. So a user's queries are thinned evenly to at
+ * most 200, or to ten times as many as the median user has if that is more. */
 #ifndef MTPS_SERVE_SCORE_LIST_QUERIES_H
 #define MTPS_SERVE_SCORE_LIST_QUERIES_H
 
@@ -14,7 +16,7 @@ struct list_query {
     uint64_t user;                    /* a hash of the user */
     const struct mtps_value *request; /* [n_wide] the user's input values, as mtps_query.user takes them */
     size_t n_targets;
-    size_t first, end;             /* the range of the query's rows, in the order of their items */
+    size_t first, end;             /* the query's positive rows in list_queries.rows, sorted by item */
     size_t first_event, end_event; /* the range of the user's earlier rows, which are sent as events */
 };
 
@@ -23,7 +25,7 @@ struct list_queries {
     struct list_requests rows;
     struct list_query *v; /* [n] the queries, sorted by user and time */
     size_t n, capacity;
-    size_t n_thinned; /* the users with so many queries that some were dropped */
+    size_t n_thinned; /* how many users had too many queries, and lost some */
     const struct item_index *items;
     struct asking_thread *threads; /* [n_threads] private */
     size_t n_threads;
@@ -48,7 +50,8 @@ size_t list_queries_next_user(const struct list_queries *q, size_t i);
 /* Lends a scorer that has no events. It may be used until list_queries_ask() is called. */
 struct mtps_scorer *list_queries_scorer(const struct list_queries *q);
 
-/* The share of the rows whose timestamps are before the end of the bundle's counters. */
+/* Returns the share of the test rows that are older than the newest row in the bundle's counters, and so may be
+ * counted there already. */
 double list_queries_early_share(const struct list_queries *q);
 
 /* One test request for a recommended list, with the scorer that is ready to answer it. */

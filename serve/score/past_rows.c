@@ -159,7 +159,7 @@ static enum status read_rows(struct past_reader *r, struct error *err)
         TRY(raw_next(r->raw, &row, err));
         if (!row) return ST_OK;
         enum status st = take_row(r, row, err);
-        /* Training has left out a bad row too, and has reported it. */
+        /* A bad row (ST_DATA) is skipped silently, because training has skipped it too, and has reported it. */
         if (st != ST_OK && st != ST_DATA) return st;
         if (n % ROWS_OF_ROUND == 0) TRY(lists->goes_on(lists->arg, err));
     }

@@ -1,5 +1,5 @@
-/* Reads the rows that a bundle knows of some users, from the files that its run was trained on. Inside
- * serve/score. */
+/* Reads given users' past rows from the files that a bundle's run was trained on, as far as the bundle knows those
+ * rows. Internal to serve/score. */
 #ifndef MTPS_SERVE_SCORE_PAST_ROWS_H
 #define MTPS_SERVE_SCORE_PAST_ROWS_H
 

@@ -15,7 +15,7 @@ enum {
     ROUND_BLOCKS = 16, /* blocks of rows that are scored at once; a followed job's pass samples only so many */
     LEAST_BLOCKS = 32, /* the fewest blocks of rows that a run samples */
     MOST_BLOCKS = 512,
-    HALF_LIFE_LABELS = 2000 /* positive labels after which the sums of earlier runs and passes count half */
+    HALF_LIFE_LABELS = 2000 /* the half-life, in new positive labels, of the sums of earlier runs and passes */
 };
 /* The sample of rows is large enough once the ratio of labels to predictions has this relative standard error. */
 static const double ENOUGH_PRECISION = 0.02;
@@ -127,8 +127,8 @@ static enum status add_round(struct meter *m, struct range places, struct error 
     return st;
 }
 
-/* Whether the first n sampled blocks give precise correction factors. The standard error comes from the spread among
- * the blocks, since the rows of one block may be alike. */
+/* Whether the first n sampled blocks of rows estimate every due correction factor with a relative standard error
+ * below ENOUGH_PRECISION. Each block counts as one observation, because the rows within a block may be correlated. */
 static bool is_precise(const struct meter *m, size_t n)
 {
     for (size_t k = 0; k < m->session->spec.settings->n_tasks; k++) {

@@ -1,14 +1,15 @@
 /* Measures the factors that correct the predictions of regression tasks (model/assemble/factors.h), on the rows that
  * the model has learnt.
  *
- * A factor is the sum of the labels over the sum of their predictions. The rows are blocks from all over the
- * training data, as many as a precise sum needs. The sums of earlier runs and passes count too, and fade as positive
- * labels arrive, so a small pass or a day without a sale changes little.
+ * A factor is the sum of the labels divided by the sum of their predictions. Blocks of rows are sampled from all
+ * over the training data until that ratio is precise. The sums of earlier runs and passes count too, and decay with
+ * each new positive label, so a small pass or a day without a sale changes the factor little.
  *
- * A frozen task keeps its factor, so that it keeps its scores. A loaded task without a factor gets none while a
- * named score reads it, because that score was written for its present scale.
+ * A frozen task keeps its factor, so that its scores stay the same. If a hot start loads a task that has no factor,
+ * it gets none as long as a named score reads it, because that score's formula was written for the uncorrected
+ * predictions.
  *
- * Only the leader measures, while the servers have no step to do. The blocks and the order of the sums depend on the
+ * Only the leader measures, while the servers are idle. The sampled blocks and the order of the sums depend on the
  * data alone, so any layout gives the same bits. */
 #ifndef MTPS_WORKER_CALIBRATE_FACTOR_METER_H
 #define MTPS_WORKER_CALIBRATE_FACTOR_METER_H

@@ -16,10 +16,12 @@
 
 #define WHAT "the checks of the columns"
 
-/* A column counts as determined by the item if two rows of one item differ in it at most this often, relative to
- * other pairs of rows. LEAK_SHARE is for a column of the user tower, which would leak the target. It is strict,
- * because an honest column such as the previous item often resembles the next item. PROPERTY_SHARE is for a property
- * of the item, and is loose because properties change now and then. */
+/* Thresholds for deciding that the item determines a column. They limit how often two rows of the same item may
+ * differ in the column, relative to how often other pairs of rows do.
+ *
+ * LEAK_SHARE is for a column of the user tower, where that would leak the target item. It is strict, because a
+ * legitimate column, such as the previous item, often correlates with the target. PROPERTY_SHARE is for a property
+ * of the item. It is loose, because properties change now and then. */
 static const double LEAK_SHARE = 0.05, PROPERTY_SHARE = 0.2;
 
 enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };
@@ -63,9 +65,9 @@ static bool is_listed(const struct column_roles *c, const char *name)
     return false;
 }
 
-/* Whether a column must be checked against the way the model uses it (`role`). A column of a side table is
- * determined by that table's key, and so needs no check, except in the user tower: a table that is keyed by the
- * row's own id may still leak the target item. */
+/* Whether the rows must be checked to see if a column suits its use in the model (`role`). A column of a side table
+ * usually needs no check, because the table's key shows what it belongs to. In the user tower it does: a table that
+ * is keyed by the id of the log's row may leak that row's item. */
 static bool needs_check(const struct schema *s, const char *name, enum role role)
 {
     const char *user = s->settings->data.user.text;
@@ -189,8 +191,8 @@ static struct sampled_value feature_value(const struct page *p, size_t feature, 
     return v;
 }
 
-/* Adds a column's values in these rows to the sample. A column that the parsed rows lack counts as constant, and so
- * is never reported. */
+/* Adds a column's values in these rows to the sample that is checked. If the parsed rows do not have the column, it
+ * gets one constant value, so that no warning is ever given for it. */
 static void add_values(struct column_roles *c, struct checked_column *column, const struct page_slice *s)
 {
     const struct column *texts = kept_column(s->page, column->name);

@@ -1,12 +1,12 @@
-/* Finds the columns whose rows contradict their role in a model with a retrieval task:
+/* Finds the columns whose values in the log contradict their use in a model with a retrieval task:
  *
- *   the user's side reads it     but the item decides it, so it tells the model its target
- *   the catalogue has it         but it does not belong to the item
- *   the item's side reads it     but it moves with time, so it tells a row's item from the negatives
- *   only ranking reads it        but it belongs to the item, so recommended candidates lack it
+ *   the user tower reads it     but the row's item determines it, so it leaks the target
+ *   the catalogue stores it     but it is no property of the item
+ *   the item tower reads it     but it changes with time, which gives the row's item away among the negatives
+ *   only ranking reads it       but it is a property of the item, so recommended candidates lack it
  *
- * The last kind is not added to the catalogue. The rows cannot tell an item's property from a
- * context that limits the items, such as the shelf that a user looks at, which requests must send. */
+ * A column of the last kind is only reported, and not added to the catalogue. It may instead be a context that limits
+ * the items, such as the shelf that a user looks at, which requests must send. The rows cannot tell the two apart. */
 #ifndef MTPS_WORKER_CHECKS_COLUMN_ROLES_H
 #define MTPS_WORKER_CHECKS_COLUMN_ROLES_H
 

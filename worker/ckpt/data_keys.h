@@ -1,6 +1,6 @@
-/* The keys that some examples look up, sorted like the rows of a checkpoint. With them a
- * command reads only the embedding rows that it needs (ckpt_walk_keys). Memory grows with
- * the distinct keys of the examples, and not with the tables. */
+/* Collects the embedding keys that a set of examples looks up, in the order in which a checkpoint stores its rows. A
+ * command can then read only the embeddings that it needs (ckpt_walk_keys). So its memory grows with the examples'
+ * distinct keys, and not with the size of the tables. */
 #ifndef MTPS_WORKER_CKPT_DATA_KEYS_H
 #define MTPS_WORKER_CKPT_DATA_KEYS_H
 

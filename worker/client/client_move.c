@@ -31,8 +31,8 @@ enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_B
         TRY(wire_close(&r, err));
         for (size_t b = c->links[i].buckets.first; b < c->links[i].buckets.end; b++) buckets[b] = bytes[b];
     }
-    /* Memory is too tight to move rows if some server's free memory is less than twice what the fullest server
-     * holds. */
+    /* Sets *tight if moving embedding rows between servers risks running out of memory: some server has less free
+     * memory than twice the bytes that the fullest server holds. */
     *tight = least_left / 2 < most_held;
     return ST_OK;
 }

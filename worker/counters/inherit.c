@@ -171,8 +171,8 @@ static enum status find_latest_learnt(struct ckpt *ckpt, double *latest, struct 
     return st;
 }
 
-/* Inherits the earlier run's list of erased ids. An erased id's rows that are later than all rows of that run count
- * as new activity, and are used again. */
+/* Copies the earlier run's list of erased ids to the new run. Their rows stay excluded up to the time of that run's
+ * latest row. Later rows with such an id count as new activity, and are used. */
 static enum status inherit_erasures(const struct inheriting *g, double latest, struct carried *into, struct error *err)
 {
     struct erased_ids erased = g->old->erased;

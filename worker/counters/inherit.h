@@ -4,9 +4,9 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Leader. Copies the list of ids erased from the run `run` to `into`. These ids' rows up to the time `known_until`
- * count as older than the erasure, and stay out of training. If it is NaN, that holds only for the rows that `run`
- * had itself. */
+/* Leader. Copies the list of ids that were erased from the run `run` to `into`. The new run leaves out these ids'
+ * rows up to the time `known_until`, since those predate the erasure. If `known_until` is NaN, it leaves out only
+ * their rows that `run` itself had. */
 enum status inherit_erased_ids(const struct settings *s, const char *run, double known_until, struct carried *into,
                                struct error *err) MUST_USE;
 

@@ -8,8 +8,8 @@
 #include "data/raw/raw.h"
 #include "worker/state/train_state.h"
 
-/* The flags (census_origins()) of columns that are joined from side tables or event logs. Only such columns can
- * change their values while a data file stays unchanged. */
+/* The flags by which census_origins() marks columns that come from side tables or event logs. Only these columns can
+ * get other values for a row whose own data file has not changed. */
 enum { OF_JOINS = OF_SIDE_TABLE | OF_EVENTS };
 
 bool old_files_stay_learnt(const struct hot_start_cfg *h)
@@ -18,9 +18,9 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h)
     return h->mode >= HOT_SPARSE_SHARED && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
-/* Whether the settings let a hot start skip reading the files that were already learnt. One condition is
- * publish.with_counters. Without the counters' states, a published version can be compared with the new model only
- * by counting all files of data.train again. */
+/* Whether the settings let a hot start skip reading the files that were already learnt. Among other things,
+ * publish.with_counters must be on. Otherwise the published version has no counter states, and comparing it with the
+ * new model means counting all files of data.train again. */
 static bool skips_learnt_rows(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;
@@ -78,9 +78,9 @@ enum status old_files_can_be_recounted(const struct data_cfg *data, bool *out, s
     return ST_OK;
 }
 
-/* Whether the run needs the validation rows that an earlier run split off the old training files. It does if it
- * validates on that split too. The first hot start that drops the split also does, because it trains on those rows,
- * which were never learnt. */
+/* Whether a hot start must read the old training files for the validation rows that the earlier run split off them.
+ * It must if it validates on the same split. It also must if it is the first run to drop the split, because it then
+ * trains on those rows, which no run has learnt yet. */
 static bool needs_validation_rows(const struct settings *s, const struct learnt *l)
 {
     if (!s->data.valid.given || s->data.valid.source.files.n) return false;

@@ -14,9 +14,9 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h);
  * these. */
 unsigned old_files_target_origins(const struct data_cfg *data, const struct raw_columns *all, const struct task_cfg *t);
 
-/* Leader. Tells whether the files that the checkpoint has learnt need not be read, as long as they are unchanged:
- * the run would skip all their rows in training, and would neither validate nor test with them. It assumes that the
- * user's settings are those of the checkpoint's run. */
+/* Leader. Sets *out if a hot start need not read the unchanged files that its checkpoint has learnt. That is so if
+ * it would train on none of their rows, and would neither validate nor test with them. It assumes that the user's
+ * settings are those of the checkpoint's run. */
 enum status old_files_can_be_skipped(const struct settings *s, struct ckpt *hot, bool *out, struct error *err) MUST_USE;
 
 /* *out is true if no counter reads a side table, which may have dropped the rows of old days. Only then does counting

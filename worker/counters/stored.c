@@ -22,9 +22,9 @@ enum status store_counters(const struct run_parts *state, struct state_arrays *o
     return state->carried ? lend_arrays(state->carried, out, err) : ST_OK;
 }
 
-/* Keeps only the inherited snapshots (stored states) of those counters that the present configuration continues.
- * This matters for a followed job whose configuration changes while it still builds on the snapshots from its hot
- * start. */
+/* Drops the counter states that were inherited from a hot start, except for the counters that the present
+ * configuration still continues. This is needed when a followed job changes its configuration while its counts still
+ * build on those inherited states. */
 static enum status keep_continued(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     const struct data_cfg *data = &state->settings->data;
@@ -53,9 +53,9 @@ enum status load_counters(struct run_parts *state, struct ckpt *from, struct err
 
 /* ---- erasing ---- */
 
-/* Returns the time up to which an erased id's rows count as preceding the erasure, and so are left out. For a
- * followed job that is the time of its last pass. For any other run it is infinite, because an export of it may
- * count any row of its files. */
+/* Returns the time up to which the rows of an id that is being erased count as old, and so are left out from now on.
+ * For a followed job, that is the time of its last pass. For any other run it is INFINITY, because exporting that
+ * run may count any row of its files again. */
 static double old_until(const struct state_erasing *g)
 {
     size_t n;
@@ -65,8 +65,8 @@ static double old_until(const struct state_erasing *g)
     return journal_position_of(g->ckpt, &at) && isfinite(last) ? last : (double)INFINITY;
 }
 
-/* Copies the list of the erased ids' old rows to `into`, leaving out the entries of the ids in `own`. Those ids are
- * being erased again, which makes their lists out of date. `own` is overwritten. */
+/* Copies the list that identifies the erased ids' rows from before their erasure to `into`. It omits the entries for
+ * the ids in `own`: those ids are now erased a second time, so their entries are out of date. `own` is overwritten. */
 static enum status unlist(struct carried *c, uint64_t *own, size_t n_own, struct erased_ids *into, struct error *err)
 {
     const struct erased_ids *before = &c->erased;

@@ -9,7 +9,7 @@
 
 struct prefix {
     uint32_t subtrees; /* the fewest gradients sent if the first w workers have the first n lanes */
-    uint32_t last;     /* the lanes of worker w - 1 in the best such assignment; 0: none exists */
+    uint32_t last;     /* how many of these lanes worker w - 1 then has; 0: there is no assignment */
 };
 
 size_t deal_groups(size_t n_lanes, size_t n_workers)

@@ -1,7 +1,7 @@
-/* Assigns a range of lanes to each worker. The lanes' gradients are summed in a fixed binary tree, and a worker
- * sends one gradient for each whole subtree in its range. So aligned ranges cost less: lanes 8 to 15 are one
- * subtree, and lanes 9 to 17 are four. An assignment of lanes is given as before[n_workers + 1], the first lane of
- * each worker. */
+/* Assigns a range of lanes to each worker. The lanes' gradients are summed in a fixed binary tree, so that the
+ * result does not depend on the workers. A worker can add up only whole subtrees, and sends one gradient for each.
+ * So aligned ranges cost less: lanes 8 to 15 are one subtree, whereas 9 to 17 are four (9, 10-11, 12-15 and 16-17).
+ * An assignment is given as before[n_workers + 1], the first lane of each worker. */
 #ifndef MTPS_WORKER_DEAL_SPLIT_H
 #define MTPS_WORKER_DEAL_SPLIT_H
 

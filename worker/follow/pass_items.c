@@ -103,8 +103,9 @@ static bool has_only_old_rows(void *least_step, const struct catalogue *c, size_
     return catalogue_has_rows(c, place) && is_old(least_step, c, place);
 }
 
-/* With `catalogue: log`, an item is removed once it has had no row for its table's evict.unseen. Being drawn as a
- * negative does not keep it. With `both`, removed items that the side table has come back as new items. */
+/* Removes the items that have had no row in the log for the time evict.unseen of the items' embedding table. Being
+ * sampled as a negative does not count as a row. With `catalogue: table`, none is removed. With `catalogue: both`, a
+ * removed item that the side table still lists comes back as a new item. */
 static enum status remove_old_items(struct follow_run *f, struct error *err)
 {
     struct session *s = f->spec->session;

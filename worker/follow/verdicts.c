@@ -153,8 +153,8 @@ static enum spelling spelling_in_pass(void *new_pass, const char *column)
     return spelling;
 }
 
-/* Returns who decides whether a pass is learnt. The guard decides only on a new pass; for any other it is told what
- * has been decided. */
+/* Returns whether the guard is to judge this pass, or else the outcome that it must adopt. It judges only a new
+ * pass. A replayed pass keeps its recorded outcome, and a set-aside pass that was accepted is learnt. */
 static enum guard_order guard_order_of(const struct follow_pass *p)
 {
     if (p->accepted) return GUARD_ACCEPTED;
@@ -162,7 +162,8 @@ static enum guard_order guard_order_of(const struct follow_pass *p)
     return p->aside ? GUARD_WAS_ASIDE : GUARD_WAS_LEARNT;
 }
 
-/* Whether a pass is set aside, or was, because the model has learnt its files before the job began. */
+/* Whether the reason to set this pass aside, now or when it first came, is that the model had learnt the pass's
+ * files before this job began. */
 static bool is_learnt_before(const struct follow_run *f, const struct follow_pass *p)
 {
     if (f->settings->hot_start.relearn || guard_order_of(p) == GUARD_WAS_LEARNT) return false;
@@ -204,10 +205,13 @@ const struct review *verdicts_review(const struct verdicts *g)
     return guard_latest(g->guard);
 }
 
-/* Writes the guard's review of the model after a pass to the journal, unless that adds nothing. If the journal has
- * no review of this pass, it is written if it has any finding. That also covers the replay of a job that was killed
- * before it could write it. If the journal has one, only the opposite verdict is written. That can occur after a
- * rollback, because the model then differs from the one first reviewed. */
+/* Writes the guard's review of the model after a pass to the journal, if it is news.
+ *
+ * If the journal has no review of this pass, the review is written if it has any finding. That includes the replay
+ * of a job that was killed before it could write the review.
+ *
+ * If the journal has one, the review is written only if it reverses the decision to hold the model back. That can
+ * happen after a rollback, when the model differs from the one first reviewed. */
 static enum status record_review(struct follow_run *f, const struct follow_pass *p, struct error *err)
 {
     assert(leads(&f->run));
@@ -226,8 +230,8 @@ static enum status record_review(struct follow_run *f, const struct follow_pass 
     return st;
 }
 
-/* How the model has fared against the served version before this pass, or NULL. A replay takes that
- * from the journal, so the guard comes to the same state. */
+/* Returns the result of comparing the model with the served version just before this pass, or NULL. A replay takes
+ * that result from the journal instead of measuring it, so that the guard reaches the same state as the first time. */
 static const struct contest_record *contest_of(const struct follow_run *f, const struct follow_pass *p)
 {
     if (!leads(&f->run)) return NULL;

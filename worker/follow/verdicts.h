@@ -8,7 +8,7 @@
 #include "worker/follow/follow_run.h"
 #include "worker/guard/guard.h"
 
-/* Collective. Sets f->verdicts, which must be closed also after a failure. */
+/* Collective. Creates the guard and the report of passes, in f->verdicts. Close that also after a failure. */
 enum status verdicts_open(struct follow_run *f, struct scorer_spec scorer, struct error *err) MUST_USE;
 void verdicts_close(struct verdicts *g);
 
@@ -27,7 +27,8 @@ const struct review *verdicts_review(const struct verdicts *g);
 /* Report a pass, and a version. Call them after the model has been offered for publishing. */
 void verdicts_report_pass(const struct follow_run *f, const struct follow_pass *p);
 void verdicts_report_version(const struct follow_run *f);
-/* Reports where the job stands, once the guard has its state. */
+/* Tells the report of passes the journal's last pass and the guard's latest review, when a job starts. Call it after
+ * the guard's state has been restored. */
 void verdicts_report_start(const struct follow_run *f);
 
 #endif

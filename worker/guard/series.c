@@ -30,10 +30,10 @@ enum {
 static const double MOST_PENALTY = 12;
 static const double LEAST_VARIANCE = 1e-12;
 
-/* Hysteresis for the end of a change. A value counts as still changed if its squared distance from the changed level
- * is at most MOST_NOISE variances, and less than HYSTERESIS times that from the usual level. Ending a change too
- * early would add faulty values to the usual level for good, while ending it too late only sets one sound pass
- * aside. */
+/* These decide when a measurement that has jumped counts as back to normal. A value still belongs to the new level
+ * if its squared distance from that level is at most MOST_NOISE variances, and less than HYSTERESIS times its
+ * squared distance from the usual level. The rule is cautious: deciding "normal" too early would mix faulty values
+ * into the usual level for good, while deciding it too late only sets one sound pass aside. */
 static const double MOST_NOISE = 9, HYSTERESIS = 3;
 
 void series_add(struct series *s, struct point p)
@@ -59,7 +59,7 @@ struct series_range series_range(const struct series *s, size_t first, size_t en
 struct units {
     double variance; /* the sampling variance of a single observation */
     double scale;    /* the unit in which the noise between passes and the level's drift are given */
-    double least;    /* the smallest share that the observations can tell from 0 */
+    double least;    /* the smallest rate that so many observations can distinguish from 0 */
 };
 
 /* Measures the scales of the noise from all values of a series. A share gets half a positive and half a negative, so

@@ -26,7 +26,7 @@ enum series_kind {
 struct point {
     float value;    /* the measured mean */
     float n;        /* the observations that the mean is over */
-    float variance; /* of one observation; unused for shares, except that RULE_LEAK counts features in it */
+    float variance; /* of one observation; unused for shares, but RULE_LEAK keeps its count of features here */
     float rows;     /* the number of rows in the pass */
     uint32_t turn;  /* the number of the pass's period (periods.h) */
 };
@@ -49,15 +49,15 @@ struct series_range series_range(const struct series *s, size_t first, size_t en
 
 struct forecast {
     double level;   /* the expected value */
-    double earlier; /* the expected value if the series' newest value is ignored */
+    double earlier; /* the forecast that the series would give without its newest value */
     double chance;  /* the probability of a value at least as far from the level, on the same side */
 };
 struct forecast series_forecast(const struct series *s, enum series_kind kind, struct point next);
 
-/* Whether a change of a measurement persists with the next value. `changed` has the values since the change, and
- * `usual` is the level before it. It persists if the value is nearer to the mean of `changed` than to `usual`. It
- * also does if the value is within sampling noise of that mean, and has gone less than about two thirds of the way
- * back to `usual`. */
+/* After a measurement, such as a click rate, has jumped from its `usual` level, tells whether the next value still
+ * belongs to the new level. `changed` has the values since the jump. It does if it is nearer to their mean than to
+ * `usual`. It also does if sampling noise explains its distance from their mean, unless it has gone about two thirds
+ * of the way back to `usual`, or further. */
 bool series_stays_changed(const struct series *changed, enum series_kind kind, double usual, struct point next);
 
 #endif

@@ -88,8 +88,9 @@ static void count_in_a_row(const struct pass_report *r, enum prometheus_family f
     prometheus_set(r->prometheus, family, "", continues ? after : 0);
 }
 
-/* Updates the Prometheus metrics. Those of the model follow every learnt pass, those of progress only a pass's first
- * report, and the counters and the lag only a pass that is not replayed. */
+/* Updates the Prometheus metrics after a pass. The model's quality is updated for every learnt pass. The pass's
+ * number and time are updated only when it is reported for the first time. The lag, the backlog and the totals of
+ * passes and rows also need a pass that is not replayed from the journal. */
 static void update_metrics(const struct pass_report *r, const struct pass_summary *pass)
 {
     struct prometheus *p = r->prometheus;

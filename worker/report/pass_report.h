@@ -14,7 +14,7 @@ struct pass_summary {
     uint64_t pass, step; /* the pass's number, and the step after it */
     uint64_t rows, bad_rows;
     const char *file;   /* the pass's first file */
-    uint64_t backlog;   /* complete files that wait */
+    uint64_t backlog;   /* the log's files that are complete, but not learnt yet */
     double time, lag_s; /* when the pass ended, and how old its newest file was by then */
     bool replayed;      /* the pass is repeated from the journal, so lag_s does not apply */
     bool accepted;      /* the pass was first set aside, and is now learnt after all */
@@ -35,8 +35,8 @@ void pass_report_close(struct pass_report *r);
  * used only if an earlier start of the job has left no Prometheus metrics. */
 void pass_report_resume(struct pass_report *r, uint64_t pass, double time, const struct review *review);
 void pass_report_add(struct pass_report *r, const struct pass_summary *p);
-/* Reports a version that was published between passes, as after a rollback. It does nothing
- * if the version is known. */
+/* Reports a version that was published between passes, as after a rollback. It does nothing if that version was the
+ * last one reported. */
 void pass_report_version(struct pass_report *r, uint64_t step, uint64_t version);
 
 #endif

@@ -61,7 +61,7 @@ struct prometheus {
     char run_dir[PATH_MAX];           /* an absolute path */
     json_t *values;                   /* the value of every series, as {metric family: {label: value}} */
     uint64_t counted[N_NOTICE_KINDS]; /* for each kind, how many of this process's notices are in `values` already */
-    double earlier_since[N_NOTICE_KINDS]; /* for each notice: since when the previous process was waiting at its end */
+    double earlier_since[N_NOTICE_KINDS]; /* by kind of notice: start of a wait that the last process left open */
     bool changed, warned;
     double written_s;
 };

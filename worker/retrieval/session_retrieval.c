@@ -91,8 +91,9 @@ static enum status check_catalogue(const struct session *s, struct error *err)
     return error_hint(err, ST_DATA, "check the task's label and the column %s", r->item_column);
 }
 
-/* Collects the catalogue and the histories. data.eval is opened here only if the seen items need its
- * rows, because data.one_pass otherwise opens it after training. */
+/* Collects the catalogue and the users' histories from the log. It reads data.valid and data.eval too, but only if
+ * the record of seen items needs their rows. Otherwise it leaves data.eval unopened, because with data.one_pass that
+ * is normally opened only after training. */
 static enum status read_log(struct session *s, struct inheritance *earlier, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;

@@ -6,9 +6,9 @@
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/retrieval/popularity.h"
 
-/* Whether training corrects for the items' trends in popularity. Unshuffled rows need no correction, because
- * training then ends on the newest rows. Trends need the catalogue's list of latest rows, so a run that began
- * without that list also resumes without trends. */
+/* Whether training corrects for items that are rising or falling in popularity. Without shuffling it need not,
+ * because the model then learns the newest rows last. The trends are computed from the catalogue's list of recent
+ * positive rows, so a run that began without that list stays without the correction when it resumes. */
 static bool has_trends(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;
@@ -42,8 +42,9 @@ static enum status list_items(const struct session *s, struct catalogue **out, s
     return ST_OK;
 }
 
-/* Counts the rows in a fresh catalogue, and takes the items' trends in popularity from that. The session's own
- * catalogue also counts the rows of earlier runs and passes. */
+/* Computes the items' trends in popularity from only the rows being learnt: those of `pass`, or the training data if
+ * it is NULL. It counts them in a temporary catalogue, because the session's catalogue also includes the rows of
+ * earlier runs and passes. */
 static enum status take_from_rows(struct session *s, const struct dataset *pass, double *half_life, struct error *err)
 {
     struct collection own = {.skips_learnt = true};

@@ -3,9 +3,9 @@
 #include "data/prepared/learnt/stand_in.h"
 #include "data/prepared/read/dataset_stats.h"
 
-/* A task's loss is divided by its share of labelled rows, normally that of the job's first pass. A later pass uses
- * its own share if that is LEAST_FACTOR times as large, and it has at least LEAST_LABELS labels. With so many
- * labels, chance hardly ever doubles a share. */
+/* A task's loss is divided by the share of rows that have its label, normally as measured in the job's first pass. A
+ * later pass uses its own share instead if that is at least LEAST_FACTOR times as large, and the pass has at least
+ * LEAST_LABELS such labels. With that many, the share hardly ever doubles by chance. */
 enum { LEAST_FACTOR = 2, LEAST_LABELS = 50 };
 
 enum status label_shares_find(const struct session *s, double *shares, struct error *err)

@@ -47,8 +47,8 @@ enum status stale_state_gather(struct stale_state *state, const struct crew *cre
  * owns them. Collective. */
 enum status stale_state_share(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
 
-/* Copies the rows of these keys into out[n, dim]. `step` counts from the checkpoint. A
- * missing key gives ST_MISMATCH. */
+/* Copies the saved older embedding rows of these keys into out[n, dim], for a step just after a resume. `step` is
+ * counted from the checkpoint's step. ST_MISMATCH if no row was saved for some key. */
 enum status stale_state_find_rows(const struct stale_state *state, size_t step, size_t table,
                                   const struct wire_keys *keys, float *out, struct error *err) MUST_USE;
 

@@ -16,7 +16,7 @@ struct guess_impressions {
     bool has_lists;
     bool contiguous;       /* the rows of each shown list are neighbours in the files */
     bool spans_times;      /* the rows of some shown list differ in their time */
-    bool may_be_torn;      /* a one-row list may really belong to a list with another time */
+    bool may_be_torn;      /* lists are found by time, and a one-row list may be a piece of another */
     double mean_length;    /* the mean rows of a shown list; 0 without lists */
     double user_rows;      /* how many rows the user of a typical row has; 0 without users or items */
     const char *list_text; /* with lists: an expression for each list's id as a text, never missing */

@@ -110,7 +110,7 @@ bool source_is_command(const struct source_cfg *source);
 struct events_cfg {
     bool given;
     double wait, early;    /* an event labels a row of time t if it is in [t - early, t + wait] */
-    double delay, timeout; /* with --follow: how late events may arrive; the longest wait for them */
+    double delay, timeout; /* with --follow: how late events may come; extra wait if their log stalls */
     struct text_cfg time;  /* when an event happened; data.time if it is not given */
     struct list_cfg match; /* further columns that must match between an event and its row */
     const char *flag;      /* column that says whether a row has an event, or NULL */

@@ -97,10 +97,10 @@ static enum status read_copy(struct start *s, struct error *err)
     return arena_status(&t->arena, "the mirror", err);
 }
 
-/* Claims the mirror for this job, under a new generation name (generation.h). The name sorts above all that the
- * mirror or the run directory know of, so that newer indexes still sort last if the run moves to another address. It
- * is written to mirror.json before the mirror gets it. Otherwise a restart after a crash in between would take its
- * own claim for another job's. */
+/* Claims the mirror for this job, by writing a new generation name to it (generation.h). The name sorts after every
+ * generation that the mirror or the run directory records, so that newer indexes still sort last if the run moves to
+ * another address. The name goes into the run directory's mirror.json first. Otherwise, after a crash between the
+ * two writes, the restarted job would take its own claim for another job's. */
 static enum status claim(struct start *s, struct error *err)
 {
     struct mirror_tenure *t = s->tenure;
@@ -137,7 +137,8 @@ static enum status restore(struct start *s, struct error *err)
     TRY(mirror_tenure_mark(t, (struct index_name){""}, true, err));
     TRY(transfer_prune(t->run_dir, files, err));
     enum status st = transfer_download(&transfer, files, true, err);
-    /* An object may be missing because a later job has taken the mirror over and deleted it. */
+    /* The download may have failed because a later job has taken the mirror over and deleted an object. If so,
+     * report the takeover instead. */
     struct error why;
     if (generation_check(t->address, t->generation, &why) == ST_BUSY) {
         *err = why;

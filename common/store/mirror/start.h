@@ -1,5 +1,5 @@
-/* The start of a job with a mirror: takes the copy over, and finds the newer of the copy and the
- * run directory. Internal to this folder. */
+/* Starts a job that has a mirror. The job claims the mirror, so that any earlier job stops writing to it, and finds
+ * out whether the mirror or the run directory is newer. Internal to this folder. */
 #ifndef MTPS_STORE_MIRROR_START_H
 #define MTPS_STORE_MIRROR_START_H
 

@@ -239,8 +239,8 @@ enum status transfer_remove(const struct transfer *t, struct mirror_files *files
     return for_each(t, files, remove_object, NULL, err);
 }
 
-/* Deletes whatever lies at or below `name` in the run directory and is not in `files`. The journal is always deleted,
- * since a restore writes its pieces into place. */
+/* Deletes every file at or below `name` in the run directory that is not in `files`. The journal is always deleted,
+ * because the mirror stores its files in pieces, from which a restore writes them anew. */
 static enum status prune(const char *run_dir, const char *name, const struct mirror_files *files, struct error *err)
 {
     char path[PATH_MAX], inner[PATH_MAX];

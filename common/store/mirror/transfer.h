@@ -6,7 +6,8 @@
 
 #include "common/store/mirror/files.h"
 
-/* Lets the caller of a long wait show that it works, and end the wait by an error. */
+/* A callback that is called now and then during a long wait. With it the caller can show that it is still alive, or
+ * end the wait by returning an error. */
 struct mirror_pulse {
     enum status (*beat)(void *arg,
                         struct error *err); /* called during a wait; an error from it ends the wait; may be NULL */

@@ -67,10 +67,13 @@ static inline double counter_step_length(const struct counter_cfg *cfg)
     return cfg->window / COUNTER_WINDOW_STEPS;
 }
 
-/* Whether a counter is a count without a window or half-life, which uses `sum` in a special way. A row must not see
- * the events of its own time, so other counters store the latest events one by one. Such a count instead stores in
- * `sum` the value that the rows of its latest time got. Its state so stays small even if many rows have one time.
- * With `gives: age`, `sum` is the time of the first event since the last gap. */
+/* Whether a counter is a plain count, without a window or half-life. Such a counter uses counter_head.sum in a
+ * special way.
+ *
+ * A row must not see the events of its own time. Other counters ensure that by storing their latest events one by
+ * one. A plain count instead keeps in `sum` the value that it gave to the rows of the group's latest time, so the
+ * state stays small even if many rows share that time. With `gives: age`, `sum` is the time of the first event since
+ * the last gap. */
 static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 {
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;

@@ -38,8 +38,9 @@ double counter_prior(const struct counter_cfg *cfg, struct text state, double ti
     if (!counter_learns_prior(cfg)) return cfg->prior;
     size_t n_known = 0, end;
     const struct counter_moment *m = moments_of(state, &end);
-    /* A binary search for the events that are known before `time`. It tries the last entry first, since nearly all
-     * rows are later than all of the prior's events. */
+    /* A binary search for the number of the prior's entries whose outcomes were all known before `time`. It tries
+     * the last entry first, because the prior has only the log's first events, so nearly all rows are later than all
+     * of them. */
     for (size_t i = end - 1; n_known < end; i = (n_known + end) / 2) {
         if (m[i].time + cfg->settles < time)
             n_known = i + 1;

@@ -43,12 +43,13 @@ void counter_first_events_close(struct counter_first_events *f);
 void counter_first_events_add(struct counter_first_events *f, double time, double number);
 /* Adds the events that the state of a prior holds. */
 void counter_first_events_merge(struct counter_first_events *f, struct text state);
-/* Adds the events in a prior's state to `f`, without counting those twice that `f` has already. For a time that both
- * have, it keeps whichever has more events. */
+/* Adds the events from the stored state of a counter's prior to `f`, which may have some of them already. To count
+ * none twice, for each time that occurs in both it keeps only the entry with more events. */
 void counter_first_events_unite(struct counter_first_events *f, struct text state);
-/* Removes the gathered events whose rows have this time or a later one. */
+/* Removes from `f` the events of all rows whose time is `time` or later. */
 void counter_first_events_cut(struct counter_first_events *f, double time);
-/* Appends the state of the prior, which is empty if there are no events. */
+/* Appends the events gathered in `f` to `out`, as the stored state of a counter's prior. Without events, it appends
+ * nothing. */
 enum status counter_first_events_save(struct counter_first_events *f, struct buffer *out, struct error *err) MUST_USE;
 
 #endif

@@ -322,7 +322,7 @@ enum { KEPT_INPUT_BYTES = 40 };
 
 struct term_result {
     uint64_t row;    /* the number of the row for which the expression was last evaluated */
-    bool is_present; /* the result is not missing; a condition is true */
+    bool is_present; /* the result is not missing; for a condition: it is true */
     bool is_missing; /* the result is missing, and not just a false condition */
     double number;   /* the result, if it is a number or a time */
     uint64_t part;
@@ -564,9 +564,10 @@ enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id
     return ST_OK;
 }
 
-/* Returns the time from which other rows may count a row's outcome, including the counter's `delay`. An outcome from
- * an event log, such as a purchase, is known when it happens. The absence of a purchase is known only once the log's
- * `wait` has passed. NaN if an event log does not cover the row's time. */
+/* Returns the time from which the counter includes this row's outcome: when the outcome became known, plus the
+ * counter's `delay`. An outcome from an event log, such as a purchase, is known when it happens. That there was no
+ * purchase is known only once the log's `wait` has passed. Returns NaN if an event log does not cover the row's
+ * time. */
 static double known_at(const struct counter_reading *x, const struct read_counter *c, double time)
 {
     double known = time;
@@ -604,9 +605,9 @@ static enum status read_aligned(struct counter_reading *x, const struct read_cou
     return ST_OK;
 }
 
-/* Reads the event of a counter with `once_per`. The event carries a hash of that value, and all missing values share
- * one hash. A row of an erased id from before the erasure gives no event, because the group's state would then
- * contain that id's hash. */
+/* Reads a row's event for a counter with `once_per`, such as once per user. The event carries the hash of the row's
+ * `once_per` value; all missing values share one hash. If that value is an erased id, and the row predates the
+ * erasure, there is no event, because it would bring the id's hash back into the counter's state. */
 static enum status read_once(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                              struct error *err)
 {

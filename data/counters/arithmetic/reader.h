@@ -4,8 +4,9 @@
  *   TRY(counter_read_query(reading, i, &row, err));
  *   TRY(counter_read_event(reading, i, &row, err));
  *
- * An expression that several counters have is evaluated once for a row, and only when one of them
- * is asked for. Threads may share a reader; each has its own reading. */
+ * An expression that several counters use is evaluated at most once for a row, when the first of them needs it.
+ * Threads may share a counter_reader, which has the parsed expressions. Each thread needs its own counter_reading,
+ * which has the results for its current row. */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_READER_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_READER_H
 
@@ -15,19 +16,19 @@ struct counter_reader_spec {
     const struct data_cfg *data;
     const size_t *which; /* [n] indices into data->counters; NULL: the first n */
     size_t n;
-    /* The columns that the rows have. known->owner gives each one's join, which shows the columns of event logs. If
-     * it is NULL, there are none of those. */
+    /* The columns that the rows have. known->owner tells which join each column comes from, and so which columns
+     * belong to event logs. If known->owner is NULL, no column does. */
     const struct raw_columns *known;
     /* Whether rows may lack the columns that only a counter's events read, such as labels. A counter that lacks one
      * then gets no events. */
     bool events_optional;
-    /* Ignores the counters' `time`, and gives every row the time COUNTER_UNTIMED, as a list counter without times
-     * does. */
+    /* Whether to ignore each counter's `time` expression, and give every row the constant time COUNTER_UNTIMED, as
+     * for a log without times. */
     bool ignores_time;
     /* The names of the columns that are hashed into a row's *fingerprint*, by which a later run recognises a row
-     * that is counted already. Each name ends with a zero byte. Rows get no fingerprint if this is empty, or if they
-     * lack one of the columns. If it is NULL, a reader that reads events and times uses the columns of
-     * data->counter_past. */
+     * that was counted already. Each name ends with a zero byte. Rows get no fingerprint if the text is empty, or if
+     * they lack one of the columns. If the pointer is NULL, a reader that reads both events and times uses the
+     * columns recorded in data->counter_past. */
     const struct text *fingerprinted;
 };
 
@@ -42,8 +43,8 @@ const char *const *counter_reader_columns(const struct counter_reader *r, size_t
 
 bool counter_reader_has_fingerprints(const struct counter_reader *r);
 
-/* Where a counter reads a column: in `of`, in `time`, or for its event. counter_reader_roles() gives these bits for
- * the i-th counter of the spec, and one of the reader's columns. */
+/* What a counter needs a column for: to group the rows (`of`), for their `time`, or for the event that a row adds.
+ * counter_reader_roles() returns these bits for counter i and one of the reader's columns. */
 enum counter_role { COUNTER_READS_OF = 1, COUNTER_READS_TIME = 2, COUNTER_READS_EVENT = 4 };
 unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t column);
 /* Whether the event of counter i reads a column of the event log data->joins[join]. */
@@ -82,13 +83,15 @@ struct counter_row {
     uint64_t fingerprint;       /* a hash of the row's columns, which is read with the event; 0: the row has none */
     bool lacks_outcome;         /* the row gives no event because `where` or the value is missing */
 };
-/* counter_read_query() reads a row's key and time for counter i, and leaves no event. counter_read_event() then adds
- * the event. Both return ST_DATA for a bad row. */
+/* counter_read_query() reads what is needed to look up counter i for the current row: its group's key and its time.
+ * counter_read_event() then also fills in the event that the row adds to the counter. Both return ST_DATA for a bad
+ * row. */
 enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
                                struct error *err) MUST_USE;
 enum status counter_read_event(struct counter_reading *x, size_t i, struct counter_row *row,
                                struct error *err) MUST_USE;
-/* Reads the `value` of a list, whatever `where` says. It is empty if it is missing. */
+/* Reads the id that the current row would add to list counter i (its `value`), even if the counter's `where`
+ * excludes the row. *id is empty if the value is missing. */
 enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id, struct error *err) MUST_USE;
 /* Reads only the key of the row's group, which a row has even without its time. It is 0 if a value of `of` is
  * missing. */
@@ -99,7 +102,8 @@ struct counter_part_place {
     size_t counter, index;
 };
 bool counter_reader_part_reads(const struct counter_reader *r, struct counter_part_place place, size_t column);
-/* Reads the hash of just one of the row's `of` values. It is 0 if the value is missing. */
+/* Evaluates one of the expressions by which a counter groups rows (`of`) for the current row. *part gets the hash of
+ * its value, or 0 if the value is missing. */
 enum status counter_read_part(struct counter_reading *x, struct counter_part_place place, uint64_t *part,
                               struct error *err) MUST_USE;
 

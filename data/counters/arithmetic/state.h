@@ -32,10 +32,12 @@
 struct counter_event {
     double time;  /* the time of the event's row */
     double known; /* when the event became known; at least `time` */
-    /* The event's value, which is finite, and not -0. For a count it is 1, and with `once_per` the counter_code() of
-     * that value. For a list it is 1 plus the event's *rank*, a number below 2^32 that orders events which are known
-     * at the same time. The rank is 0, except in lists that are aligned with each other (counter_cfg.beside), where
-     * a row has the same rank in each. */
+    /* The event's value, which is finite, and not -0. For a count it is 1. With `once_per`, it is the counter_code()
+     * of the row's `once_per` value.
+     *
+     * For a list counter it is 1 plus a tie-breaker below 2^32, the event's *rank*, which orders events that become
+     * known at the same time. The rank is 0 unless several lists must stay aligned (counter_cfg.beside). A row then
+     * has the same rank in all of them. */
     double number;
     struct text id; /* the id that a list gets, which is not empty; borrowed */
 };
@@ -47,8 +49,8 @@ static inline double counter_code(uint64_t part)
     return (double)(part >> 11);
 }
 
-/* The time that is given to every row for a list counter without a `time`. The list's stored items count as earlier
- * than this, and its value is read at a later time, so that it includes them all. */
+/* The time that every row gets in a list counter that has no `time`. The list's stored items count as earlier than
+ * this time. The list is read at a time after it, so that the value includes the stored items and all added ones. */
 #define COUNTER_UNTIMED 0.0
 
 /* Compares two events in the order in which counters fold them: by `known`, number and id. It suits qsort(). The
@@ -61,9 +63,10 @@ struct counter_value {
     double number;     /* the counter's value; NaN if it is missing, or a list */
     struct text items; /* a list's ids, the oldest first; read them with counter_items_next() */
     size_t n_items;
-    /* These two let a caller send or store only the new ids of each list. The lists of a group's successive rows are
-     * overlapping slices of one growing series of ids. `items_end` is the byte offset at which this list ends in
-     * that series. `is_continued` is false for the first list of a group. */
+    /* These two members let a caller send or store only the ids that a list counter's value has gained since the
+     * group's previous row. The values of successive rows are overlapping slices of one growing sequence of ids.
+     * `items_end` is the byte offset at which this value ends in that sequence. `is_continued` is false for a
+     * group's first value. */
     uint64_t items_end;
     bool is_continued;
 };
@@ -80,9 +83,9 @@ struct counter_bucket {
     double n, sum;
 };
 
-/* How many of its latest distinct `once_per` values a group remembers. Such a counter counts each value, such as a
- * user, only once, but counts it again after this many others have come in between. So one value's repeats add at
- * most one count for every eight of other values. */
+/* How many distinct `once_per` values a group remembers. For example, with `once_per: user_id`, an item's counter
+ * ignores a user's row if that user is among the last eight that it has counted. So a user who repeats an action
+ * adds at most one count for every eight from other users. */
 enum { COUNTER_RECENT_VALUES = 8 };
 
 /* The latest counted event that had a given value of `once_per`. */
@@ -126,17 +129,17 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
 struct counter_addition {
     const struct counter_event *events; /* [n] the events to add, at least one */
     size_t n;
-    /* [cfg->of.n] The hashes of the group's `of` values (key.h). It may be NULL if the group's state has them
-     * already. */
+    /* [cfg->of.n] The hashes of the values that identify the group (its `of`, see key.h). The pointer may be NULL if
+     * the group's state already stores them. */
     const uint64_t *parts;
     /* Events that are known after this time are not folded into the totals, but stay pending. Otherwise a single
      * wrong time far in the future would become the time of the totals, and spoil the group's values until then.
      * INFINITY if all times are trusted. */
     double horizon;
 };
-/* Adds events to a group's state, and appends the new state to `out`, which must not hold `state`. Events that are
- * known by add->horizon and by the time of the group's latest row are folded into the totals. Later ones stay
- * pending, that is, stored one by one. `w` is only used for its memory. */
+/* Appends to `out` a group's state with the events of `add` added. `state` must not point into `out`. An event is
+ * summed into the state's totals if it is known no later than add->horizon, and no later than the group's latest
+ * row. Other events are stored one by one, as pending events. `w` is only scratch memory. */
 enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                               const struct counter_addition *add, struct buffer *out, struct error *err) MUST_USE;
 
@@ -145,14 +148,14 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
 void counter_state_folded_part(const struct counter_cfg *cfg, struct text state, struct buffer *out);
 
 struct counter_cut {
-    double before;  /* drop the pending events whose rows have this time or a later one */
-    double horizon; /* fold the remaining pending events into the totals up to this time */
+    double before;  /* events not yet in the totals are dropped if their rows are this late or later */
+    double horizon; /* the others are summed into the totals if they are known by this time */
 };
 /* Whether a group's state has nothing to drop or to fold at `cut`, so that counter_state_cut() would not change it. */
 bool counter_state_is_settled(const struct counter_cfg *cfg, struct text state, struct counter_cut cut);
-/* Rewinds and compacts a group's state, and appends the result, which may be empty. Of its pending events, which are
- * stored one by one, it drops those of rows from cut.before on, and folds the rest into the totals up to
- * cut.horizon. `w` is only used for its memory. */
+/* Appends to `out` a rewound and compacted copy of a group's state, which may be empty. Only the pending events
+ * change, which are those not yet summed into the totals. They are dropped if their rows are from cut.before on. Of
+ * the rest, those known by cut.horizon are summed into the totals. `w` is only scratch memory. */
 enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                               struct counter_cut cut, struct buffer *out, struct error *err) MUST_USE;
 
@@ -168,8 +171,9 @@ struct erased_parts {
 bool counter_state_erase(const struct counter_cfg *cfg, struct text state, struct erased_parts erased,
                          struct buffer *out);
 
-/* Begins a group's state for a list counter without a `time`, in `out`, which is empty at first. Call
- * counter_items_add() for each of its n ids next, and then counter_list_end(). */
+/* Begins to write a group's state for a list counter that has no `time`. `out` must be empty, and `parts` are the
+ * hashes of the group's `of` values. Then call counter_items_add() for each of the list's n ids, and finally
+ * counter_list_end(). */
 void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n, struct buffer *out);
 /* Appends an id with its length. */
 void counter_items_add(struct buffer *items, struct text id);
@@ -201,9 +205,9 @@ bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out
  * returns when the latest event that is folded into its totals became known. Each is -INFINITY if there is none. */
 double counter_state_latest(struct text state);
 double counter_state_folded(struct text state);
-/* Returns an upper bound on how many of the events in a state's totals have the latest time among them
- * (counter_state_folded()). Only a plain count, without a window or half-life, gives such a bound; for other
- * counters it is INFINITY. */
+/* Returns at most how many events in a state's totals share the time of the latest of them, which is
+ * counter_state_folded(). Only a count without a window or half-life can tell that. For other counters it returns
+ * INFINITY. */
 double counter_state_last_events(const struct counter_cfg *cfg, struct text state);
 /* Returns the time after which rows get the values of an empty state, so that the group may be forgotten. It is
  * INFINITY without a gap, window or half-life, and for the state of a prior. */

@@ -1,6 +1,6 @@
-/* A bin of rows is read twice. The first pass finds its groups, and which stored events its rows repeat. The second
- * divides the rows among the *eras*, the periods between the stored states of earlier runs
- * (data/counters/overlap.h). */
+/* Counts rows that overlap with earlier runs (merge.h). Each partition (bin) of the rows is read twice. The first
+ * reading finds the rows' groups, and which stored events the rows repeat. The second divides the rows among the
+ * *eras*, the periods between the stored states of earlier runs (data/counters/overlap.h). */
 #include "data/counters/finished/merge.h"
 
 #include <assert.h>
@@ -12,8 +12,8 @@
 
 /* What is known of one group, such as a user, among the rows that are being counted. */
 struct merged_group {
-    double withheld; /* the time of the group's earliest row that `where` keeps from counting */
-    bool has_events; /* some row of the group adds an event to the counter */
+    double withheld; /* the time of its earliest row that the data's `where` filters out */
+    bool has_events; /* at least one of its rows adds an event to the counter */
 };
 
 struct counter_merge {
@@ -28,8 +28,8 @@ struct counter_merge {
     size_t max_groups;
     struct buffer parts;                 /* [overlap.keys.n][of.n] the hashes of each group's `of` values */
     struct counter_first_events *unseen; /* gets the events that the newest stored states lack; or NULL */
-    struct spool eras; /* the rows, with a bin for each period between two stored states (overlap.h) */
-    size_t era;        /* the period between two stored states (overlap.h) that is being counted */
+    struct spool eras;                   /* the rows, partitioned by the stored state that they continue */
+    size_t era;                          /* the period between two stored states (overlap.h) that is being counted */
 
     struct buffer room, record, state;
 };
@@ -76,8 +76,9 @@ static void close_merge(struct counter_merge *m)
     buffer_close(&m->state);
 }
 
-/* Returns the era (a period between two stored states, overlap.h) whose result is group i's new state. That is the
- * era in which counting stops: at the group's first row that `where` excludes, or at spec->before. */
+/* Returns the era, a period between two stored states (overlap.h), in which counting stops for group i. The state at
+ * the end of that era becomes the group's new state. Counting stops at the group's first row that `where` excludes,
+ * or at the time spec->before if that is earlier. */
 static size_t final_era(const struct counter_merge *m, size_t i)
 {
     double end = fmin(m->groups[i].withheld, m->spec->before);
@@ -89,8 +90,8 @@ static size_t final_era(const struct counter_merge *m, size_t i)
 typedef enum status record_visitor(struct counter_merge *m, const struct counter_row *row, uint64_t tag,
                                    struct error *err);
 
-/* Whether a row is ignored altogether, because `where` excludes it and it is older than all selected rows. If an
- * earlier run has counted it, it stays in the stored counts. */
+/* Whether a row is ignored altogether, because `where` excludes it and it is older than all rows that `where`
+ * selects. If an earlier run has counted such a row, it is not subtracted from the stored counts. */
 static bool is_ignored(const struct counter_merge *m, const struct counter_record *r)
 {
     return r->tag == COUNTER_WITHHELD && r->time < m->spec->records->spans[m->spec->family].first;

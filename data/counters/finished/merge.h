@@ -1,7 +1,9 @@
-/* Computes one counter for the groups whose rows overlap in time with what earlier runs have counted, so that no row
- * counts twice and none sees later events. The states that those runs have stored divide time into *eras*, each from
- * one state to the next (data/counters/overlap.h), which are counted in turn. An era's events are those of its rows,
- * plus those that a stored state lists singly and no row repeats. */
+/* Computes one counter for the groups whose rows overlap in time with what earlier runs have counted. No row may
+ * count twice, and no row's value may include later events.
+ *
+ * Each earlier run has stored the counter's states. These divide time into *eras*, each from one stored state to the
+ * next (data/counters/overlap.h), which are counted in turn. An era counts the events of its rows. It also counts
+ * the latest events that a stored state keeps one by one, unless a row brings the same event again. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 #define MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 
@@ -17,13 +19,14 @@ struct counter_merge_spec {
     bool are_new; /* rows older than the stored states are late arrivals, not repeats of counted rows */
     struct redelivery again;
     struct buffer *replaced;
-    double before; /* rows from this time on add no events to the new states */
+    double before; /* the updated counter states leave out the rows from this time on */
     uint64_t memory;
 };
 
-/* Looks in a bin for rows that earlier runs have counted already, by comparing them with the stored states, and adds
- * its findings to `evidence`. Unless `unseen` is NULL, it gets the events that the newest stored states lack. Unlike
- * in counter_merge_run(), the bin may also have groups whose rows are all later than those states. */
+/* Looks for rows that earlier runs have counted already, by comparing one partition of the rows (spec->bin) with the
+ * stored counter states. It adds the resulting statistics to `evidence`. `unseen` may be NULL, or gets the events
+ * that the newest stored states lack. Unlike for counter_merge_run(), the partition may also have groups whose rows
+ * are all later than those states. */
 enum status counter_merge_survey(const struct counter_merge_spec *spec, struct overlap_evidence *evidence,
                                  struct counter_first_events *unseen, struct error *err) MUST_USE;
 /* Counts a bin's rows for one counter, where they overlap what earlier runs have counted. Each row continues from

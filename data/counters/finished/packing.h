@@ -1,5 +1,6 @@
-/* Packs records for temporary files and messages, without loss. A *record* is a series of 64-bit words, the first
- * of which is its size in bytes. The records of counting mostly repeat words, and shrink to under a half. */
+/* Compresses the records that counters are computed from, losslessly, for temporary files and messages. A *record*
+ * is a series of 64-bit words, the first of which is its size in bytes. Successive records share many words, so they
+ * shrink to less than half. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PACKING_H
 #define MTPS_DATA_COUNTERS_FINISHED_PACKING_H
 

@@ -16,10 +16,11 @@ struct planned_family {
      * `is_by_key`: those states identify a group only by its key, and lack the hashes of its `of` values. */
     bool has_snapshots, is_by_key;
     double end;   /* the time up to which the stored states go; rows until then (*old* rows) may be in them */
-    size_t alone; /* where these counters' single-counter entries begin in counter_plan.families */
+    size_t alone; /* index in counter_plan.families of the first entry for just one of them */
 };
 
-/* The counters to compute, ordered so that those with the same groups, a *family*, are neighbours. */
+/* The plan for computing the counters of a log. Counters that group the rows in the same way form a *family*, and
+ * are stored next to each other. */
 struct counter_plan {
     const struct data_cfg *data;
     struct arena arena;
@@ -32,9 +33,10 @@ struct counter_plan {
      * empty. */
     struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
     /* The *families*: sets of counters with the same `of` and `time`, which are counted together. The first
-     * n_families entries are followed by one for each single counter that has stored states. Those are for groups
-     * with rows that the stored states may already include, which must be counted one counter at a time. */
-    struct planned_family *families; /* [n_with_alone] */
+     * n_families entries are these sets. After them, each counter that continues from an earlier run's states has an
+     * entry of its own. That entry is used for groups whose rows the earlier run may have counted already, since
+     * such rows are checked for one counter at a time. */
+    struct planned_family *families; /* [n_with_alone] the families, then the single counters */
     size_t n_families, n_with_alone;
     const char *dir;     /* the folder for temporary files that do not fit on this host's own disk */
     struct text columns; /* the names of the columns whose hash identifies a repeated row */
@@ -52,10 +54,10 @@ static inline const struct counter_snapshot *counter_plan_newest(const struct co
 
 /* How the memory limit data.join_memory is divided among the steps of counting, in sixteenths. */
 enum counter_memory {
-    MEMORY_OF_RECORDS = 4, /* for the rows of the groups that this process counts */
+    MEMORY_OF_RECORDS = 4, /* for the input rows of the groups that this process counts */
     MEMORY_OF_PIECES = 4,  /* the rows and states that the threads are counting right now */
-    MEMORY_OF_VALUES = 4,  /* the counter values of the rows that this process has read */
-    MEMORY_OF_ITEMS = 2,   /* the ids of list counters, which the overlapping lists of rows share */
+    MEMORY_OF_VALUES = 4,  /* for the computed counter values of the rows that this process has read */
+    MEMORY_OF_ITEMS = 2,   /* for the ids of list counters, stored once for all rows' lists */
     MEMORY_OF_LINES = 1,   /* for the rows' line numbers in their files */
     MEMORY_OF_MESSAGES = 1
 };

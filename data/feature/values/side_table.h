@@ -1,6 +1,6 @@
-/* A side table, as training, export and scoring read it. raw_join builds one from the
- * table's files, and scoring finds one in a bundle. It never changes, so any thread may
- * read it.
+/* A side table in memory, as training, export and scoring read it. raw_join builds one from the table's files, and
+ * scoring finds one in a bundle. It never changes, so any thread may read it. In a *dated* table, a key has several
+ * rows, each of which is valid from some time on.
  *
  *   keys     the hashes of the distinct keys
  *   first    [keys + 1] of a dated table: the place of each key's first row
@@ -8,13 +8,12 @@
  *   offsets  [rows * stride + 1] where each cell begins in `bytes`, row after row
  *   bytes    the texts of the cells
  *
- * The *places* number the rows in the order of `keys`, and then of time. A bundle has its
- * rows in that order. raw_join leaves them in the order of the files, because moving them
- * would take a second copy of the text.
+ * A row's *place* is its index when the rows are sorted like `keys`, and then by time. A bundle stores its rows in
+ * that order. raw_join leaves them in the order of the files, because sorting them would take a second copy of the
+ * text.
  *
- * The table of a published version may have newer *layers*, which are tables themselves. A key
- * has the rows of the newest layer that knows it. Rows are numbered through all layers, from the
- * oldest on. */
+ * In a published version, updates lie on top of the table as *layers*, which are tables themselves. A key has the rows
+ * of the newest layer that contains it. Row numbers run through all layers, beginning with the oldest. */
 #ifndef MTPS_DATA_FEATURE_VALUES_SIDE_TABLE_H
 #define MTPS_DATA_FEATURE_VALUES_SIDE_TABLE_H
 
@@ -45,8 +44,8 @@ static inline uint64_t side_table_hash(struct text key)
     return hash_id(key.s, key.n);
 }
 
-/* Returns a hash that marks an item as erased. It derives from the item's side_table_hash(), but is the key of no
- * row. Checkpoints and bundles store it. */
+/* Returns the value that checkpoints and bundles store to remember that an item was erased. `hash` is the item's
+ * side_table_hash(). It is hashed again, so that the result does not equal the key of any row. */
 static inline uint64_t side_table_erased_mark(uint64_t hash)
 {
     return hash_pair(hash, hash);

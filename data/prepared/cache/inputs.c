@@ -23,8 +23,8 @@
 #include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
-/* The size of a file's ranges with data.one_pass, which shuffles them and so wants them small. They are larger if
- * there would be more than ONE_PASS_RANGES. */
+/* With data.one_pass, files are cut into byte ranges of this size. The ranges are read in shuffled order, so small
+ * ones mix the rows better. They are made larger if there would be more than ONE_PASS_RANGES. */
 enum { ONE_PASS_RANGE_BYTES = 1 << 20, ONE_PASS_RANGES = 1 << 20 };
 
 /* ---- hashes of whole files ---- */
@@ -138,8 +138,8 @@ static enum status add_side_tables(const struct dataset_spec *spec, const struct
         struct stored_stats stored = {0};
         source_hash_text(&h->anywhere, "join");
         if (!is_read(spec, j)) continue;
-        /* If a join's statistics of lists are taken from a stored model (`kept`), the join's files are not read. The
-         * model has recorded the files that the statistics were counted in, and that record is hashed instead. */
+        /* A side table of statistics for each item may be taken from a stored model (j->kept), and its files are
+         * then not read. In that case, hash the model's record of the files from which the statistics were computed. */
         TRY(j->kept ? stored_stats_open(j, &stored, err) : add_files(spec, former, &j->source, h, parquet, err));
         for (size_t i = 0; i < stored.n_files; i++) {
             const struct raw_converted file = stored_stats_file(&stored);
@@ -196,7 +196,8 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
         raw_ranges_close(out);
     }
     TRY(raw_ranges_list(spec->source, bytes, out, err));
-    /* The hashes would only name cached segments, and data.one_pass stores none. */
+    /* With data.one_pass, the ranges' bytes are not hashed. The hashes only serve to name cache files, and
+     * data.one_pass writes none. */
     for (size_t i = 0; i < out->n; i++) out->v[i].unhashed = spec->one_pass;
     return ST_OK;
 }
@@ -252,8 +253,9 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         const char **files;
         size_t n;
         enum status st = raw_expand(earlier[i], &files, &n, err);
-        /* The files that precede this source, such as the training files before test data, may be gone if no counter
-         * reads their rows. Histories without times do not need them, because the checkpoint stores those. */
+        /* The files of an earlier source, such as the training files when test data is read, may be gone without
+         * harm if no counter reads their rows. A history counter without times does not read them, because the
+         * checkpoint stores its lists. */
         if (st == ST_NOINPUT && !counters_read_earlier_rows(data)) continue;
         if (st != ST_OK) return error_wrap(err, st, "data.eval_counters");
         pack_files(spec, 1 + data->n_joins + i, files, n, out);
@@ -348,8 +350,8 @@ static bool hashes_early(const struct dataset_spec *spec)
            !raw_range_is_converted(spec->source);
 }
 
-/* Assigns the large files to workers for hashing, and appends each one's worker and path. A file goes to the first
- * worker that prepare.c gives one of its ranges. */
+/* Chooses a worker to hash each large file, and appends that worker's number and the file's path to `out`. It is the
+ * first worker that will parse a part of the file (prepare.c), and so reads it anyway. */
 static void deal_files(const struct raw_ranges *r, size_t n_workers, struct buffer *out)
 {
     uint64_t total = 0, before = 0;
@@ -424,8 +426,9 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
-/* Hashes the rules by which a file is read if its decimal sign or its order of day and month is not configured
- * (data/raw/raw_spelling.h). Cached rows depend on them, but the data set's digest leaves them out. */
+/* Hashes the settings that decide how a file's decimal sign and order of day and month are detected
+ * (data/raw/raw_spelling.h). They must enter the names of cache files, since the cached rows depend on them. They
+ * stay out of the data set's digest, which a resume compares. */
 static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
 {
     const struct named_files *named = &s->named;
@@ -445,8 +448,9 @@ static void hash_replace_rules(struct source_hash *h, const struct data_cfg *dat
     }
 }
 
-/* Hashes the stored states and erased ids from which counters continue. They stay out of the data set's digest,
- * which a resume compares, so that a run can still resume after `mtps forget` has erased ids from them. */
+/* Hashes what the counters inherit from earlier runs: their stored states, and the erased ids. This stays out of the
+ * data set's digest, which a resume compares. Otherwise a run could not resume after `mtps forget` has erased ids
+ * from those states. */
 static void hash_earlier_runs(const struct dataset_spec *spec, struct source_hash *h)
 {
     const struct data_cfg *data = &spec->schema->settings->data;

@@ -10,9 +10,9 @@
 struct input_file {
     const char *path;
     struct source_guard guard; /* size and times as the leader saw them; all 0 for standard input and the like */
-    uint64_t sample;           /* a hash of some of its bytes; 0 if none was taken */
-    /* Identifies the file without its path: the number of its data source or side table, and its index there. The
-     * value stays when files move. */
+    uint64_t sample;           /* a hash of samples of the file's bytes, to compare copies; 0 if none */
+    /* An id of the file that does not depend on its path, and so survives moving the files. It is made of the number
+     * of the file's data source or side table, and the file's index in that source. */
     uint64_t role;
 };
 

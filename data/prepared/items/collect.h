@@ -9,13 +9,13 @@
 #include "data/prepared/retrieval/histories.h"
 
 struct collection {
-    struct catalogue *catalogue; /* this or `histories` may be NULL */
+    struct catalogue *catalogue; /* the catalogue to fill; it or `histories` may be NULL */
     struct histories *histories;
     uint64_t step;                /* the training step that the catalogue stores as these items' last occurrence */
-    bool times_by_step;           /* use `step` as the items' time, because the followed log has no times */
-    bool takes_all;               /* the rows that training leaves out go into the catalogue too */
+    bool times_by_step;           /* record `step` as each row's time, for a followed log without times */
+    bool takes_all;               /* also add the items of rows that are not trained on to the catalogue */
     bool skips_learnt;            /* leaves out the rows that a hot start skips as already learnt */
-    struct earlier_rows *earlier; /* counts the positive rows that an earlier run has collected too; or NULL */
+    struct earlier_rows *earlier; /* finds the positive rows that an earlier run has counted already; or NULL */
 };
 
 /* collect_log(), collect_test() and collect_pass() are collective. Each worker reads a part of the rows, and all get

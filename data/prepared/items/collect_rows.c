@@ -19,7 +19,7 @@
 
 /* How the test data (data.eval) relates to the training data whose rows are being collected. */
 struct eval_rows {
-    const struct source_cfg *source; /* data.eval, if it names exactly the files of data.train; else NULL */
+    const struct source_cfg *source; /* data.eval if it has exactly the same files as data.train; else NULL */
     bool is_apart;                   /* data.eval shares no file with data.train */
     double first_time;               /* the time of data.eval's first row; INFINITY if it has none */
 };
@@ -28,18 +28,18 @@ struct collector {
     const struct dataset *d;
     const struct collection *into;
     struct share_maker maker;
-    /* The filters that tell whether a row is for training, validation or testing, in the order in which they are
-     * applied. */
+    /* The filters that assign each row to training, validation or testing. They are applied in this order, and each
+     * gives its `role` to the rows that it selects. */
     struct giver {
         struct filter filter;
         enum row_role role;
     } givers[3];
     size_t n_givers;
     enum row_role unselected, roles[PAGE_ROWS];
-    uint64_t turn;        /* a serial number with which each history that these rows change is stamped */
+    uint64_t turn;        /* the number of this update of the histories; each changed one stores it */
     struct buffer shares; /* this worker's partial catalogues and histories, packed by share_end() */
     struct page page;
-    struct filter shown; /* selects the rows whose item the user was really shown, if `where` tells that */
+    struct filter shown; /* the source's `where`, if that is a flag of shown rows, such as `displayed` */
     bool has_unshown;
 };
 
@@ -53,7 +53,8 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     if (!c->into->skips_learnt) overrides.excluded = NULL;
     if (!c->into->skips_learnt) overrides.ranges = NULL;
     if (use == USE_EVAL) overrides.tested = NULL;
-    /* The filter lets rows with an erased id pass, because the other ids in such a row must still be collected. */
+    /* Turns off the filter's dropping of rows with an erased id. If a row's user was erased, for example, its item
+     * must still be collected. */
     overrides.erased = NULL;
     TRY(filter_open(&c->d->inputs.layout, source, use, &g->filter, err));
     filter_override(&g->filter, overrides);
@@ -104,9 +105,9 @@ static void give_all(struct collector *c, enum row_role role)
     for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
 }
 
-/* Adds some rows of a page to the catalogue and the users' histories. A row whose item was never shown to the user
- * (c->shown) is skipped, since the item must not count as seen. The exception is a row that is selected for
- * training, validation or testing. */
+/* Adds some rows of a page to the catalogue and the users' histories. It skips a row if the user was never shown its
+ * item (c->shown), because that item must not count as seen. But it never skips a row that is selected for training,
+ * validation or testing. */
 static enum status add_shown(struct collector *c, const struct page_slice *s, struct error *err)
 {
     bool is_shown[PAGE_ROWS] = {0};
@@ -281,14 +282,14 @@ static enum status read_all(struct collector *c, struct error *err)
 static bool are_rows_new(const struct collector *c)
 {
     const struct earlier_rows *earlier = c->into->earlier;
-    if (!c->d->spec.source) return true; /* a followed job's pass, whose rows are always new */
+    if (!c->d->spec.source) return true; /* no source: a followed job's pass, which is always new */
     if (!earlier || c->maker.time.expr) return false;
     return !earlier->learnt && !earlier->seen && !earlier->repeats_all;
 }
 
-/* Reads the rows into the catalogues, so that no row appears twice in their lists of recent positive rows. A hot
- * start or another data source may have put some of the rows there already. So the new rows go into empty lists,
- * which are then merged with the old ones without duplicates. */
+/* Reads the rows into the catalogues, without duplicates in each catalogue's list of recent positive rows. A hot
+ * start or another data source may have put some of the same rows into that list already. So the list is set aside,
+ * the rows are read into an empty one, and the two are then united. */
 static enum status read_once(struct collector *c, struct error *err)
 {
     struct latest_rows earlier[SHARE_CATALOGUE + 1] = {0};

@@ -10,7 +10,7 @@ struct alignment {
     const struct row_selection *judge;
     size_t n_slots;
     struct key_set anchors; /* the hash at the starting boundary of each learnt chunk of rows */
-    bool *is_taken;         /* for each recorded chunk: one of today's has matched it, and no other may */
+    bool *is_taken;         /* for each learnt chunk of rows: it is matched already, so cannot match again */
     size_t next;            /* the recorded chunk after the one that was matched last */
 };
 
@@ -40,9 +40,9 @@ static size_t find_slot(struct alignment *a, struct group *g)
     return a->n_slots;
 }
 
-/* Gives each of a file's chunks of rows the period under which it was learnt. A period is the unit that a hot start
- * learns again as a whole. Chunks before the first and after the last unchanged one count as new, since an exported
- * log may grow at either end. */
+/* Assigns each chunk of a file's rows to the period under which an earlier run has learnt it. A period is the unit,
+ * such as a day or a file, that a hot start learns again as a whole. Changed chunks at the file's beginning and end
+ * get no period and stay new, because an exported log may grow at either end. */
 static void set_periods(const struct row_selection *j, struct group *first, struct group *end)
 {
     while (first < end && selection_has_other_rows(j, first)) first++;

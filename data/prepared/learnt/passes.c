@@ -1,6 +1,5 @@
-/* Finds out how much of a pass has been learnt before, from sampled hashes of rows and from
- * checksums of whole passes. A row's rate of sampling only ever falls, so a dropped hash is never
- * needed again. */
+/* Finds out how much of a pass has been learnt before, from sampled hashes of rows and from checksums of whole
+ * passes. The sample of an old pass's hashes is only ever thinned, so a hash that was dropped is never needed again. */
 #include "data/prepared/learnt/passes.h"
 
 #include <assert.h>
@@ -16,8 +15,8 @@
  * / all learnt rows and RECENT_HASHES / the rows learnt after it. The second rule adds 0.7 * RECENT_HASHES
  * fingerprints whenever the learnt rows double, so a trillion rows need fewer than 400,000. */
 static const double LASTING_HASHES = 1 << 18, RECENT_HASHES = 1 << 13;
-/* A pass counts as repeated from this share of learnt rows on, and only if chance gives that share less often than
- * e^-14. */
+/* A pass counts as a repeat only if at least LEAST_SHARE of its rows were learnt before, and the probability of so
+ * many matches by chance is below exp(-LEAST_EVIDENCE). */
 static const double LEAST_SHARE = 0.25, LEAST_EVIDENCE = 14;
 enum { LEAST_MATCHES = 20 }; /* a repeated share below LEAST_SHARE is reported only given so many matching rows */
 
@@ -88,17 +87,17 @@ static void find_own_rows(struct pass_rows *s, float rate)
     }
 }
 
-/* If the share `copied` of a pass's rows look like another row of the same pass, about twice that share will look
- * like a row of another, equally large pass. The result is the probability of such a match or of one with
- * probability `chance`. */
+/* `copied` is the share of a pass's rows that equal another row of the same pass by chance. About twice that share
+ * will then equal a row of another pass of the same size. Returns the probability that a row matches in this way, or
+ * in an independent way that has the probability `chance`. */
 double learnt_passes_add_chance(double chance, double copied)
 {
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);
 }
 
-/* Whether a pass is a repeated delivery, if this share of its `compared` rows matches learnt ones. The share must be
- * far above the rate of chance matches. That rate is tripled first, since a change in the mix of traffic can raise
- * it so much. The higher it is, the closer to 1 the share must be. */
+/* Whether a pass counts as delivered twice, given that `share` of its `compared` rows match learnt ones. The share
+ * must be far above the estimated rate of chance matches. That rate is roughly tripled for the test, because a
+ * change in the mix of traffic can raise it so much. The higher the rate, the closer to 1 the share must be. */
 static bool exceeds_chance(const struct pass_rows *s, double share, double compared)
 {
     double fresh = 1 - fmax(s->learnt->head.chance, learnt_passes_add_chance(0, s->copied));
@@ -108,17 +107,18 @@ static bool exceeds_chance(const struct pass_rows *s, double share, double compa
     return is_nearly_complete && compared * share_divergence(share, 1 - fresh) >= LEAST_EVIDENCE;
 }
 
-/* Returns the largest share of a pass's rows that can match learnt ones by chance, in a log with times. There,
- * different rows look alike only if they have the same time, as when times are mere dates. So chance matches grow
- * only gradually from pass to pass, and a share above this limit means that rows were delivered twice. */
+/* Returns the largest share of a pass's rows that can match learnt rows by chance, in a log with times. In such a
+ * log, two different examples match only if their times are equal too, as when the times are mere dates. So the rate
+ * of chance matches changes slowly, and is at most about twice its last estimate. A larger share means that rows
+ * were delivered twice. */
 static double most_by_chance(const struct pass_rows *s)
 {
     return 2 * learnt_passes_add_chance(s->learnt->head.chance, s->copied) + 0.02;
 }
 
-/* Estimates the share of the pass's rows that were learnt before. An earlier pass may be sampled at a lower rate
- * than this one, so a match in it stands for several rows. `is_unlikely` says that other evidence rules out chance
- * matches. Even a pass of only a few rows then counts as a repeat if all of them match. */
+/* Estimates the share of the pass's rows that were learnt before. This pass is sampled at `rate`. If an earlier pass
+ * is sampled more thinly, each match with it is weighted up accordingly. `is_unlikely` says that other evidence
+ * rules out chance matches. Then even a pass of only a few rows counts as a repeat if all of them match. */
 static struct pass_overlap weigh_matches(struct pass_rows *s, float rate, bool is_unlikely)
 {
     struct pass_overlap o = {.first = UINT64_MAX};
@@ -173,8 +173,8 @@ enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pa
         bool is_rarely_chance = has_times(l) && learnt_passes_sample(l, by)->head.chance < 0.01;
         bool is_unlikely = continues_repeat || is_rarely_chance;
         struct pass_overlap o = weigh_matches(&p->rows[by], c->rate, is_unlikely);
-        /* Rows that match in their times, too, are the same examples. Without times, a few
-         * matches mean nothing. */
+        /* In a log with times, matching rows have equal times too, so they are certainly the same examples. Without
+         * times, a small share of matches (`minor`) is no evidence, and is not reported. */
         o.is_certain |= o.share > 0 && has_times(l);
         if (!has_times(l)) o.minor = 0;
         if (is_larger(o, *out)) *out = o;
@@ -250,15 +250,16 @@ enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct censu
                              const struct pass_search *p, struct error *err)
 {
     learnt_passes_add_checksum(l->passes, pass, c->checksum);
-    /* If a pass is trained on, its matches with learnt rows are taken for coincidences, and update the estimated
-     * rate of those. That holds even if it looked like a repeat and the user accepted it, but not if it is a proven
-     * duplicate. */
+    /* This pass is being learnt, so its matches with earlier rows are taken for coincidences, and update the
+     * estimated rate of chance matches. That holds even if it looked like a repeat and the user accepted it. Only
+     * the matches of a proven duplicate (is_copy) are left out. */
     bool is_copy = p->overlap.same || (p->overlap.is_certain && has_times(l));
     for (const struct pass_rows *s = p->rows; s < p->rows + N_IDENTITIES; s++) {
         struct learnt_sample_head *h = &s->learnt->head;
         double found = has_times(l) ? fmin(s->found, most_by_chance(s)) : s->found;
-        /* The estimated rate of chance matches falls by at most 1 % in a pass, because it may differ between the
-         * partitions of a log, and a partition with a high rate may come again. */
+        /* Lets the estimated rate of chance matches fall by at most 1 % per pass. The true rate may differ between
+         * the partitions of a log, and if the estimate fell quickly, the next partition with a high rate would look
+         * like a repeat. */
         h->chance = fmax(0.99 * h->chance, learnt_passes_add_chance(is_copy ? 0 : found, s->copied));
         h->first = fmin(h->first, times[0]);
         h->last = h->usual_last = fmax(h->last, times[1]);

@@ -1,9 +1,10 @@
-/* How a followed job finds out whether a pass's rows were learnt before, and records them as learnt. Rows that are
- * delivered again are recognised in any division and order. The job has a sample for each kind of row fingerprint
- * (census.h), which keeps a share of all learnt rows for good, and a larger share of the recent ones.
+/* Finds out whether a followed job has learnt a pass's rows before, and records them as learnt. Rows that are
+ * delivered again are recognised even in other files or in another order. For that, the job keeps samples of row
+ * hashes (*fingerprints*), one sample for each way to hash a row (census.h). Each has a small share of all learnt
+ * rows, and a larger share of the recent ones.
  *
- * Without data.time, different examples may look alike. A repeat must therefore exceed by far what chance has given
- * in recent passes. */
+ * Without data.time, different examples may have equal fingerprints. So a pass counts as a repeat only if far more
+ * of its rows match than have matched by chance in recent passes. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_PASSES_H
 #define MTPS_DATA_PREPARED_LEARNT_PASSES_H
 
@@ -13,10 +14,10 @@
 struct pass_overlap {
     bool same;    /* one earlier pass had exactly these rows and labels */
     double share; /* the share of the pass's distinct rows that were learnt; 0 if chance explains it */
-    /* Whether the rows that match learnt ones are surely the same examples. Without times, a partial overlap may
-     * instead mean that the same users get the same items again. */
+    /* Whether the pass's rows that equal learnt rows are certainly the same examples, delivered twice. In a log
+     * without times, a partial match may only mean that the same users were shown the same items again. */
     bool is_certain;
-    double minor;         /* with times: the learnt share if it is beyond chance, but too small for a repeat */
+    double minor;         /* with times: a share of repeated rows above chance, but too small to act on */
     uint64_t first, last; /* the first and last earlier pass that had rows of this pass */
 };
 
@@ -29,22 +30,23 @@ struct pass_search {
         struct own_row *own_rows;
         size_t own_capacity;
         double copied; /* the share of the pass's sampled fingerprints that it has more than once */
-        double found;  /* the share of the pass's distinct rows that match learnt ones, shrunk if few */
+        double found;  /* share of the pass's distinct rows that match learnt ones; less if they are few */
     } rows[N_IDENTITIES];
     struct pass_overlap overlap;
 };
 void pass_search_close(struct pass_search *p);
 
-/* Prepares the record of learnt rows for a followed job. Call it before the other functions here. If the job's
- * configuration changes, it keeps its samples of fingerprints, although those of changed features can no longer
- * match any row. */
+/* Prepares a followed job's record of learnt rows. Call it before the other functions here. The samples of row
+ * hashes are kept when the job's configuration changes, although a hash that covers a changed feature can then no
+ * longer match any row. */
 enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind kinds[N_IDENTITIES],
                                 struct error *err) MUST_USE;
 /* Estimates which share of a pass's rows has been learnt before, and sets p->overlap. `c` has the sampled
  * fingerprints of those rows. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p,
                              struct error *err) MUST_USE;
-/* Whether earlier runs have learnt all rows of a pass from these very files, and those rows still count as learnt. */
+/* Whether earlier runs have already learnt all these rows of a pass, from files with identical contents. Rows that
+ * the record marks as no longer learnt, or that those runs selected with another `where`, do not count. */
 bool learnt_has_files(const struct learnt *l, const struct settings *s, struct file_entries files);
 /* Records the rows of the pass as learnt, after learnt_find_pass() has looked for them. Its first and last time may
  * be NaN. */

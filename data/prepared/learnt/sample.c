@@ -121,13 +121,13 @@ enum status learnt_sample_unpack(struct unpacker *u, struct learnt_sample *out, 
 
 struct sampled_row {
     uint64_t fingerprint, copies;
-    double time; /* the time of the latest row with this fingerprint */
+    double time; /* the latest time among the rows that have this hash */
 };
 
 struct sampling {
     struct learnt_sample_head *head;
     struct key_set keys;
-    struct sampled_row *rows; /* [keys.n] what is known of each fingerprint in `keys` */
+    struct sampled_row *rows; /* [keys.n] the count and time of each row hash in `keys` */
     size_t capacity;
 };
 
@@ -257,7 +257,8 @@ static enum status take_cached(const struct dataset *d, struct fingerprint_kind 
                                struct learnt_sample *out, struct error *err)
 {
     const struct team *team = d->spec.team;
-    /* The last worker reads and writes the cached sample, because the leader has more else to read. */
+    /* The worker with the highest rank reads and writes the sample's cache file, because the leader already has more
+     * files to read than the others. */
     const bool keeps_file = team_self(team) + 1 == team_size(team) && !d->segments[d->n_segments - 1].memory.s;
     char path[PATH_MAX];
     TRY(team_agree(team, find_path(d, kind, path, err), err));

@@ -10,7 +10,7 @@ enum { LEARNT_SAMPLE_MOST = 1 << 18 };
 struct learnt_sample {
     struct learnt_sample_head {
         struct fingerprint_kind kind;
-        float rate;            /* the lowest rate at which any rows are sampled */
+        float rate;            /* the share of rows that are sampled; the lowest one, if it varies */
         uint32_t is_partial;   /* the sample was drawn from only some of the learnt rows, as with data.one_pass */
         double first, last;    /* the earliest and the latest time of all rows, or NaN */
         double usual_last;     /* the latest time, ignoring a few outliers that lie far ahead */

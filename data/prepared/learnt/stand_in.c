@@ -59,8 +59,8 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
                  "score with a bundle from 'mtps export --with-counters'",
                  LEARNT_MOST_FILES);
     if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
-    /* If training files were deleted, counting the remaining ones again would lose their rows, so the saved states
-     * must be used. */
+    /* If some training files were deleted, the counters cannot be recomputed: they would lack those files' rows.
+     * They must then continue from their saved states. */
     const bool lacks_files = own.has_deleted || (own.n_lost && stand_in_are_gone(&data->train));
     return carried_stand_in(c, own.newer, lacks_files, err);
 }

@@ -4,12 +4,14 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Attaches the counters' states and erased ids of a checkpoint to the settings, whose arena owns them. If data.train
- * still names the run's files, counters use their saved states after those files instead of reading them. */
+/* Attaches a checkpoint's counter states and erased ids to the settings, whose arena owns them. If data.train still
+ * names the files that the checkpoint's run was trained on, the counters do not read those files again, but continue
+ * from the states that were saved after counting them. */
 enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Whether counting the same files again can give more, because an event log may have grown. */
+/* Whether saved counter states may be incomplete, because an event log may since have got more late labels for the
+ * rows that they count. */
 bool stand_in_may_lack_events(const struct data_cfg *data);
-/* Whether the source names files that no longer exist. */
+/* Whether listing the source's files fails because some of them no longer exist. */
 bool stand_in_are_gone(const struct source_cfg *source);
 
 #endif

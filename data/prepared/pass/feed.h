@@ -1,5 +1,6 @@
-/* A *pass* is a sequence of rows that is trained on as a whole. A *feed* gives one pass after
- * another: each worker reads some *parts* of it, whoever will train on their rows. */
+/* Reads training rows in *passes*, stretches of rows that are loaded and trained on one after another. A *feed* is a
+ * reader of passes. Each worker reads some *parts* of a pass, which need not be the rows that this worker will train
+ * on. */
 #ifndef MTPS_DATA_PREPARED_PASS_FEED_H
 #define MTPS_DATA_PREPARED_PASS_FEED_H
 
@@ -41,9 +42,9 @@ struct feed {
     enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
     void (*close)(struct feed *f);
     _Atomic bool cancelled;
-    /* If this is set, the next read() of data.one_pass converts its rows for training directly into this store
-     * (store_make_records()), on one_pass_threads() threads. That saves packing them as pages, which only rows for
-     * other workers need. */
+    /* If this is set, the next read() with data.one_pass writes its rows straight into this in-memory store of
+     * training examples (store_make_records()), on one_pass_threads() threads. Otherwise the rows are packed into
+     * pages first, which is needed only to send them to other workers. */
     struct store *store;
 };
 
@@ -52,7 +53,7 @@ struct feed_spec {
     uint64_t seed;
     struct step_shapes shapes; /* the run's batch settings by step; a pass uses those of its first step */
     bool is_quiet;             /* bad rows are not reported, since another reader of the same rows does that */
-    bool has_all;              /* with data.one_pass: also give the rows that are not selected */
+    bool has_all;              /* with data.one_pass: give all rows, without `where` or any split */
 };
 
 /* Returns the batch settings for all steps of a run whose batch size and lanes have never changed. */

@@ -22,9 +22,9 @@ enum {
     FIRST_PASS_ROWS = 1 << 17, /* the size of the first pass; later ones double, so training starts soon */
     TURNS_AHEAD = 32,          /* so many of a worker's next ranges are prefetched from an object store */
     EXPECTED_BYTES = 2 << 20,  /* bytes that are prefetched of each range */
-    WAITING_THREADS = 8,       /* threads for Parquet objects, whose columns cannot be prefetched */
-    MOST_PER_SELECTED = 8,     /* the most rows that are parsed for each selected row that a pass wants */
-    LEAST_OPEN = 16            /* large ranges that a shuffled pass mixes, if there are so many */
+    WAITING_THREADS = 8,       /* least threads for Parquet in an object store, where reads wait */
+    MOST_PER_SELECTED = 8,     /* to make up for a filter, a pass reads at most 8 times the rows */
+    LEAST_OPEN = 16            /* a shuffled pass may mix so many large file ranges, or one per lane */
 };
 
 /* The rows that one pass takes from one range of a file. */
@@ -32,7 +32,8 @@ struct share {
     uint64_t turn, skip, quota; /* the range's index in the reading order, and its rows to skip and to take */
     struct parser *parser;      /* set only at the worker that reads the range */
     struct buffer report;
-    /* The outcome of reading the range, which all workers are told. */
+    /* The numbers of rows read from the file range, and whether it has ended. The worker that has read it sends this
+     * to all others. */
     struct share_outcome {
         uint64_t index, n_accepted, n_selected, complete, cut;
     } outcome;
@@ -47,7 +48,7 @@ struct one_pass {
     bool shuffle;
     uint32_t *order;           /* [n_ranges] the ranges in the order of reading */
     struct pass_position next; /* the position of the pass that is read next */
-    struct share *shares;      /* [n_shares] what the next pass takes from each range, the unfinished ranges first */
+    struct share *shares;      /* [n_shares] the next pass's rows in each file range, unfinished ranges first */
     struct pass_part *parts;   /* [n_shares] the rows read from each range; empty where another worker reads */
     size_t n_shares, max_shares, max_parts;
     struct parsers *parsers;
@@ -71,9 +72,9 @@ static const struct step_shape *shape_of_next(const struct one_pass *f)
     return step_shapes_at(&f->spec.shapes, f->next.first_step);
 }
 
-/* Whether each pass should end with a full batch. That matters with many lanes, where the shuffle windows are
- * shortened, so that a pass has only a few batches. If it had a few rows more, they would take a nearly empty step,
- * and the run would take many more steps than its schedule expects. */
+/* Whether the size of each pass should be fitted to a whole number of batches. That matters with many lanes, whose
+ * shuffle buffers are made smaller, so that a pass has only a few batches. A few surplus rows would add a nearly
+ * empty step to every pass, and the run would take many more steps than its schedule expects. */
 static bool ends_with_batch(const struct one_pass *f)
 {
     return shape_of_next(f)->window_rows < f->spec.d->spec.schema->settings->data.shuffle_window;
@@ -82,7 +83,7 @@ static bool ends_with_batch(const struct one_pass *f)
 /* Lowers the rows to read, so that the selected ones are expected to nearly fill whole batches. */
 static uint64_t fit_to_batches(const struct one_pass *f, uint64_t rows)
 {
-    const double margin = 1.0 / 16; /* aim so much of a batch short, since the estimate may be off */
+    const double margin = 1.0 / 16; /* aim 1/16 of a batch lower, as more rows may pass the filter */
     double per_batch =
         (double)shape_of_next(f)->batch_size * (double)f->next.sample_rows / (double)f->next.sample_selected;
     double batches = floor((double)rows / per_batch);
@@ -137,8 +138,8 @@ static enum status plan_pass(struct one_pass *f, struct error *err)
         }
         if (!add_share(f, s)) return mem_error(err, "ranges of a pass", turn);
     }
-    /* Small ranges are read whole. With shuffling, the rows that the pass still needs are divided equally among the
-     * large ranges, but each gives at least `large` rows. */
+    /* Small file ranges are read whole. Each large range gives `large` rows to the pass. With shuffling, it gives
+     * more if that is needed to fill the pass: the missing rows are divided equally among the large ranges. */
     uint64_t quota = n_large && wanted > small_rows ? (wanted - small_rows) / n_large : 0;
     for (struct share *s = f->shares; s < f->shares + f->n_shares; s++)
         if (s->quota != UINT64_MAX) s->quota = quota > large && f->shuffle ? quota : large;
@@ -162,7 +163,8 @@ static bool is_own(const struct one_pass *f, const struct share *s)
     return one_pass_worker(f->spec.d, f->order[s->turn], s->turn) == team_self(f->team);
 }
 
-/* Prefetches this worker's ranges from this index in the reading order on, also those of later passes. */
+/* Prefetches this worker's next TURNS_AHEAD file ranges, even if they belong to later passes. `turn` is the index in
+ * the reading order at which to begin. */
 static void expect_turns(struct one_pass *f, uint64_t turn)
 {
     uint64_t end = turn + TURNS_AHEAD * team_size(f->team);
@@ -210,7 +212,7 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n, s
         if (to && slice.n) TRY(add_rows(to, &slice, err));
         o->n_accepted += page->n_rows;
         o->n_selected += slice.n;
-        pthread_mutex_lock(&f->lock); /* for the progress report, a sign of life to other ranks */
+        pthread_mutex_lock(&f->lock); /* guards the progress report, which shows that this rank is alive */
         if (spec->progress) spec->progress(spec->arg, ++f->n_parsed, 0, 0, "reading");
         pthread_mutex_unlock(&f->lock);
     }
@@ -412,7 +414,8 @@ static enum status fill(struct one_pass *f, struct error *err)
     f->total.bad = d->limit;
     f->total.bad.n_good = from->n_good;
     f->total.bad.n_bad = from->n_bad;
-    /* The side tables' bad rows must not be added again. They were counted when the data was sampled. */
+    /* Marks the side tables' bad rows as included in the total, so that they are not counted twice. They were first
+     * counted when a sample of the data was read. */
     f->total.has_side_rows = true;
     return ST_OK;
 }

@@ -258,7 +258,7 @@ struct merging {
     catalogue_leaves *leaves; /* NULL, or a callback that picks the items of `from` to ignore */
     void *arg;
     size_t *columns;  /* [to->n_columns] each one's column in `from`, or SIZE_MAX */
-    uint32_t *places; /* [size of from] each item's index in `to`, or SET_NONE */
+    uint32_t *places; /* for each item of `from`: its index in `to`, or SET_NONE */
     struct arena arena;
 };
 

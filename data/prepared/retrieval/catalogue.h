@@ -1,17 +1,16 @@
 /* The catalogue of a retrieval task: the items that can be recommended.
  *
- * An item has its id, the number of its positive training rows, and a *cell* for each of the
- * item's columns (data/feature/item_columns.h). Cells are the texts of the files, so they fit any
- * features, and a checkpoint needs no data to give the vectors of its items. A cell of the log
- * comes from the item's latest training row, by time and then by the order of the files. A cell of
- * a side table comes from that table.
+ * An item has its id, the number of its positive training rows, and a value (*cell*) for each of the item's columns
+ * (data/feature/item_columns.h). Cells are the raw texts of the files, so they suit any features, and a checkpoint
+ * can compute its items' vectors without the data. A cell for a column of the log comes from the item's latest
+ * training row, by time and then by the order of the files. Other cells come from side tables.
  *
- * A catalogue of a log with times also has two *rests*: catalogues of the rows that were not learnt.
- * They have later cells and latest rows for its items. Training does not look at them, the lists for
- * data.eval know the first, and a bundle knows both.
+ * If the log has times, the rows that were not trained on go into two further catalogues, the *rests* (enum
+ * rest_kind). These have newer cells and more recent positive rows for the same items. Training uses neither. The
+ * evaluation on data.eval uses the first, which has the rows before the test, and a bundle uses both.
  *
- * An item's *place* follows the order in which the items came, in the training rows or in the side
- * table. So it does not depend on workers or threads.
+ * An item's index (*place*) follows the order in which the items first occur in the training rows or the side table.
+ * So it does not depend on workers or threads.
  *
  * Any number of threads may read a catalogue that nobody changes. */
 #ifndef MTPS_DATA_PREPARED_RETRIEVAL_CATALOGUE_H
@@ -27,7 +26,7 @@
 #define CATALOGUE_ARRAY "catalogue"
 
 enum rest_kind {
-    REST_BEFORE_EVAL, /* validation rows, and other rows before the first of data.eval */
+    REST_BEFORE_EVAL, /* validation rows, and other unlearnt rows older than all of data.eval */
     REST_FROM_EVAL,
     N_RESTS
 };
@@ -61,7 +60,8 @@ bool catalogue_has_rows(const struct catalogue *c, size_t place);
 uint64_t catalogue_step(const struct catalogue *c, size_t place);
 /* The latest catalogue_time() of any item. It is -INFINITY if there is none, or if `c` is NULL. */
 double catalogue_last_time(const struct catalogue *c);
-/* The time that divides all learnt rows from those of data.eval, or NaN if there is none. */
+/* Returns the time of data.eval's first row, if the data is split by time so that all items' training rows are
+ * earlier; otherwise NaN. */
 double catalogue_split_time(const struct catalogue *c);
 const struct latest_rows *catalogue_view_latest(const struct catalogue *c);
 
@@ -93,17 +93,17 @@ void catalogue_subtract_count(struct catalogue *c, size_t place, uint64_t n);
 /* Returns whether a row with this time is the item's latest so far, and if so stores the time. The caller should
  * then take the item's column values from that row. Pass -INFINITY for a row without a time. */
 bool catalogue_take_time(struct catalogue *c, size_t place, double time);
-/* Lowers all later times of items to this one, so that a wrong time does not keep an item's values from changing for
- * ever. With -INFINITY, the catalogue forgets all times. */
+/* Caps the time that is stored for each item's latest row at `time`. An item takes its column values only from later
+ * rows, so a wrong time in the future would otherwise freeze them. With -INFINITY, the catalogue forgets all times. */
 void catalogue_limit_time(struct catalogue *c, double time);
 /* Sets an item's value in a column to a copy of the text, which must not lie in this catalogue. */
 enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column, struct text cell,
                                struct error *err) MUST_USE;
 
 struct catalogue_merging {
-    bool adds_items; /* else the items that `to` lacks are ignored */
+    bool adds_items; /* add the items that the target catalogue lacks, instead of skipping them */
     bool keeps_steps;
-    uint64_t step; /* the training step recorded as each merged item's last, unless keeps_steps */
+    uint64_t step; /* stored as the step of each merged item's last row, unless keeps_steps */
 };
 /* Merges a catalogue of later rows into `to`: adds its items' counts and its latest positive rows, and takes the
  * items' column values unless `to` has later ones. Columns are matched by name. The catalogues of unlearnt rows in
@@ -122,10 +122,10 @@ enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
 typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place);
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
 
-/* catalogue_forget_users() removes the users for whom `leaves` is true from the record of who had the latest
- * positive rows, also in the catalogues of unlearnt rows. Popularity needs that record to discount rows such as a
- * user's repeats (latest_users.h). Since these users' rows could no longer be discounted, they are subtracted from
- * the items' counts now. `user` is hash_id() of an id. */
+/* A catalogue records which users its latest positive rows belong to, so that popularity can discount a user's
+ * repeats (latest_users.h). catalogue_forget_users() removes the users for whom `leaves` is true from that record,
+ * also in the catalogues of unlearnt rows. Their rows could then no longer be discounted, so they are subtracted
+ * from the items' counts. `user` is hash_id() of an id. */
 typedef bool catalogue_user_leaves(void *arg, uint64_t user);
 enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves, void *arg,
                                    struct error *err) MUST_USE;

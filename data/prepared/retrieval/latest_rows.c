@@ -30,7 +30,8 @@ static uint32_t larger_of(uint32_t a, uint32_t b)
     return a > b ? a : b;
 }
 
-/* Sorts the entries, and drops the old ones. `join` combines the rows of two entries of one item and one time. */
+/* Sorts the entries, newest first, and drops the oldest beyond about LATEST_ENTRIES. Two entries with the same item
+ * and time become one, whose number of rows `join` computes from theirs. */
 static void sort_with(struct latest_rows *l, uint32_t (*join)(uint32_t, uint32_t))
 {
     size_t n = 0;

@@ -24,9 +24,10 @@ struct latest_entry {
 struct latest_rows {
     struct latest_entry *v;
     size_t n, capacity;
-    size_t n_sorted; /* so many first entries are distinct, and the newest first */
-    /* Which users these rows belong to, so that one user's repeats and crawlers do not make an item popular. The
-     * caller adds them separately, but latest_rows_sort(), _unite() and _limit_time() apply to them too. */
+    size_t n_sorted; /* v[0..n_sorted) is sorted, newest first, and has no duplicates */
+    /* The users to whom these rows belong, so that a crawler or one user's repeats do not make an item popular. The
+     * caller adds to this record itself. latest_rows_sort(), latest_rows_unite() and latest_rows_limit_time() update
+     * it together with the rows. */
     struct latest_users users;
 };
 void latest_rows_close(struct latest_rows *l);

@@ -151,8 +151,9 @@ static size_t find_values(struct page_dictionary *d, size_t n)
     for (size_t i = 0; i < n; i++) {
         uint64_t v = d->cells[i];
         size_t at = (v ^ v >> 29) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - bits);
-        /* Each value is first appended as if it were new, and an empty slot of the hash table is read as pointing to
-         * that copy. So new and known values take the same path, which avoids an unpredictable branch. */
+        /* Appends the value to the list of distinct values before knowing whether it is new. The lookup below treats
+         * an empty slot of the hash table as pointing to this entry, so it always finds the value. That avoids an
+         * unpredictable branch between new and known values. */
         values[n_values] = v;
         uint32_t code = slots[at] < n_values ? slots[at] : n_values;
         while (UNLIKELY(values[code] != v)) {

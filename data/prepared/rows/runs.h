@@ -19,7 +19,7 @@ struct run {
 struct runs {
     struct run *v; /* the stretches of consecutive features, which cover all features in order */
     size_t n;
-    size_t *other_columns; /* the columns that RUN_OTHER features, tasks or the caller read */
+    size_t *other_columns; /* the columns needed beyond the fast path: by RUN_OTHER, tasks or the caller */
     size_t n_other_columns;
 };
 

@@ -69,7 +69,7 @@ const double *unix_times_evaluate(struct unix_times *u, const struct column *c)
         const size_t left = c->n_values - first;
         const size_t n = left < EXPR_BLOCK_ROWS ? left : EXPR_BLOCK_ROWS;
         const double *results;
-        struct error ignored; /* an error counts only if the caller asks for that row */
+        struct error ignored; /* after an error, the caller evaluates the values that it needs one by one */
         memcpy(u->inputs.x, u->results + first, n * sizeof *results);
         if (expr_eval_block(u->expr, &u->inputs, n, u->block, &results, &ignored) != ST_OK) return NULL;
         memcpy(u->results + first, results, n * sizeof *results);

@@ -12,10 +12,10 @@
 /* The keys of a side table whose rows its filter `where` has dropped. A zeroed struct is empty. Files are identified
  * by the pointer that raw_reader_file() returns. */
 struct dropped_keys {
-    uint64_t n_harmless; /* so many next rows that fail `where` are later snapshots, and hide no older row */
+    uint64_t n_harmless; /* how many more rows that fail `where` are exempt from hiding older rows */
     struct key_set hashes;
     const char *file;   /* the file in which `where` has last dropped a row */
-    size_t n_of_others; /* the first so many of `hashes` come from other files than `file` */
+    size_t n_of_others; /* hashes[0..n_of_others) were dropped in files other than `file` */
 };
 
 static inline enum status dropped_keys_add(struct dropped_keys *d, const char *file, uint64_t hash, struct error *err)

@@ -1,4 +1,5 @@
-/* The list has 16 hexadecimal digits for each entry: a hash of the source's key and the path. */
+/* Keeps the list of the data files that a run skips. The list is a text with 16 hexadecimal digits for each file,
+ * which are a hash of the file's path and its source's name, such as data.train. */
 #include "data/raw/listing/left_out.h"
 
 #include <inttypes.h>

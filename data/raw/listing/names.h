@@ -9,8 +9,9 @@ enum name_kind {
     NAME_TEMPORARY  /* a file that gets another name when it is complete */
 };
 
-/* Classifies the name of a file or folder. `pattern` is the part of a pattern that has matched it, or NULL. One that
- * spells out what makes a name special, as "*.part" and "_*" do, asks for such files as data. */
+/* Tells by its name whether a file or folder is data, auxiliary or temporary. `pattern` is the component of the
+ * user's glob that has matched the name, or NULL. If the glob spells out the special part of the name, as "*.part"
+ * and "_*" do, the user wants such files, so they count as data. */
 enum name_kind name_kind_of(const char *name, const char *pattern);
 
 #endif

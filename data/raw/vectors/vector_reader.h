@@ -10,7 +10,7 @@ struct vector_source {
     const struct schema *schema;
     size_t table; /* the table's index in the schema */
     const struct join_cfg *files;
-    const float *mean; /* [dim] the mean of a centred table; NULL gives the vectors as written */
+    const float *mean; /* [dim] subtracted from each vector to centre it; NULL: nothing is */
     /* Whether `mtps forget` has erased the id with this hash_id() from the column. May be NULL. */
     bool (*is_erased)(const void *erased, const char *column, uint64_t id_hash);
     const void *erased;

@@ -83,7 +83,8 @@ static void forward(const struct op_run *r)
     scale_rows(r->op->spec, op_n_rows(r), sum, y, op_out(r, OUT_FACTOR));
 }
 
-/* Turns the gradient of y into that of the sum, in place. */
+/* Backpropagates through the scaling and normalization: replaces the gradient of the output y, in place, by the
+ * gradient of the summed inputs. `factor` has the number by which the forward pass multiplied each row. */
 VECTOR_CLONES
 static void scale_rows_backward(const struct scale_options *o, size_t n, struct op_rows y, struct op_rows factor)
 {

@@ -25,8 +25,8 @@ static inline void absent_given_on_all(struct ask *a, size_t input)
  * export has left out such an input's side table or counter states. */
 enum ask_status absent_check(struct ask *a, enum mtps_request_kind kind, struct error *err) MUST_USE;
 
-/* Write the answer's member that names the absent inputs, if there are any. A parameter of KServe is one text, with
- * commas. */
+/* Both write the names of the model's inputs that the request has omitted into the JSON answer, if there are any.
+ * The second writes them as a parameter of the KServe protocol, which is one comma-separated string. */
 void absent_write(const struct ask *a, struct jsonout *out);
 void absent_write_parameter(const struct ask *a, struct jsonout *out);
 

@@ -25,8 +25,9 @@ enum {
     SORTED_SHARE = 16,  /* a search for over 1/16 of the items sorts all of them instead */
     RELATED_SHARE = 50, /* about 1/50 of the catalogue counts as related to a given item */
     FEW_PLACES = 64,    /* up to this top_k, insertion is faster than sorting all candidates */
-    /* The costs of operations in *steps*, the unit in which the work of one request is limited. */
-    SCANNED_PER_STEP = 12, /* numbers of the items' vectors whose scan counts as one step of work */
+    /* The work of a request is metered and limited, so that one request cannot block the server. These are the costs
+     * of operations in the meter's unit, the *step*. */
+    SCANNED_PER_STEP = 12, /* scanning so many numbers of the item vectors costs one step */
     HIT_STEPS = 100,
     NEW_TEST_STEPS = 15, /* metered work of testing whether an item is new */
     LIST_BYTE_STEPS = 60,
@@ -42,7 +43,7 @@ struct recommender {
     struct scan_work scan;
     struct sampler sampler;
     struct blend blend;
-    /* The items of the list so far, and behind them the candidates that were retrieved last. */
+    /* The items chosen for the result so far, followed by the candidates of the current round of retrieval. */
     struct candidate *candidates;
     size_t max_candidates;
     float *scores; /* [candidates of all rounds, mtps_n_scores] each candidate's scores, in the order of retrieval */
@@ -117,9 +118,9 @@ static struct candidate *round_of(const struct job *j)
 
 /* ---- retrieving ---- */
 
-/* Makes an item a candidate if the request allows it. If the list keeps the order of retrieval, every such candidate
- * will be listed. It then counts towards the `max_per` limits at once, so that no items beyond those limits are
- * retrieved and scored. */
+/* Makes an item a candidate, if the request's filters allow it. If the result is not reordered after retrieval,
+ * every candidate will be in the result. The item then counts towards the request's `max_per` limits at once, so
+ * that items beyond those limits are never retrieved or scored. */
 static enum status offer(struct job *j, uint32_t item)
 {
     struct item_rules *rules = &j->r->rules;
@@ -189,9 +190,9 @@ static enum status search(struct job *j, size_t wanted)
     return ST_OK;
 }
 
-/* Adds the best-scoring allowed items to the candidates until there are `wanted`. The unused hits of the last search
- * are taken before a new search. They are still the best, because a request never allows an item that it has once
- * refused. */
+/* Adds the allowed items with the best retrieval scores to the candidates, until there are `wanted`. It uses up the
+ * remaining hits of the last search before it searches again. Those hits are still the best ones left, because an
+ * item that the request has once excluded never becomes allowed again. */
 static enum status retrieve_nearest(struct job *j, size_t wanted)
 {
     while (j->n < wanted && j->r->rules.status == ST_OK) {
@@ -222,8 +223,9 @@ static enum status retrieve_counted(struct job *j)
     return ST_OK;
 }
 
-/* Retrieves the next candidates. Those from the counters in retrieve.candidates come first, so that the search finds
- * `wanted` others. */
+/* Retrieves the candidates of the next round: `wanted` items from the vector search, or popular items for an unknown
+ * user. The first round may also take items from the counters named in retrieve.candidates. Those are added first,
+ * so that the search does not return them again. */
 static enum status retrieve(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
@@ -256,9 +258,9 @@ static enum status describe_candidates(const struct job *j, struct mtps_request 
     return ST_OK;
 }
 
-/* Counts the work for the candidates' lists and vectors by their bytes. The ranker counts a candidate at a flat
- * rate. That is enough for the first candidates, but a request that retrieves again and again may read the whole
- * catalogue. */
+/* Charges the reading of the candidates' list and vector columns, by their bytes, to the request's work limit. The
+ * ranker charges only a flat cost for each candidate. That is enough for one round of candidates, but a request that
+ * needs many rounds may read these columns for the whole catalogue. */
 static enum status count_lists(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
@@ -290,8 +292,9 @@ static enum status run_ranker(const struct job *j, float *scores)
     return st;
 }
 
-/* Computes the scores of the current candidates. If the retrieval task orders the list, its score is taken from the
- * search, since the ranker's would differ by rounding. A model with no other score does not run the ranker at all. */
+/* Computes all scores of the current round's candidates. If the result is ordered by the retrieval score, that score
+ * is taken from the vector search, because the ranker's value would differ by rounding. If the model has no other
+ * score, the ranker does not run at all. */
 static enum status score(const struct job *j)
 {
     struct recommender *r = j->r;
@@ -349,8 +352,8 @@ static void keep_best(struct candidate *v, size_t n, size_t k)
     }
 }
 
-/* Sorts the current candidates by score. Without `max_per` limits, only the best ones are needed, and the others are
- * dropped. */
+/* Sorts the current round's candidates, the best first. If the request has no `max_per` limits and few positions of
+ * the result are left, it only selects the best candidates for those, and discards the rest. */
 static void sort_round(const struct job *j)
 {
     size_t n_places = j->query->top_k - j->n_listed;
@@ -387,8 +390,9 @@ static size_t related_candidates(const struct job *j)
 
 static size_t default_candidates(const struct job *j)
 {
-    /* The ranking tasks know nothing of an unknown user. So they get only top_k recently popular items, and decide
-     * their order but not which are listed. */
+    /* For an unknown user, the candidates are the recently popular items. The ranking tasks know nothing about such
+     * a user, so they get exactly top_k candidates: they may order the result, but popularity alone decides which
+     * items are in it. */
     bool is_popular = j->is_popular && j->s->model->catalogue.lately;
     if (is_popular && !j->is_by_retrieval) return j->query->top_k;
     if (j->reorders_related) return related_candidates(j);
@@ -404,8 +408,8 @@ static size_t candidates_of_round(const struct job *j)
     return smaller(n, j->items->n);
 }
 
-/* Fills the list by retrieving and scoring candidates until it is full. The best candidate of a round is always
- * within the limits, so there are at most top_k rounds. */
+/* Retrieves and scores candidates in rounds, until the result has top_k items or no candidates are left. Each round
+ * adds at least its best candidate, which cannot exceed the `max_per` limits, so there are at most top_k rounds. */
 static enum status fill_list(struct job *j)
 {
     size_t wanted = candidates_of_round(j);
@@ -637,8 +641,9 @@ static enum status run(struct job *j, const struct list_order *order, size_t n_v
     return write_list(j, out);
 }
 
-/* The scorer's row width and the thread's locale, saved so that they can be restored after recommending.
- * Recommending widens the rows by the optional inputs, since a column of the item may be one of those. */
+/* The scorer's number of values per row and the thread's locale, saved before recommending and restored afterwards.
+ * While recommending, rows also have the model's optional inputs, because the catalogue may supply one of those as a
+ * column of the item. */
 struct borrowed_scorer {
     size_t width;
     locale_t locale;

@@ -1,17 +1,17 @@
-/* Makes one user's list. It works in rounds, each of which
+/* Makes one user's list of recommendations. It works in rounds, each of which
  *
- *   1. retrieves the best candidates that the rules allow, or those that are popular lately,
+ *   1. retrieves the best candidates that the request allows, or recently popular items for an unknown user,
  *   2. scores them, and
- *   3. takes them in the order of the chosen score, as far as the limits leave room.
+ *   3. adds them to the list by falling score, skipping those beyond a `max_per` limit, such as two per author.
  *
- * Seen and filtered items never become candidates, so one round is enough unless the limits
- * leave too few. The next round then retrieves among the groups that still have room. It
- * goes on where the last search has stopped, so a request searches only a few times.
+ * Seen and filtered items never become candidates, so one round is enough unless step 3 skips too many. The next
+ * round then retrieves only items that the limits still allow. It goes on where the last search has stopped, so a
+ * request searches only a few times.
  *
- * Unless the searching task orders the list, the first round also has the items of counted.h.
+ * Unless the list is ordered by the retrieval score, the first round also takes candidates from counters (counted.h).
  *
- * An explored list draws its items in step 3 (sampler.h), and searches once more for new items.
- * A list of related items is retrieved for an imagined user (related.h). */
+ * With exploration, step 3 samples the items at random (sampler.h), and one more search looks for new items. For a
+ * list of related items, the search uses a made-up user who has had only the given items (related.h). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 #define MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 

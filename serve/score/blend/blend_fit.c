@@ -14,15 +14,15 @@
 
 enum { MOST_USERS = 4000, FEWEST_LISTS = 20 };
 
-static const double LEAST_KNOWN = 0.25; /* if the model knows a smaller share of the users, requests also send events */
+static const double LEAST_KNOWN = 0.25; /* with a lower share of known users, requests send their earlier rows */
 
 struct fitting {
     const struct list_recall_spec *spec;
     const struct summands *blend;
     struct list_queries queries; /* one for each user; it borrows the rows and the threads */
     struct choice *choices;      /* [queries.n] each user's candidates, and which of them the user chose */
-    double *wanted; /* [queries.n] the weight of all a user's held-out items; 0 for a user who is left out */
-    double *times;  /* [queries.rows.n] the rows' times, ascending */
+    double *wanted;              /* [queries.n] each user's total weight of held-out items; 0: user left out */
+    double *times;               /* [queries.rows.n] the rows' times, ascending */
     struct blend_problem problem;
     bool has_pairs;
     bool *is_time; /* [n_places] the inputs that a row's time is read from */
@@ -74,8 +74,8 @@ static double weight_at(const struct fitting *f, double time)
     return 3 * fmath_exp(-4 * M_LN2 * (double)n_earlier / (double)f->queries.rows.n);
 }
 
-/* Makes a query from a user's first one, without its time and events, whose targets are the rows up to end_row. A
- * failed allocation is recorded in the arena. */
+/* Makes a test request that identifies a user, but has no time and no events. It is a copy of the user's first
+ * request, whose rows to find are extended up to end_row. A failed allocation is recorded in the arena. */
 static struct list_query by_id_alone(struct fitting *f, struct list_query first, size_t end_row)
 {
     const size_t n = f->spec->model->inputs.n_wide;
@@ -187,8 +187,8 @@ static enum status add_candidates(const struct fitting *f, const struct mtps_rec
 }
 
 /* Asks the model for one user's candidates. Items that the user has seen are included only if the score has terms
- * about the user-item pair, since those terms are 0 for all other items. Leaving seen items out does not change the
- * order of the rest. */
+ * about the user-item pair. Such terms are 0 for all unseen items, so their weights could not be fitted otherwise.
+ * Without such terms, leaving seen items out does not change the order of the others. */
 static enum status ask(void *fitting, const struct list_turn *turn, struct error *err)
 {
     const struct fitting *f = fitting;

@@ -1,15 +1,16 @@
 /* Fits the weights of a *blend*, a named score that is a weighted sum of terms (summands.h). It uses held-out rows,
  * and the same candidates that `mtps serve` would rank.
  *
- * Each user gives one list, however many rows the user has. The list is requested by the user's id alone, at the
- * time where the bundle's data ends, and should find all of the user's held-out items. Early items weigh more,
- * because in production the model is renewed long before the held-out period is over. Users whom the model does not
- * know are left out. If most users are unknown, as with sessions, each is asked for at the time of one of its later
- * rows instead, with its earlier rows as events.
+ * One list is recommended for each user, however many rows the user has, and should contain all of the user's
+ * held-out items. The request has only the user's id, and the time at which the bundle's data ends. Items from early
+ * in the held-out period weigh more, because in production the model is renewed long before that period is over.
+ *
+ * Users whom the model does not know are left out. If most are unknown, as when users are sessions, each request
+ * instead has the time of one of the user's later rows, and sends the user's earlier rows as events.
  *
  * A weight that is configured as 0 or more never becomes negative, unless its term is about the user-item pair.
- * Otherwise the popularity at one half-life could cancel that at another, which fits one period and one model, but
- * not the next. */
+ * Otherwise two popularity terms with different half-lives could cancel each other, which would suit this period and
+ * model, but not the next. */
 #ifndef MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
 #define MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
 
@@ -23,8 +24,8 @@ struct blend_fit {
      * weights. For `fitted`, each half of the users gets weights that were fitted on the other half. `error` is the
      * standard error of the difference. */
     double configured, fitted, error;
-    double repeats; /* the share of the fitted recall that comes from items the user has had before */
-    double early;   /* the share of held-out rows that are older than the end of the bundle's counters */
+    double repeats; /* the share of `fitted` that is due to items the user has had before */
+    double early;   /* the share of held-out rows older than the newest row in the bundle's counters */
 };
 
 /* Fits the weights of a named score that is a weighted sum of terms (a blend), on held-out rows. spec->model was

@@ -1,8 +1,8 @@
-/* Chooses how large the new columns of `resize: pad` start.
+/* Chooses the initial scale of the columns that a hot start with `resize: pad` adds to embeddings and layers.
  *
- * A layer ignores new inputs, because their weights are 0. A product of two padded vectors cannot:
- * random values would change it, and zeros on both sides would never get a gradient. So what goes
- * into a product starts very small. */
+ * A dense layer ignores new inputs, because its weights for them start at 0. A product of two padded vectors, such
+ * as a dot product, has no such weights. Ordinary random values would change its result, and zeros in both vectors
+ * would never get a gradient. So new columns that enter a product start with very small random values. */
 #include <fnmatch.h>
 #include <math.h>
 #include <string.h>
@@ -40,7 +40,8 @@ static void warn_of_widths(struct planning *pl, const struct block *b, bool is_r
     hot_note_once(pl, (struct hot_note){"hot_start.resize", "applied", reason, true});
 }
 
-/* Whether this is the first layer of a `pool: attention` whose embeddings have grown. */
+/* Whether the tensor is the first layer's weight matrix of a `pool: attention`, and has more input rows than in the
+ * checkpoint because the embeddings have become wider. */
 static bool attends_to_wider_items(const struct hot_target *t)
 {
     const char *name = t->name + hot_member(t->name).n;

@@ -1,5 +1,5 @@
-/* Handles the keys of hot_start that were written for one change, and have stayed in the
- * configuration since. The checkpoint's own configuration then has them too. */
+/* Handles keys of hot_start, such as `rename`, that the user wrote for one earlier hot start and has left in the
+ * configuration since. They are recognised by being in the checkpoint's own configuration too. */
 #include <string.h>
 
 #include "worker/hot/plan/hot_plan_impl.h"
@@ -22,7 +22,8 @@ static void add_renames_of_biases(struct planning *pl, struct pairs_cfg *renames
     }
 }
 
-/* Drops the renames that the checkpoint has applied. It already has the new names, and a swap would be undone. */
+/* Drops the entries of hot_start.rename that the checkpoint's own run has applied already. The checkpoint has the
+ * new names, and applying a swap of two names again would undo it. */
 enum status hot_drop_spent_renames(struct planning *pl)
 {
     const struct pairs_cfg all = pl->h->rename;
@@ -98,8 +99,9 @@ void hot_note_repeated(struct planning *pl)
         if (was_perturbed(pl, h->perturb[i].name)) warn_repeated(pl, "hot_start.perturb", h->perturb[i].name);
 }
 
-/* Ignores hot_start.new_task.only_new if the checkpoint's run had it too and no parameter is new. That setting
- * freezes all but the new parameters for the first steps, so these steps would train nothing. */
+/* Ignores hot_start.new_task.only_new if it is left over from the checkpoint's run, and this hot start adds no
+ * parameter. The setting makes the first steps train only the new parameters, so here those steps would train
+ * nothing. */
 void hot_drop_spent_wait(struct planning *pl)
 {
     struct hot_plan *p = pl->p;

@@ -46,7 +46,7 @@ struct event_progress event_log_progress(const struct event_log *l);
 
 struct event_request {
     struct time_stretches rows; /* the stretches of time in which the delivery's rows lie, in order */
-    double clock;               /* the present time of the training log; NaN if it is not known */
+    double clock;               /* how far in time the log of training rows has come; NaN if unknown */
     double began;               /* the earliest known time of the training log, or NaN */
     bool gives_up;              /* skip unreadable files; their rows get no labels */
 };
@@ -66,9 +66,9 @@ enum status event_log_load(struct event_log *l, const char *replayed_run, struct
 
 /* Returns the counts of events and rows, by their outcome, for the pass being made. The caller may add to them. */
 struct event_tally *event_log_tally(struct event_log *l);
-/* Ends a delivery, and returns how many events of each file were joined with its rows. It also counts the rows whose
- * times, given in `rows`, lie outside the event log. They are counted here and not during the join, which would
- * count the earlier rows of a grown file again. A failed allocation is noted in the arena. */
+/* Ends a delivery, and returns how many events of each event file were joined with its rows. `rows` has those rows'
+ * times, from which it also counts the rows that the event log does not cover. The join cannot count them, because
+ * it reads a file's earlier rows again when the file has grown. A failed allocation is noted in the arena. */
 struct log_use event_log_take_used(struct event_log *l, struct time_list rows, struct arena *arena);
 /* Ends a pass: logs the warnings that its counts of events call for, and gives those counts for the journal. */
 struct event_tally event_log_report(struct event_log *l, uint64_t pass);

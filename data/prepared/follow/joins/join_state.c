@@ -1,7 +1,10 @@
-/* Holds a followed job's side tables, events, counters and log's clock, as of the last pass that the guard has
- * judged. Each pass's changes reach it through a note file. A checkpoint stores the list of joined files (ledger.h)
- * as JSON, the counters' changes that are not applied yet, a hash of those that are, and the counters' clocks. The
- * states of the counters' groups are stored separately, because they are large. */
+/* Holds a followed job's side tables, events and counters, and the time that its log has reached, as of the last
+ * pass that the guard has judged. Each pass's changes to the counters are read from a small file of that pass, its
+ * *note*.
+ *
+ * A checkpoint stores the list of joined files (ledger.h) as JSON, the counters' changes that are not applied yet, a
+ * hash of the applied ones, and the counters' clocks. The counts themselves are stored separately, because they are
+ * large. */
 #include "data/prepared/follow/joins/join_state.h"
 
 #include <assert.h>
@@ -28,7 +31,8 @@ struct join_state {
      * are applied at the end of the next delivery. */
     struct buffer deferred;
     struct buffer saved;
-    /* The pass whose rows join_state_count() has yet to add to the counters, or 0. `changes` has those rows. */
+    /* The number of the pass whose rows wait in `changes` for join_state_count() to add them to the counters; 0 if
+     * no rows wait. */
     uint64_t uncounted;
     struct buffer changes;
     struct data_cfg data[2]; /* the settings that join_state_tables() returns, without and with events */
@@ -113,7 +117,8 @@ bool pass_note_find(const struct settings *settings, uint64_t pass, const char *
 {
     struct note own = {0}, other = {0};
     bool is_own = read_note(&settings->data, settings->run_dir, pass, &own, NULL) == ST_OK;
-    /* A replay that lacks the pass's note file copies it from the run that it replays. */
+    /* When a run is replayed in another directory, the file with this pass's time and counter changes (its note) may
+     * be missing there. It is then copied from the original run. */
     bool is_in_replayed =
         !is_own && replayed_run && read_note(&settings->data, replayed_run, pass, &other, NULL) == ST_OK;
     bool is_copied = is_in_replayed && pass_note_write(settings, pass, &other.says, NULL) == ST_OK;
@@ -219,9 +224,9 @@ static enum status commit_deferred(struct join_state *s, struct error *err)
     return ST_OK;
 }
 
-/* Records a judged pass's changes of side tables and event files in the ledger (ledger.h), and keeps its rows for
- * join_state_count() to add to the counters. If the pass was set aside and is accepted only now, the ledger is up to
- * date already, and its rows are counted when a delivery next ends. */
+/* Records which side tables and event files a judged pass has begun or ceased to use (ledger.h), and keeps the
+ * pass's rows for join_state_count() to add to the counters. For a pass that was set aside and is accepted only now,
+ * the files are recorded already, and the rows wait until the next delivery ends. */
 static enum status commit(struct join_state *s, const struct pass_record *record, struct text changes,
                           struct error *err)
 {

@@ -18,8 +18,8 @@
 #define JOIN_COUNTS_ARRAY "counter_groups"
 struct stored_joins {
     struct text state, counts;
-    /* For each counter, whether its saved counts are continued under a changed configuration. It is NULL if the
-     * configuration is the one that saved them. */
+    /* For each counter of a changed configuration: whether it continues from the saved counts, or starts from zero.
+     * The pointer is NULL if the configuration has not changed since they were saved. */
     const struct counter_fate *fates;
 };
 /* Returns the stored joins of a checkpoint whose state has been read. They are empty unless a followed job has saved
@@ -47,12 +47,13 @@ enum status join_state_erase(struct join_state *s, const char *column, const uin
 struct pass_time {
     double time;
     enum time_verdict verdict;
-    /* Whether the log's clock, the time that the job derives from its rows, can be trusted as the present. It cannot
-     * while it may have been misled by wrong times, nor for an old pass that was set aside and is accepted now. */
+    /* Whether the job may take the log's clock, a time that it derives from its rows' times, for the present. It may
+     * not while wrong times may have misled that clock, nor for an old pass that the guard had set aside and that is
+     * accepted now. */
     bool is_present;
-    /* Whether a pass whose time is far from the log's clock has an innocent reason for that. Either it follows
-     * passes that the guard set aside, which did not advance the clock, or it is itself an old pass that was set
-     * aside and is accepted now. */
+    /* Whether the guard's own actions explain why the pass's time may be far from the log's clock, the time that the
+     * job has reached. There are two cases. The passes before this one were set aside, and so did not advance the
+     * clock. Or this is an old pass that was set aside, and is accepted only now. */
     bool is_explained;
 };
 /* Records which side tables and event files a pass has begun or ceased to use. Call it for every pass in turn as
@@ -60,9 +61,9 @@ struct pass_time {
  * `trained` on is added to the counters, and advances the log's clock. */
 enum status join_state_pass(struct join_state *s, const struct journal_record *record, bool trained,
                             struct pass_time *out, struct error *err) MUST_USE;
-/* Adds the rows of the last pass to the counters. Call it after join_state_pass(). Between the two calls, the thread
- * that prepares passes starts no new delivery, so followed_counts_find() still gives the counter values of this
- * pass's last delivery. */
+/* Adds the rows of the pass that join_state_pass() has just recorded to the counters. Until then, the thread that
+ * prepares passes starts no new delivery. So between the two calls, followed_counts_find() still gives the counter
+ * values for the rows of this pass's last delivery. */
 enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that older copies of side tables and events can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
@@ -91,9 +92,9 @@ bool join_state_acquire(struct join_state *s, uint64_t pass, const _Atomic bool 
 void join_state_release(struct join_state *s);
 /* Makes join_state_acquire() notice that `cancelled` has been set. */
 void join_state_interrupt(struct join_state *s);
-/* Return the counters' counts, their lineage (a hash of all changes that have been counted) and the log's clock. The
- * thread that makes passes needs join_state_acquire() to call these, or to use the counts other than by
- * followed_counts_find(). The main thread may read them at any time. */
+/* These return the counters' states, a hash of all changes that were applied to those states (their *lineage*), and
+ * the time that the log has reached. The main thread may read them at any time. The thread that prepares passes must
+ * first call join_state_acquire(), unless it only looks counts up with followed_counts_find(). */
 struct followed_counts *join_state_counts(const struct join_state *s);
 uint64_t join_state_lineage(const struct join_state *s);
 const struct log_clock *join_state_clock(const struct join_state *s);

@@ -73,8 +73,8 @@ static enum status load_events(struct joiner *j, struct error *err)
     if (!j->counts_late_events) return ST_OK;
     if (!j->late_scan) TRY(open_scan(j, true, &j->late_scan, err));
     TRY(delivery_scan_counters(&j->delivery, ledger_delivery(j->ledger), j->late_scan, err));
-    /* The scan has counted the rows that lack the key or the time for matching events. Parsing counts them again, so
-     * that number is reset. */
+    /* Resets the count of rows that cannot be matched with events because they lack a key or a time. The scan for
+     * the counters has just counted them, and parsing the rows will count them again. */
     for (size_t i = 0; i < j->cfg->n_joins; i++)
         if (j->joins[i].log) events_take_unmatchable(j->tables[i]);
     return ST_OK;
@@ -101,8 +101,8 @@ static bool is_recorded(const struct joiner *j, size_t i)
     return ledger_events(j->ledger, &j->cfg->joins[i]) && !j->joins[i].decides;
 }
 
-/* Scans a delivery that has begun already according to the ledger (ledger.h), and loads its events and counter
- * values. */
+/* Loads the events and counter values for a delivery that the job's record of joined files (ledger.h) shows as
+ * begun, but that is not in memory. It first scans the delivery's rows for their times and keys. */
 static enum status load_delivery(struct joiner *j, struct error *err)
 {
     assert(!j->is_loaded && ledger_delivery(j->ledger).n > 0);
@@ -260,7 +260,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
 {
     if (!j) return ST_OK;
     if (!j->schema) TRY(joiner_bind(j, layout, err));
-    /* Reserves room for joiner_added(), which cannot fail. */
+    /* Reserves room for the delivery's first and last time now, because joiner_added() appends them and cannot
+     * report a failure. */
     TRY(ARRAY_NEED(j->firsts.v, j->firsts.capacity, j->firsts.n + 2, "times of rows", err));
     TRY(ARRAY_NEED(j->lasts.v, j->lasts.capacity, j->lasts.n + 2, "times of rows", err));
     j->entries = entries;
@@ -273,8 +274,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
     }
     if (!j->is_loaded) {
         TRY(load_delivery(j, err));
-        /* If no recorded change was replayed just now, the delivery began in an earlier pass. That pass has used the
-         * delivery's files before this one. */
+        /* If the journal had no change of the joins to replay for this file, its delivery began in an earlier pass.
+         * So the delivery's files before this one are marked as used already. */
         if (n_changes == j->next_change)
             for (size_t i = 0; i < file; i++) j->delivery.taken[i] = true;
     }
@@ -282,8 +283,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
     return ST_OK;
 }
 
-/* Notes that the pass being made has rows of the current file. A pass's time span comes from those of its
- * deliveries, so each delivery that has times adds them once. joiner_prepare() has reserved the memory. */
+/* Notes that the pass being prepared has rows of the current file. The first call for a delivery also adds the
+ * delivery's time span, if it has one, to that of the pass. joiner_prepare() has reserved the memory for that. */
 void joiner_added(struct joiner *j)
 {
     if (!j) return;

@@ -13,8 +13,7 @@
 
 enum {
     NAP_US = 200000,
-    TIMEOUTS_OF_UNREADABLE =
-        24 /* so many times events.timeout to wait for an unreadable file; read errors mostly pass */
+    TIMEOUTS_OF_UNREADABLE = 24 /* the wait for an unreadable event file, in multiples of events.timeout */
 };
 
 static enum status stopped(struct error *err)
@@ -61,12 +60,12 @@ const struct wait_record *waiting_begun_for(const struct waiting *w, const char 
     return last && !strcmp(last->first.path, path) && last->first.from == from ? last : NULL;
 }
 
-/* The moment from which a delivery has waited according to the journal's newest wait, or NaN if
- * its wait begins now. That record counts in two cases:
+/* Returns since when a delivery has been waiting for its events, going by the journal's newest record of a wait; NaN
+ * if its wait begins now. That record counts in two cases:
  *
- *   - It is about this delivery, and no newer rows have taken the name of the file.
- *   - It is about earlier rows, which the event log has still not passed. The stall then goes on,
- *     and the delivery has waited since that began, but not since before it arrived. */
+ *   - It is about this same delivery, and the file has not been replaced by one with newer rows.
+ *   - It is about earlier rows whose events have still not all arrived. The event log has then been stalled since that
+ *     wait began, and the delivery has waited since then, or since its own arrival if that is later. */
 static double waited_since(const struct waiting *w, const struct event_log *log, const struct wait_record *rows)
 {
     if (!w->last) return NAN;
@@ -101,8 +100,9 @@ static void sleep_until(struct waiting *w, struct event_log *log, double until)
     watch_sleep(event_log_watch(log), (now < overdue ? fmin(overdue, until) : until) - now);
 }
 
-/* The wait for the event log's first file goes into the journal as a wait for rows of the earliest possible time.
- * The first real rows then count it as part of their own wait, and do not wait for the whole timeout again. */
+/* The journal records this wait for the event log's first file like a wait for rows with the earliest possible time.
+ * The first real delivery therefore counts it as part of its own wait, and does not wait for the whole
+ * events.timeout again. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log, const char **path, struct error *err)
 {
     const struct events_cfg *cfg = &event_log_cfg(log)->events;
@@ -120,9 +120,9 @@ enum status waiting_for_sample(struct waiting *w, struct event_log *log, const c
     return stopped(err);
 }
 
-/* Returns the time span of the delivery's rows whose events are worth waiting for. Rows far later than most may have
- * wrong times, and are left out. They are included if their times are near the host's clock, as they are after a
- * pause in the traffic. */
+/* Returns the time span of those rows of the delivery whose events the job waits for. Rows that are far later than
+ * most of the others may have wrong times, so they are left out. The exception is rows whose times are near the
+ * host's clock: these are plausible, as after a pause in the traffic. */
 static struct time_span awaited_rows(const struct waiting *w)
 {
     const struct delivery *d = w->delivery;
@@ -134,8 +134,9 @@ static struct time_span awaited_rows(const struct waiting *w)
     return rows;
 }
 
-/* Waits for a delivery's events, at most until patience_end(). It waits a little longer while an event file is about
- * to become complete, and for as long as the event log's folder is missing, because either may hold those events. */
+/* Waits for the events that label a delivery's rows, normally until the deadline patience_end() at most. It waits a
+ * little longer if an event file is just being completed, and without limit while the event log's folder is missing,
+ * because the awaited events may be there. */
 static enum status await_events(struct waiting *w, struct event_log *log, struct wait_record wait, struct error *err)
 {
     struct waiting_rows r = {.cfg = &event_log_cfg(log)->events, .clock = w->clock, .rows = awaited_rows(w)};
@@ -165,7 +166,8 @@ static enum status await_events(struct waiting *w, struct event_log *log, struct
     return stopped(err);
 }
 
-/* Waits for the event files that are about to become complete. A replayed delivery waits for nothing else. */
+/* Waits, for at most twice follow.settle_s, while an event file is about to count as complete. This is the only wait
+ * of a delivery that is replayed from the journal. */
 static enum status await_settling(const struct waiting *w, struct event_log *log, struct error *err)
 {
     double end = clock_seconds() + 2 * w->spec->settings->follow.settle_s;

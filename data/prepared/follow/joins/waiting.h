@@ -13,9 +13,9 @@
 struct waiting {
     const struct joiner_spec *spec;
     const struct delivery *delivery; /* the delivery that waits for its events */
-    const struct log_clock *clock;   /* the training log's clock before the delivery */
+    const struct log_clock *clock;   /* the time that the log of training rows had reached before this delivery */
     struct journal_record *last;     /* the journal's newest record of a wait for events, or NULL */
-    double since;                    /* when the wait in `last` began, by clock_seconds(), or NaN */
+    double since;                    /* when the journal's newest wait began, by clock_seconds(); or NaN */
     bool said;
 };
 enum status waiting_open(struct waiting *w, struct error *err) MUST_USE;
