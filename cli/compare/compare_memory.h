@@ -17,7 +17,8 @@ struct runs_memory {
 uint64_t runs_memory_limit(const struct runs_memory *m);
 /* Returns how many runs fit into memory at once, from 1 to `most`, if each is as large as the largest so far. */
 size_t runs_memory_jobs(const struct runs_memory *m, size_t most);
-/* Returns a time in milliseconds that is too short for runs on `cores` cores to use up the free memory. */
+/* Returns for how many milliseconds the runs' memory may go unmeasured. In that time, trainings on `cores` cores
+ * cannot grow enough to use up the free memory. */
 int runs_memory_safe_ms(const struct runs_memory *m, size_t cores);
 
 #endif

@@ -49,8 +49,8 @@ static enum status judge_task(const struct compare *c, enum compare_on on, const
     while (t->best + 1 < c->n_cells && !t->cells[t->best].best) t->best++;
     for (size_t i = 0; i < c->n_cells; i++) {
         struct paired test = paired_test(x + i * c->n_seeds, x + t->best * c->n_seeds, c->n_seeds);
-        /* The sign is checked because, after failed runs, a cell with a worse mean may lead on the seeds that both
-         * cells have. */
+        /* The test uses only the seeds that both cells have finished. After failed runs, a cell with a worse overall
+         * mean may lead on those seeds, so the sign of the difference is checked too. */
         t->worse[i] = test.diff < 0 && test.p * (double)n_tests < significance_level;
         if (i == t->best || model[i] != i || !t->cells[i].sample.n) continue;
         t->n_rivals++;

@@ -12,7 +12,7 @@
 
 struct task_verdict {
     const char *task, *metric;
-    struct cell_metric *cells; /* [n_cells] */
+    struct cell_metric *cells; /* [n_cells] the task's metric in each cell of the comparison */
     bool *worse;               /* [n_cells] the cell is significantly worse than the best */
     size_t best;               /* the first cell with the best mean */
     size_t n_rivals;           /* the cells that were tested against the best one */
@@ -33,8 +33,8 @@ struct compare_verdict {
 enum status compare_judge(const struct compare *c, enum compare_on on, struct compare_verdict *out,
                           struct error *err) MUST_USE;
 
-/* The verdict on c->on[0] in sentences: empty if there is nothing to compare, and NULL without
- * memory. */
+/* Puts the comparison's verdict into sentences for the user. It is about the rows that decide which cell is best
+ * (c->on[0]). The text is empty if there is nothing to compare, and NULL if memory is short. */
 const char *compare_verdict_text(const struct compare *c, const struct compare_verdict *v);
 
 #endif

@@ -52,8 +52,8 @@ enum status model_view_onnx(const struct settings *s, struct error *err)
 {
     const struct export_spec onnx = {.onnx = true, .rows = SECTION_F32};
     struct view v = {0};
-    /* Patterns in `features` can be expanded only with the data files' header lines, and the files may be on another
-     * machine. The export rules are then checked with a NULL graph. */
+    /* Building the graph of blocks may need the data files' header lines, to expand patterns in `features`. If that
+     * fails, as when the files are on another machine, the rules for an ONNX export are checked without a graph. */
     enum status st =
         schema_can_read_header(s, &s->data.train) ? view_open(&v, s, err) : assemble_graph(s, NULL, &v.graph, err);
     if (st != ST_NOMEM) st = export_check_rules(&onnx, false, s, v.graph, err);

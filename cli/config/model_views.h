@@ -14,7 +14,8 @@ enum status model_view_definition(const struct settings *s, char **out, struct e
 /* Gives ST_USAGE, with the reason, if the trained model could not be exported to ONNX. */
 enum status model_view_onnx(const struct settings *s, struct error *err) MUST_USE;
 
-/* Lists the kinds of blocks as rows for common/config/print/docs.h, in the arena. */
+/* Lists the kinds of blocks in the form of an option table, which common/config/print/docs.h prints as
+ * documentation. The table is allocated in the arena. */
 enum status model_view_kinds(struct arena *a, struct option_group *out, struct error *err) MUST_USE;
 
 #endif

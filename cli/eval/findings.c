@@ -7,8 +7,8 @@
 #include "common/base/log.h"
 #include "data/feature/expr/expr.h"
 
-/* Returns the task's verdict. The models are compared with their own side tables, and perhaps again with the same
- * ones for both; the stricter of the two verdicts counts. */
+/* Returns the verdict on the new model against the served one, for one task. Each model is measured with its own
+ * side tables. If both were also measured with the same tables, the worse of the two verdicts is returned. */
 static enum judge_verdict verdict_of(const struct task_finding *f, double tolerance)
 {
     const enum judge_verdict own = judge_verdict(finding_evidence(f), f->has_served, tolerance);

@@ -17,9 +17,9 @@ struct task_finding {
      * results with the predictions multiplied by that share. */
     double arrived;
     struct task_evidence scaled;
-    /* Whether the models were compared a second time, both with the same side tables and items. `same_tables` has
-     * those results. If labels are still to arrive, its predictions are multiplied by `arrived`, as those of
-     * `scaled` are. */
+    /* Whether the two models were compared a second time, giving both the same side tables and items. `same_tables`
+     * then has the results. If only the share `arrived` of the test labels has arrived, the predictions behind them
+     * are multiplied by that share. */
     bool has_same_tables;
     struct task_evidence same_tables;
 };

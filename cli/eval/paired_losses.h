@@ -1,5 +1,5 @@
-/* Passes two bundles' scores and labels to the judge (worker/judge/judge.h). The workers' threads hold them in
- * slices. */
+/* Sums the losses of a candidate bundle and of the served one on the same test rows, for the test of whether the
+ * candidate is worse (worker/judge/judge.h). The rows' scores and labels are spread over the workers' threads. */
 #ifndef MTPS_CLI_EVAL_PAIRED_LOSSES_H
 #define MTPS_CLI_EVAL_PAIRED_LOSSES_H
 

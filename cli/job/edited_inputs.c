@@ -45,9 +45,9 @@ static enum status find_read_columns(struct column_sources *read, struct error *
     return ST_OK;
 }
 
-/* Whether the model may depend on more columns than `read` lists. A bundle lists only those that its features read
- * directly. If one of them is a counter or comes from a side table, the columns behind it are unknown, and may come
- * from any other side table. */
+/* Whether the model may depend on columns that `read` does not list. A bundle records only the columns that its
+ * features read directly. If one of those is a counter or is joined from a side table, it depends on further
+ * columns, such as a join key, which may come from any side table. */
 static bool has_unrecorded_columns(const struct column_sources *read)
 {
     const struct schema *s = read->schema;
@@ -227,8 +227,8 @@ static bool begin(struct comparison *c, const struct common_args *args, const st
            flat_make(&c->arena, now, &c->new_lines, &ignored) == ST_OK;
 }
 
-/* Whether the trained and the present settings differ in more than which files are read. Mostly they do not, and the
- * checkpoint's columns then need not be read. */
+/* Whether a data setting differs between the model's training and this command, apart from the settings that name or
+ * describe files. Usually none does, which saves reading the list of columns from the checkpoint. */
 static bool has_other_data(const struct comparison *c)
 {
     for (size_t i = 0; i < c->old_lines.n; i++) {
@@ -272,8 +272,8 @@ void edited_inputs_warn_of_bundle(const struct common_args *args, const struct s
     end(&c);
 }
 
-/* Finds the model's inputs with the schema for evaluation, and not that for scoring, which would lack the columns of
- * the event logs that counters may read. */
+/* The columns that the model depends on are taken from a schema built for evaluation. A schema built for scoring
+ * would lack the columns of event logs, which counters may read. */
 void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckpt, const struct settings *then,
                                 const struct settings *now)
 {

@@ -17,7 +17,8 @@ void edited_inputs_warn_of_bundle(const struct common_args *args, const struct s
                                   const struct settings *now);
 void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckpt, const struct settings *then,
                                 const struct settings *now);
-/* For a side table that is inside a bundle: warns if the command names other files for it. */
+/* Warns if the command's settings `now` name other files for the side table `join` than the model's settings `then`.
+ * Call it if the bundle contains a copy of that table, since its features then ignore those files. */
 void edited_inputs_warn_of_own_table(const struct settings *then, size_t join, const struct settings *now);
 
 #endif

@@ -13,7 +13,8 @@ static bool is_loadable(int fd)
     return code != MAP_FAILED && munmap(code, loopback_library_bytes) == 0;
 }
 
-/* This process's environment, with the file as the last library to preload. NULL if the arena has failed. */
+/* Returns a copy of this process's environment in which LD_PRELOAD ends with the library that is open as `fd`. NULL
+ * if memory is short. */
 static const char **environment_with(int fd, struct arena *arena)
 {
     const char *others = getenv("LD_PRELOAD"), **entries;

@@ -20,9 +20,9 @@ struct restart_policy {
     double pause_s;  /* the delay before the next attempt */
 };
 
-/* Records an attempt that ended with `st` while the newest checkpoint was at `step`. True
- * if the job should restart after p->pause_s. A missing input or an unwritable output ends
- * the job, unless it has trained before: then the storage is probably just unavailable. */
+/* Records that an attempt to run the job ended with `st`, when the newest checkpoint was at `step`. Returns true if
+ * the job should restart after p->pause_s. A missing input or an unwritable output leads to a restart only if some
+ * attempt has `trained`, since the paths are then right and the storage is probably just unavailable. */
 bool restart_policy_retry(struct restart_policy *p, enum status st, uint64_t step, bool trained);
 
 #endif

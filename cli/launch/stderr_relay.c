@@ -123,7 +123,8 @@ void stderr_relay_forward(struct stderr_relay *relay, int ms)
             if (wait_for(relay->to, POLLOUT, until + grace) <= 0) return;
             send_some(relay);
         } else {
-            /* poll() ignores a descriptor of -1, so after the end of the pipe this only sleeps. */
+            /* Once the pipe has been closed, relay->from is -1. poll() ignores such a descriptor, so this call then
+             * just sleeps. */
             if (wait_for(relay->from, POLLIN, until) <= 0) return;
             receive(relay);
         }

@@ -10,7 +10,7 @@
 enum { STDERR_RELAY_LINE = 600, STDERR_RELAY_PIPE_BYTES = 1 << 16 };
 
 struct stderr_relay {
-    int from;                     /* a non-blocking pipe; closed and set to -1 at its end */
+    int from;                     /* the non-blocking pipe with the job's output; -1 after its end */
     int to;                       /* our own stderr or stdout */
     int failure;                  /* the errno of the first write that has failed, or 0 */
     char line[STDERR_RELAY_LINE]; /* the incomplete current line, of n bytes */
@@ -22,8 +22,8 @@ struct stderr_relay {
     size_t sent, size;
 };
 
-/* Forwards for `ms` milliseconds, or with 0 until the pipe is empty. Text that `to` cannot
- * take yet is kept, so a slow reader never blocks the caller for long. */
+/* Copies the job's output from the pipe to relay->to for `ms` milliseconds, or with ms = 0 until the pipe is empty.
+ * Text that cannot be written yet stays buffered, so a slow reader never blocks the caller for long. */
 void stderr_relay_forward(struct stderr_relay *relay, int ms);
 
 #endif

@@ -20,7 +20,8 @@
 enum { WARM_STEPS = 2, MIN_STEPS = 5, MAX_STEPS = 64, MAX_THREADS = 256 };
 static const double TRIAL_S = 0.5;
 
-/* The measured times of each step with a full batch, except the first ones, which touch fresh memory. */
+/* The times measured in the training steps that had a full batch. The first steps are left out, because their first
+ * use of memory makes them slower. */
 struct samples {
     double compute[MAX_STEPS], apply[MAX_STEPS], apply_path[MAX_STEPS];
     double of_keys[MAX_STEPS]; /* the part of `compute` that is spent on embedding keys and their gradients */
@@ -90,7 +91,8 @@ static enum status train(struct job *j, struct range lanes, struct samples *s, s
     const struct trainer_spec spec = {.session = j->session,
                                       .client = j->client,
                                       .threads = j->threads,
-                                      .worker = 1, /* the measured one of three workers; the other two never run */
+                                      .worker =
+                                          1, /* runs as the middle one of three workers; the other two do not exist */
                                       .lane_table = {3, before},
                                       .end_step = TRAINER_NO_END};
     struct trainer *t;

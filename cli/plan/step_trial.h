@@ -8,7 +8,7 @@
 
 struct step_trial_spec {
     const struct session *session; /* a session whose model has been built */
-    struct settings *settings;     /* the session's settings; the trial temporarily puts `shape` into them */
+    struct settings *settings;     /* the session's; their batch settings are changed during the measurement */
     struct run_shape shape;
     size_t hosts, threads;
 };

@@ -32,7 +32,7 @@ struct predicting {
     struct score_file *file;                   /* the output; NULL if only metrics are wanted */
     struct metric *metric;                     /* NULL: nothing is measured */
     bool labelled;                             /* some row had a label */
-    float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */
+    float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] for the current block of rows */
     float *values;                             /* the scores of one row, then its named scores */
     uint64_t n_rows;
     bool allows_early_rows; /* rows that the bundle's counter states already cover are scored, with missing counters */
@@ -70,8 +70,9 @@ static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, 
     return loaded_open_ranked(path, flags | LOADED_ALL_TASKS, now, model, err);
 }
 
-/* Applies to the opened model the settings that -c and --set may change, such as its named scores and markers of
- * missing values. Without -c, it also resolves the relative paths of `now` against the folder of the bundle's run. */
+/* Applies to the opened model the settings that -c and --set may change, such as its named scores and its markers of
+ * missing values. `now` has the command's settings. Without -c, relative paths in them are first resolved against
+ * the folder of the run that exported the bundle. */
 static enum status adopt_keys(const struct common_args *common, struct settings *now, unsigned flags,
                               struct mtps_model **model, struct error *err)
 {
@@ -307,7 +308,8 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     ARENA_ARRAY(&p->arena, p->weights, n);
     ARENA_ARRAY(&p->arena, p->values, s->n_scores + p->spec->model->named.n);
     TRY(arena_status(&p->arena, "scores", err));
-    /* Metrics that were printed after the scores would spoil the file. */
+    /* No metrics are computed if the scores go to standard output, since the metrics would be printed into the same
+     * stream. */
     bool to_stdout = p->spec->file && output_is_stdout(p->spec->file->form.path);
     if (to_stdout || wants_vectors(p->spec)) return ST_OK;
     TRY(evaluator_metric(s, s->n_scores, &p->metric, err));
@@ -390,9 +392,10 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model)) {
         const struct hot_start_cfg *hot = &spec->model->settings->hot_start;
         const double early = like_its_run_early_share(spec->model, &settings, spec->source);
-        /* If only a few rows predate the stored counter states of a hot-started model, they are scored with missing
-         * counters. Recomputing the counters from its files, which may lack earlier days, would spoil all other
-         * rows. */
+        /* `early` is the share of the rows that are older than the bundle's counter states, so the states cannot
+         * give their counter values. Usually the counters are then recomputed from the data files. But the files of
+         * a hot-started model may lack the earlier runs' days, which would make the counters of all rows wrong. So
+         * if early rows are few, they get missing counter values instead. */
         p.allows_early_rows = hot->given && hot->from && early > 0 && early <= MOST_COVERED;
         continued.as_requests = early == 0 || p.allows_early_rows;
     }

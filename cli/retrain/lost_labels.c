@@ -14,10 +14,11 @@ static bool is_like_tonight(const struct label_rates *r, struct point p, float f
     return are_all_equal(r, r->tonight) ? are_all_equal(r, p) : p.value < fall * r->tonight.value;
 }
 
-/* Returns the label rates in the test rows of earlier retrainings, against which the current rate is judged. The
- * result is empty if those rates were already as low as the current one, which then counts as normal. The previous
- * retraining is left out, since the fault may have begun in it. The training rows cannot serve as the reference,
- * since their labels have had more time to arrive. */
+/* Returns the usual label rates, against which the current test rows are judged: those of the test rows of earlier
+ * retrainings. Training rows would not do, since their labels have had more time to arrive. The previous retraining
+ * is left out, since labels may have been missing then already.
+ *
+ * The result is empty if earlier rates were as low as the current one, which then counts as normal. */
 static struct series usual_rates(const struct label_rates *r, float fall)
 {
     const bool all_equal = are_all_equal(r, r->tonight);
@@ -37,8 +38,9 @@ static bool has_fallen_by(const struct label_rates *r, float fall, double *usual
     test.point.turn = history.n;
     const struct finding f = rule_check(&test, &history, 1);
     if (!f.direction) return false;
-    /* How far the label rate has fallen in the newest training rows, divided by how far it has fallen in the test
-     * rows. A small ratio means that only the test rows have lost labels, which cannot have harmed the model. */
+    /* Compares how far the label rate is below the usual one in the newest training rows and in the test rows. If it
+     * has fallen much less in the training rows, only the test rows have lost labels, so the model has not been
+     * harmed. */
     const double learnt_share = ((double)r->newest.value - f.usual) / ((double)r->tonight.value - f.usual);
     *usual = f.usual;
     return learnt_share * (double)COLLAPSE >= 1;

@@ -15,7 +15,7 @@
 struct label_rates {
     bool is_binary;
     struct point tonight;
-    struct series tests; /* the rates of the earlier tests */
+    struct series tests; /* the label rates in the test rows of earlier retrainings */
     struct point newest; /* the rate in the log's newest rows, as many as the test has */
 };
 

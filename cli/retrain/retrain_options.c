@@ -62,8 +62,8 @@ static const struct cli_syntax command_line = {
 
 /* ---- the settings ---- */
 
-/* Gives `out` the user's options, without the keys that --test and --publish replace, and with room for more
- * assignments. */
+/* Copies the user's options to `out`, with room for more --set assignments. It adds assignments that clear
+ * data.eval, data.holdout and follow.publish, because the options --test and --publish take their place. */
 static enum status begin_sets(struct retrain_config *c, struct common_args *out, struct error *err)
 {
     const struct common_args *given = &c->options.common;
@@ -128,8 +128,9 @@ void retrain_config_close(struct retrain_config *c)
     arena_close(&c->arena);
 }
 
-/* Makes the run a hot start from the served one. If the configuration names a model of its own to start from, its
- * hot_start.mode applies only to the first retraining, which loads that model. */
+/* Makes the run a hot start from the run `served`, whose model is being served. If the configuration names another
+ * model to start from, its hot_start.mode was meant for loading that model in the first retraining. It is therefore
+ * replaced by `all` here. */
 static void start_from_served(struct retrain_config *c, const char *served, struct common_args *args)
 {
     const struct settings *s = c->written;

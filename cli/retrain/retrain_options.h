@@ -27,8 +27,8 @@ static inline int retrain_exit_worse(const struct retrain_options *o)
 struct retrain_config {
     struct retrain_options options;
     struct settings *written;
-    /* Whether the configuration is that of a followed job that stops when idle. The retraining then runs an ordinary
-     * training on the same files instead. */
+    /* Whether the user's configuration is that of a followed job that stops when no new files come. `mtps retrain`
+     * then turns `follow` off, and trains on the same files as an ordinary run. */
     bool replaces_following;
     bool lacks_source; /* the configuration has keys under hot_start, but no model to start from */
     struct arena arena;
@@ -38,8 +38,8 @@ struct retrain_config {
 enum status retrain_config_read(int argc, char **argv, struct retrain_config *out, struct error *err) MUST_USE;
 void retrain_config_close(struct retrain_config *c);
 
-/* The options of the training in run_dir, which last as long as c. `served` is the directory of the
- * served run, or NULL. */
+/* Builds in `out` the command-line options for the training in run_dir. They are valid as long as `c`. `served` is
+ * the directory of the run whose model is being served, from which --hot starts, or NULL. */
 enum status retrain_config_of_run(struct retrain_config *c, const char *run_dir, const char *served,
                                   struct common_args *out, struct error *err) MUST_USE;
 

@@ -13,8 +13,8 @@ struct list_check {
     struct lists_compared *result;
     struct mtps_scorer *scorer;
     struct mtps_value *row; /* [n_wide] a value for each input, the optional ones included */
-    float *scores;          /* [n_tasks] */
-    size_t by;              /* the output by which the catalogue is searched */
+    float *scores;          /* [n_tasks] the scores of `row` */
+    size_t by;              /* the index of the retrieval task's score */
 };
 
 static enum status compare_item(const struct list_check *c, const struct mtps_value *id, float listed,

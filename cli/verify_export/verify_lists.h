@@ -1,6 +1,6 @@
-/* Checks that a bundle's recommendations have the scores of its model. A list is made from the
- * vectors of one user and of all items. Each of its items is scored again as a whole row, in the
- * way that is compared with the checkpoint. */
+/* Checks that a bundle's recommendations have the right scores. A recommendation scores items from the user's vector
+ * and the items' vectors. The check scores each recommended item again as an ordinary row with the user's and the
+ * item's inputs, and compares the two scores. Scores of ordinary rows are checked against the checkpoint elsewhere. */
 #ifndef MTPS_CLI_VERIFY_EXPORT_VERIFY_LISTS_H
 #define MTPS_CLI_VERIFY_EXPORT_VERIFY_LISTS_H
 

@@ -23,7 +23,7 @@ enum notice_kind {
     /* Notices about joins and time. */
     NOTICE_SIDE_TABLE_REFUSED,
     NOTICE_JOIN_AWAITED,   /* rows wait for a side table, or unusually long for events */
-    NOTICE_LABELS_UNKNOWN, /* rows are learnt without the labels of an event log */
+    NOTICE_LABELS_UNKNOWN, /* rows are learnt although their late labels are unavailable */
     NOTICE_EVENTS_DELAYED, /* events come after their rows have been learnt */
     NOTICE_WRONG_TIME,     /* some times are far from the clock of the log */
     NOTICE_CLOCK_JUMPED,   /* times far from the log's clock have kept coming, and the clock follows them */

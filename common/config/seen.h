@@ -30,11 +30,13 @@ const struct text_cfg *seen_clock(const struct data_cfg *data);
 
 /* ---- retrieve.candidates ---- */
 
-/* Validates retrieve.candidates. Call it after check_seen(). */
+/* Validates retrieve.candidates, which names the counters that add candidates to a recommendation. Call it after
+ * check_seen(), which settles the counter of seen items. */
 enum status check_candidates(const struct settings *s, struct error *err) MUST_USE;
 /* Whether retrieve.candidates names the counter. */
 bool counter_adds_candidates(const struct settings *s, const char *name);
-/* Whether the counter is a list of the user's items. The settings have a retrieval task. */
+/* Whether the counter is a history of items for each user: a list counter that is grouped by data.user and collects
+ * the retrieval task's item column. `s` must have a retrieval task. */
 bool counter_lists_own_items(const struct settings *s, const struct counter_cfg *c);
 
 /* ---- older models, which have no counter of the seen items (common/upgrade/config.h) ---- */
@@ -42,9 +44,9 @@ bool counter_lists_own_items(const struct settings *s, const struct counter_cfg 
 /* Returns the longest of the configuration's own list counters of the user's items, such as a click history. NULL if
  * there is none, or if mtps has added no counter of seen items to the settings. */
 const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
-/* Whether counter `c` is left out of the hashes of settings that must match for a run to resume. That holds for the
- * counter of seen items that mtps adds, if the configuration has its own list of the user's items. Runs of older
- * releases used that list and had no added counter, so hashing it would keep them from resuming. */
+/* Whether counter `c` is ignored when a resume checks that the settings are unchanged. That is so for the counter of
+ * seen items that mtps adds, if the configuration also defines a history of the user's items. Older releases used
+ * that history and added no counter, so their runs could otherwise not be resumed. */
 bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
 /* Makes an older model, which stores no seen items, use its longest list counter of the user's items instead. */
 void seen_use_longest_list(struct settings *s);

@@ -31,7 +31,7 @@ struct loss_entry {
     /* The loss of one example, which is never negative. *dz gets its derivative by z. */
     double (*value)(double parameter, double z, double y, double *dz);
 
-    /* A loss may leave the fields from here on zero. */
+    /* The members from here on are optional: a loss that does not need one leaves it zero. */
     const char *key;   /* the task's key that gives the loss's parameter */
     size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */
@@ -91,7 +91,7 @@ static inline double loss_value(enum loss_kind kind, double parameter, double z,
 /* These four functions give the optional parts of the struct loss_entry of a task's loss, or their defaults. */
 double loss_parameter(const struct task_cfg *t); /* 0 by default */
 double loss_of_error(const struct task_cfg *t, double error);
-double loss_largest_slope(const struct task_cfg *t);     /* infinite by default */
+double loss_largest_slope(const struct task_cfg *t);     /* a bound on the derivative; infinite by default */
 double loss_unit(const struct task_cfg *t, double mean); /* loss_entry.unit; 1 without one, or with a loss_expression */
 
 /* The functions for loss_entry.value that several losses share. Training has a vectorised cross entropy of its own. */

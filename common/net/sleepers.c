@@ -82,7 +82,8 @@ static enum status check_keeper(const struct transport *t, struct error *err)
     return transport_peer_lost(t, keeper, "the end of the job", since, err);
 }
 
-/* A sleeping rank has no progress thread, so this needs no mutex. */
+/* This uses the transport without locking it, because a sleeping rank has stopped the background thread that would
+ * otherwise use it too. */
 enum status sleepers_nap(struct transport *t, int *code, struct error *err)
 {
     const int keeper = t->keeper[t->rank];

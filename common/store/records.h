@@ -51,8 +51,8 @@ struct side_version {
     bool open_line, folder_done;
     double latest;             /* the time of the side table's newest row; 0 if its rows have no times */
     struct file_copies copies; /* one for each file, or none */
-    /* Set if this version of the side table only adds a few new keys to an earlier version. `extends` is then that
-     * version's side_watch_name(), and `extended_rows` its number of rows. Otherwise they are NULL and 0. */
+    /* If this version of the side table only adds a few keys to an earlier version, `extends` is the name of that
+     * earlier version (side_watch_name()), and `extended_rows` is its number of rows. Otherwise they are NULL and 0. */
     const char *extends;
     uint64_t extended_rows;
 };
@@ -62,7 +62,7 @@ struct event_batch {
     const char *hash; /* names the run directory's copy of the file; NULL: there is no copy */
     struct text_list files;
     struct file_entry file;
-    uint64_t n;    /* the number of its events */
+    uint64_t n;    /* the number of events in the file */
     uint64_t used; /* how many of its events were joined to rows; set only in checkpoints */
     double last;   /* the time of the file's latest event */
     struct time_stretches stretches;
@@ -77,9 +77,10 @@ struct side_change {
     struct side_version version;
 };
 
-/* Records that the job has loaded more files (`batches`) of the event log `id`. The job now has all events between
- * the times `from` and `until`. It cannot label rows whose times lie in `unknown`. It unloads the files whose events
- * lie outside the time spans `keep`, or, without `keep`, before `from`. */
+/* Records that the job has loaded more files (`batches`) of the event log `id`, and now has all events between the
+ * times `from` and `until`. `unknown` has the periods whose events are unavailable, so that their rows get no label.
+ * Files whose events all lie outside the time span `keep` are unloaded from memory. If `keep` is empty, those before
+ * `from` are. */
 struct events_change {
     const char *id;
     double from, until;
@@ -124,7 +125,7 @@ struct delivery_end {
  * files of an event log, or the beginning or end of a delivery. */
 struct join_change {
     enum join_change_kind { JOIN_SIDE, JOIN_EVENTS, JOIN_BEGIN, JOIN_END } kind;
-    uint64_t at; /* the change took effect before the pass's file with this index was read */
+    uint64_t at; /* index in the pass's `files` of the first one read after this change */
     union {
         struct side_change side;
         struct events_change events;
@@ -164,7 +165,7 @@ struct start_record {
 struct pass_record {
     uint64_t number;
     uint64_t rows, bad_rows;
-    struct file_entries files; /* the pass's files, and files without rows that came just before them */
+    struct file_entries files; /* the files of the pass, and any empty ones that came just before */
     uint64_t part;             /* a delivery may be split into several passes; this is the index among them */
     bool more;                 /* the delivery goes on in the next pass */
 
@@ -173,7 +174,7 @@ struct pass_record {
     /* `earliest` and `latest` bound the times of the delivery's rows, without outliers. `clock` is the time that the
      * log had reached before this delivery (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
-    struct time_span bulk; /* earliest to latest, without rows that were logged late; zeros if there are none */
+    struct time_span bulk; /* the span of the rows' times, without late stragglers; zeros if unknown */
 
     struct text_list new_ids;  /* features whose many unknown ids the guard took for new users or items */
     const char *rule;          /* the rule of the guard that the pass breaks, or NULL */
@@ -216,7 +217,7 @@ struct review_record {
 struct early_table {
     const char *id;
     struct side_version version;
-    uint64_t replaces; /* the side_version.state of the version with which the newest pass was trained */
+    uint64_t replaces; /* identifies the table's last trained version, by its side_version.state */
 };
 struct early_tables {
     struct early_table *v;
@@ -241,7 +242,7 @@ struct version_record {
 struct loss_pair {
     double rows, weight, own, other;
     double squares; /* the sum over rows of the squared difference of the two losses */
-    double noise;   /* the variance of the loss difference own - other that random binary labels alone cause */
+    double noise;   /* the variance of own - other that is due to chance in the binary labels */
 };
 struct task_losses {
     const char *task;
@@ -253,7 +254,7 @@ struct task_losses {
 struct contest_record {
     uint64_t pass;
     const char *served;            /* the id of the served version */
-    uint64_t side_tables, ranking; /* hashes of the side tables and named scores, as in a version_record */
+    uint64_t side_tables, ranking; /* hashes of the model's side tables and of its named scores */
     bool matches;
     const char *why; /* why the model has failed the comparison with the served version, or "" */
     struct {
@@ -275,7 +276,8 @@ struct erasure_record {
     struct count_list hashes; /* the ids' hashes, ascending; left out when a new journal file repeats the record */
 };
 
-/* Begins each new file of the journal, with what must outlive its older files. */
+/* The first record in each new file of the journal. It repeats what is still needed from the older files, so that
+ * those can be deleted. */
 struct snapshot_record {
     struct file_entries files; /* how far each data file has been read */
     struct {

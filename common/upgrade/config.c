@@ -50,7 +50,8 @@ static bool is_left_out(const struct node *value)
     return !value || (value->at.file && !strcmp(value->at.file, by_default.file));
 }
 
-/* The element of `stored` that has the name of element `i` of `elements`, or NULL. */
+/* Finds the counterpart of entry i of `elements`, such as a task or a feature, in the same list or mapping of a
+ * stored configuration. Entries are matched by name. Returns NULL if there is none. */
 static const struct node *namesake(const struct node *elements, size_t i, const struct node *stored)
 {
     if (elements->kind == NODE_MAP) return child(stored, elements->keys[i]->text);
@@ -76,7 +77,8 @@ static bool fill_value(const struct filling *f, struct node *map, const char *ke
     return value && node_put(f->arena, map, key, by_default, value);
 }
 
-/* Sets the key at `path` below `map`, where it is left out. False if memory is short. */
+/* Sets the key with the dotted `path` below `map` to f->value, unless the configuration gives that key already. A *
+ * in the path stands for every entry. Returns false if memory is short. */
 static bool fill_path(const struct filling *f, const struct option_group *group, struct node *map,
                       const struct node *stored, const char *path)
 {
@@ -95,16 +97,17 @@ static bool fill_path(const struct filling *f, const struct option_group *group,
         return true;
     }
     if (inner) return fill_path(f, o->group, inner, stored, rest);
-    /* The mapping that should hold the key is missing. It is not created if it is a required one, or if its mere
-     * presence would turn a feature on. */
+    /* The section that should contain the key is missing too. It is created, unless it is a required section, or one
+     * whose mere presence turns an option on. */
     if (o->flag || o->flags & OPTION_REQUIRED) return true;
     inner = node_map(f->arena, by_default);
     if (!inner || !fill_path(f, o->group, inner, stored, rest)) return false;
     return !inner->n || node_put(f->arena, map, key, by_default, inner);
 }
 
-/* Sets a key where it is left out. With a `stored` tree, it does so only where that has `value`, or any value if
- * that is NULL. */
+/* Sets `key` to `value` in the configuration `root`, unless it is given there already. `stored` is NULL, or a
+ * checkpoint's configuration. The key is then set only if it has this value in `stored`. A NULL `value` copies
+ * whatever value `stored` has. */
 static enum status fill(struct arena *a, struct node *root, const struct node *stored, const char *key,
                         const char *value, struct error *err)
 {
@@ -135,9 +138,9 @@ enum status upgrade_keep(struct arena *a, struct node *root, const struct node *
 {
     if (is_left_out(child(root, "version")))
         for (size_t i = 0; i < N_VERSION_1; i++) TRY(fill(a, root, stored, version_1[i].key, NULL, err));
-    /* Keeps the checkpoint's model.experts.levels, because up to release 0.14.0, ple defaulted to one level if its
-     * file gave all sizes. This is done only if the model type is unchanged: the other types store a 1 there that
-     * means nothing. */
+    /* If the file does not give model.experts.levels, it gets the checkpoint's value, because the default has
+     * changed: up to release 0.14.0, a ple whose file gave all sizes had one level. This needs an unchanged model
+     * type, since the other types store a meaningless 1 there. */
     const struct node *type = child(child(root, "model"), "type");
     if (type && node_equal(type, child(child(stored, "model"), "type")))
         TRY(fill(a, root, stored, "model.experts.levels", NULL, err));

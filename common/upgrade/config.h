@@ -30,14 +30,16 @@ const char *upgrade_default_of(const struct option *o, size_t version);
  * Release 0.14.0 stored the indices of the entries of `features` that skip such items, and all its other entries
  * keep them. */
 
-/* Sets `keep_missing_items` in an entry of `features`, unless it is written there or has no effect. */
+/* Sets `keep_missing_items`, which says whether a list keeps its missing elements, in entry number `entry` of
+ * `features`. It does nothing if the configuration gives that key itself, or if the key has no effect on this
+ * feature. */
 enum status upgrade_set_cell_rule(struct settings *s, size_t entry, bool keeps_items, struct error *err) MUST_USE;
 /* Sets each feature's `keep_missing_items` for settings that were parsed from an earlier release's stored YAML
  * `text`. It is true, except for the features that a comment at the end of that text lists (release 0.14.0). */
 enum status upgrade_read_cell_rules(struct settings *s, const char *text, struct error *err) MUST_USE;
-/* Copies each feature's `keep_missing_items`, which says whether its lists keep their missing elements, from the
- * earlier run `then`, which may be NULL. It becomes false for a feature that is new, or whose `missing` markers have
- * changed. */
+/* Copies each feature's `keep_missing_items` from the settings `then` of an earlier run, which may be NULL, to `s`.
+ * That key says whether a list keeps its missing elements. A feature that is new, or whose `missing` markers have
+ * changed, gets false. */
 enum status upgrade_keep_cell_rules(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* ---- what depends on the build that has trained a model. The build may be NULL. ---- */

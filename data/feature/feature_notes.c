@@ -73,7 +73,8 @@ void feature_note_time(const struct schema *s, struct feature_scratch *x, size_t
         put_note(s, x, column, "the time ", unread, " cannot be parsed and is treated as missing");
 }
 
-/* Writes ", likewise in a, b and 5 more columns" for the later columns. */
+/* Writes the end of a warning about two spellings of one id in `column`. It names the later columns that have the
+ * same problem, as in ", likewise in a, b and 5 more columns". */
 static void list_similar(const struct schema *s, const struct feature_scratch *x, size_t column,
                          char out[SIMILAR_BYTES])
 {

@@ -6,9 +6,9 @@
 #include "data/feature/feature.h"
 
 void feature_note_check_id(const struct schema *s, struct feature_scratch *x, size_t column, struct text t);
-/* Checks whether data.values: as_written probably misreads a text that is hashed as an id. column is SIZE_MAX if the
- * text comes from several. The first values of a column are all checked, later ones only in part: a file with such
- * values has many of them. */
+/* Checks a text that is hashed as an id, and records it for a warning if `data.values: as_written` probably misreads
+ * it. `column` is SIZE_MAX if the text comes from several columns. To save time, only the first values of a column
+ * are all checked, and after them a sample. That is enough, since a file with one such value usually has many. */
 static inline void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t column, struct text t)
 {
     enum { CHECK_FIRST = 1 << 14, CHECK_EVERY = 16 };

@@ -92,7 +92,8 @@ bool item_columns_join(const struct item_columns *c, const struct join_cfg *join
     return is_lasting_table(join);
 }
 
-/* Adds the columns that are read of a side table: those of the schema, and the keys of later tables. */
+/* Adds to the item's columns those of the side table `join` that are needed: the ones that the schema reads, and the
+ * ones that later joins use as their keys. */
 static void add_joined(struct item_columns *c, const struct schema *s, size_t join)
 {
     const struct data_cfg *data = &s->settings->data;

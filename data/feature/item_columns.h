@@ -15,7 +15,7 @@
 struct item_columns {
     size_t feature;     /* index in the schema of the feature that names an item */
     const char **names; /* [n] column names, borrowed from the schema; the item's id is first */
-    int *owner;         /* [n] the side table or the log that gives each column, as in struct raw_columns */
+    int *owner;         /* [n] the index of each column's side table; negative if it is not joined */
     size_t n;
     size_t table;      /* with `catalogue: table` or `both`: the table's index in data.joins */
     bool keeps_logged; /* an item with a positive training row is in the catalogue even if the side table lacks it */

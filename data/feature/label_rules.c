@@ -22,8 +22,8 @@ bool label_rules_is_usual_size(struct label_scale s)
     return s.spread >= 0.25 && s.spread <= 2 && fabs(s.mean) <= 100;
 }
 
-/* Returns the factor that makes a regression's loss independent of its labels' unit: an error of one standard
- * deviation then costs FIT_EVEN_LOSS, or 1 with a loss_expression. */
+/* Returns the factor that makes a regression's loss independent of its labels' unit. With this factor, a prediction
+ * that is off by one standard deviation has the loss FIT_EVEN_LOSS, or the loss 1 if the task has a loss_expression. */
 static double even_factor(const struct task_cfg *t, struct label_scale scale)
 {
     return (t->loss_expression.text ? 1 : FIT_EVEN_LOSS) / fit_loss_of_error(t, scale.spread);
@@ -44,9 +44,10 @@ static double slope_of_entry(const void *task, double z, double target)
     return slope;
 }
 
-/* Returns the size of the loss's derivative when the model predicts the mean, for targets at this distance from it.
- * It averages over both sides, which a loss such as a quantile's weighs differently. A loss with a link function
- * uses only the upper side, since a target below the mean may be outside its domain. */
+/* Returns the size of the loss's derivative when the model predicts `mean` and the target is `distance` away. It
+ * averages a target above and one below the mean, since a quantile loss, for example, treats them differently. For a
+ * loss with a link function only the target above is used, since the one below may be invalid, such as a negative
+ * count. */
 static double slope_at(const struct task_cfg *t, label_slope_fn slope, const void *arg, double mean, double distance)
 {
     const double z = target_logit(t->loss, mean);
@@ -55,9 +56,9 @@ static double slope_at(const struct task_cfg *t, label_slope_fn slope, const voi
     return (above + fabs(slope(arg, z, mean - distance))) / 2;
 }
 
-/* Returns the root mean square of the loss's derivative for the rarest binary task, which a regression's gradients
- * would drown first. The result is at least that of a task with 2 % of positives. A regression that is scaled down
- * to match a rarer one would learn too little. */
+/* Returns the root mean square of the loss's derivative for the rarest binary task. That task has the smallest
+ * gradients, so a regression's loss is scaled to match it. A task with under 2 % of positives counts as having 2 %,
+ * or the regression would be scaled down so far that it learnt too little. */
 static double slope_of_rarest_task(const struct fit *f)
 {
     static const double LEAST = 0.14;
@@ -84,15 +85,15 @@ static double factor_for_slope(const struct fit *f, size_t task, double slope)
     const struct label_facts *facts = &f->label_facts[task];
     const bool is_known = facts->slope > 0 && isfinite(facts->slope + facts->far_slope);
     if (!is_known || label_rules_is_rating(t->loss, facts)) return 0;
-    /* The factor gives the regression the typical derivative `slope`. But a label that is one standard deviation
-     * away must not get a derivative above 1, or a few huge labels would dominate the optimisers' sums of squared
-     * gradients. */
+    /* The factor scales the regression's loss so that its typical derivative is `slope`. It is limited so that a
+     * label one standard deviation from the mean has a derivative of at most 1. Otherwise a few huge labels would
+     * dominate the optimisers' sums of squared gradients. */
     const double factor = fmin(slope / facts->slope, 1 / facts->far_slope);
     /* If the output is in the label's own unit, the last layer multiplies by about the labels' standard deviation,
      * through a fixed scale or through its learnt weights. The gradients of the shared layers grow by as much. */
     const double gain = loss_outputs_label(t->loss) ? facts->measured.spread : 1;
-    /* The loss is a mean over the labelled rows only. If few rows have a label, each has a larger gradient, so the
-     * factor is lowered. */
+    /* The loss is averaged over the labelled rows only, so the fewer rows have a label, the larger is each one's
+     * gradient. The square root of their share makes up for that. */
     return factor / gain * sqrt(fmin(facts->labelled, 1));
 }
 
@@ -138,8 +139,9 @@ double label_rules_rise(const struct fit *f, size_t task, double slope)
     return factor_with_cap(f, task, wider * f->weight_caps[task]) / label_rules_unit_factor(f, task);
 }
 
-/* This limit equals the factor by which the loss is scaled automatically. For a Tweedie loss it is only the part of
- * that factor that caps the gradients, because even its "unscaled" loss is divided by the labels' unit. */
+/* The limit is the factor by which mtps scales the loss for the size of the labels. A Tweedie loss is always divided
+ * by the labels' unit, whatever the `weight`. So its limit is only the further factor that keeps its gradients from
+ * dominating the other tasks. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -167,8 +169,8 @@ double label_rules_relative_weight(const struct fit *f, size_t task)
     return t->weight <= 1 ? fmax(t->weight, fmin(unscaled, 1)) : fmin(t->weight, fmax(unscaled, 1));
 }
 
-/* With losses other than mse and huber, a `weight` below 1 is read as a factor of the unscaled loss, so the multiple
- * must be converted to such a factor. */
+/* With mse and huber, `weight` multiplies the automatically scaled loss, so `multiple` can be written as it is. With
+ * other losses, a `weight` below 1 multiplies the unscaled loss, so it must include the automatic scale. */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -200,7 +202,7 @@ double label_rules_usual_loss(const struct fit *f, size_t task)
 double label_rules_implied_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
-    if (loss_entries[t->loss]->unit) return t->weight; /* checkpoints store any other weight of such a loss */
+    if (loss_entries[t->loss]->unit) return t->weight; /* e.g. Tweedie: a scaled weight is always stored */
     const double factor = label_rules_unit_factor(f, task);
     if (t->loss_expression.text) return t->weight * factor;
     return factor <= 1 ? fmin(t->weight, fmax(t->weight, 1) * factor) : fmax(t->weight, fmin(t->weight, 1) * factor);

@@ -74,7 +74,8 @@ static enum status invalid_element(const struct schema_feature *f, size_t positi
                                               : values_why(result, false));
 }
 
-/* The elements of a list from position `first` on, without those that it skips to stay aligned with another list. */
+/* Says which elements of a list of numbers are kept: those from position `first` on, except the skipped ones.
+ * Skipping keeps the list aligned with a parallel list of ids. */
 struct kept_elements {
     size_t first;
     const bool *is_skipped; /* per position; NULL if none is skipped */
@@ -85,7 +86,8 @@ static bool is_kept(struct kept_elements kept, size_t position)
     return position >= kept.first && !(kept.is_skipped && kept.is_skipped[position]);
 }
 
-/* Parses the first out->n of the kept elements. */
+/* Parses the list of numbers in `field` into out->v. Only the elements that `kept` selects are parsed, and at most
+ * out->n of them. */
 static enum status parse_elements(const struct schema *s, size_t feature, const struct raw_field *field,
                                   struct kept_elements kept, struct feature_keys *out, struct error *err)
 {

@@ -78,9 +78,10 @@ bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b, co
            !(same_text(a->of, b->of) && same_text(list_of(a, column), list_of(b, column)));
 }
 
-/* Compares two columns with one name, and returns the key that differs, or NULL. A column that moves between the
- * main files, a side table and a counter is taken to keep its meaning. A list's length does not count if
- * `reads_same_items`. */
+/* Compares how two schemas compute a column of the same name, and returns the configuration key that differs, or
+ * NULL. It is no difference if the column has merely moved between the main files, a side table and a counter.
+ * `reads_same_items` says that the feature uses the same items of a list counter in both, so that the counter's
+ * length (`last`) may differ. */
 static const char *other_column(const struct schema *a, size_t i, const struct schema *b, size_t j,
                                 bool reads_same_items)
 {

@@ -6,8 +6,9 @@
 
 #include "data/feature/schema.h"
 
-/* Compares where feature i of a and feature j of b get their raw values: the column,
- * expression or cross, and the counters, joins and exploded lists behind these. */
+/* Returns the configuration key by which feature i of `a` gets its raw values from elsewhere than feature j of `b`,
+ * or NULL if there is none. It compares their column, expression or cross, and the counters, joins and exploded
+ * lists that those read. */
 const char *schema_other_source(const struct schema *a, size_t i, const struct schema *b, size_t j);
 
 /* Compares what task i of a and task j of b predict: `label` and `duration`. */
@@ -16,8 +17,8 @@ const char *schema_other_label(const struct schema *a, size_t i, const struct sc
 /* Compares which examples task i of a and task j of b learn from: `present` and `row_weight`. */
 const char *schema_other_examples(const struct schema *a, size_t i, const struct schema *b, size_t j);
 
-/* Returns a setting of how texts become values that differs between the schemas, or NULL. Whether the difference
- * matters depends on the texts. */
+/* Returns the name of a setting for parsing texts into values that differs between the two schemas, or NULL. Such a
+ * difference may be harmless, since it affects only some texts. */
 const char *schema_other_reading(const struct schema *a, const struct schema *b);
 
 /* Compares the `missing` lists of two features. */

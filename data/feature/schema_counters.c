@@ -97,7 +97,8 @@ static bool is_known_when_scoring(const struct schema *s, const char *column)
     return time && !strcmp(time, column);
 }
 
-/* Returns the first task for which the column is an outcome, or NULL. */
+/* Returns the name of the first task whose label is made from this column, or NULL. A column that is known at
+ * scoring time does not count if the label also reads others, as with `length` in `watch_time > length`. */
 static const char *task_of_outcome(const struct schema *s, const char *column)
 {
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
@@ -108,8 +109,9 @@ static const char *task_of_outcome(const struct schema *s, const char *column)
     return NULL;
 }
 
-/* Checks that an expression which selects a row's counter value, such as `of` or `time`, does not depend on the
- * row's outcome. One that cannot be parsed is reported when the counter is computed. */
+/* Fails if a counter's `of` or `time` expression reads a column that a label is made from, since the counter's value
+ * would then leak the row's own label. An expression that cannot be parsed passes here, and is reported when the
+ * counter is computed. */
 static enum status check_query(const struct schema *s, const struct counter_cfg *c, const char *key,
                                const char *expression, struct error *err)
 {
@@ -137,8 +139,8 @@ enum status schema_check_counters(const struct schema *s, struct error *err)
     if (data->n_counters)
         for (size_t i = 0; i < s->n_features; i++) TRY(check_list_feature(s, i, err));
     for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++) {
-        /* A counter that only gives rows or seconds (counter_is_plain()) may depend on a label. It only gets a
-         * warning, because earlier releases accept it. */
+        /* Counters that only give a number of rows or of seconds (counter_is_plain()) are exempt from this check for
+         * leaked labels. Earlier releases accepted them, so they only get a warning. */
         if (counter_is_plain(c) || !s->plan->has_features || !schema_computes(s, c->name)) continue;
         for (size_t k = 0; k < c->of.n; k++) TRY(check_query(s, c, "of", c->of.v[k], err));
         if (c->time.text) TRY(check_query(s, c, "time", c->time.text, err));

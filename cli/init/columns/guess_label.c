@@ -95,8 +95,8 @@ static bool is_stray(const struct guess_profile *p, const size_t two[2], const c
     return boolean_of(folded) == BOOLEAN_UNKNOWN;
 }
 
-/* Adds the label's values in the training files as add_train() does, but only those of its two classes. Returns the
- * stray values as a list of constants. */
+/* Collects in `all` the values that the label column has in the training files. If the label has two classes and a
+ * few stray values, the strays are left out, and returned as a comma-separated list of constants for an expression. */
 static const char *add_classes(struct guess *g, const struct guess_profile *p, struct label_values *all)
 {
     size_t two[2];

@@ -25,8 +25,8 @@ static bool is_numbered_item(const char *item, size_t n)
     return i < n && i + strspn(item + i, "0123456789") == n;
 }
 
-/* Whether the text may be a list's item, with several words and a weight. Prose has spaces around its marks, or
- * Chinese punctuation. */
+/* Whether a text between two separators may be an item of a list, such as "science fiction:0.5", and not a piece of
+ * prose. Prose is recognised by a space next to the separator, or by its punctuation, including Chinese. */
 static bool is_named_item(const char *item, size_t n)
 {
     for (size_t i = 0; i < n; i++) {

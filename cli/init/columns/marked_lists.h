@@ -4,7 +4,8 @@
 
 #include "cli/init/guess.h"
 
-/* Makes the column a list, and returns true, if its first distinct values have an unusual separator. */
+/* Checks whether the sampled values of a column are lists with an unusual separator, such as 1005^1017. If so, it
+ * marks the column as a list column and returns true. */
 bool marked_lists_take(struct guess_column *c);
 
 #endif

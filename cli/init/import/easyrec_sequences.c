@@ -66,7 +66,8 @@ static void find_encoder(struct easyrec *e, struct proto *parent, struct sequenc
     if (!s->encoder) s->kind = ENCODER_UNKNOWN;
 }
 
-/* The key of a sequence in seq_att_map {key: ... hist_seq: ...}, which pairs them in order. */
+/* Returns the attention target of the sequence feature `name`, or NULL. EasyRec's seq_att_map {key: ... hist_seq:
+ * ...} gives it: the i-th `key` is the target of the i-th `hist_seq`. */
 static const char *key_of(struct proto *group, const char *name)
 {
     for (struct proto *m = proto_get(group, "seq_att_map"); m; m = proto_more(m)) {

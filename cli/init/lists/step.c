@@ -1,4 +1,5 @@
-/* Reads a feed and the log of its recommended lists, runs the stages of the draft, and checks the result. */
+/* The main steps of `mtps init --from-feed`: it reads a feed's configuration and the log of the lists that the feed
+ * has recommended, drafts a configuration that trains on that log, and checks the draft. */
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* What the stages of step_draft() share. Private to this folder. */
+/* The state and the functions that the files of `mtps init --from-feed` share (step_draft() in step.h). Private to
+ * this folder. */
 #ifndef MTPS_CLI_INIT_LISTS_STEP_PLAN_H
 #define MTPS_CLI_INIT_LISTS_STEP_PLAN_H
 
@@ -33,7 +34,7 @@ struct step {
     const char *displayed;                 /* the flag of displayed items; NULL: all recommended items count as shown */
     const char *row_filter, *event_filter; /* data.train.where, for recommended items or for events; or NULL */
     const char **labels;  /* [feed->n_tasks] each task's label, rewritten for rows of recommended items */
-    const char **counted; /* [feed->data.n_counters] each counter's `where`, rewritten for rows of recommended items */
+    const char **counted; /* [feed->data.n_counters] each counter's `where`, adapted to the log of recommended items */
 };
 
 /* ---- step_actions.c ---- */
@@ -48,7 +49,8 @@ enum status step_count_events(struct step *s, const char *where, uint64_t *n, st
 /* Plans the joins of the recommended items with the event log, and rewrites the feed's filters and labels in terms
  * of them. It sets s->joins and the members after it. */
 enum status step_plan_joins(struct step *s, struct error *err) MUST_USE;
-/* Makes the name longer until neither the feed, the data nor the draft has it, and reserves it. */
+/* Returns an unused name for something that the draft adds, and reserves it. Underscores are appended to `name`
+ * until it occurs neither in the feed's configuration, nor in the data, nor in the draft. */
 const char *step_new_name(struct step *s, const char *name);
 
 /* ---- step_yaml.c ---- */

@@ -18,8 +18,8 @@
 /* A behaviour, such as purchases, needs this many rows to get a retrieval task of its own. */
 enum { FEED_TASK_ROWS = 50 };
 
-/* The weights of the parts of a user's vector. That vector is the sum of three means of item embeddings, over more
- * or less of the user's history, and each mean is scaled to the length given here. */
+/* The weights with which a user's vector sums three means of item embeddings: over the last item, the last three
+ * items, and the whole history. Before the sum, each mean is scaled so that its length equals its weight. */
 struct feed_weights {
     double newest, recent, all; /* the means of the last item, the last three, and the history */
 };
@@ -40,7 +40,8 @@ struct feed_plan {
     bool is_trial;      /* the draft is that of a short trial run */
 };
 
-/* Plans a feed by rules, without trials, into g->feed. The test rows must have been chosen. */
+/* Chooses the settings of a feed's draft by fixed rules, without trial trainings, and stores them in g->feed. The
+ * test rows must have been chosen before. */
 enum status feed_plan(struct guess *g, struct error *err) MUST_USE;
 /* Lets the feed recommend items that the user has seen. */
 void feed_allow_repeats(struct guess *g);
@@ -54,12 +55,14 @@ size_t feed_batch_for(double rows);
 void feed_write_data(struct guess *g, struct buffer *b);
 /* Appends the entries of `features` that describe the user. */
 void feed_write_features(struct guess *g, struct buffer *b);
-/* Returns the names of the features that describe the user, without the ones that only the goal reads. */
+/* Returns the names of the user tower's context features: the time since the user's last event, if the feed uses it,
+ * and the features from context columns. */
 struct list_cfg feed_context(struct guess *g);
 /* Appends all that follows `features`. */
 void feed_write_model(struct guess *g, struct buffer *b);
 
-/* Whether the items' side table has vectors of their content. The next four functions need that. */
+/* Whether the items' side table has vectors of their content, such as text embeddings. Call the four functions below
+ * only if it has. */
 bool feed_has_content(const struct guess *g);
 void feed_write_content_features(struct guess *g, struct buffer *b);
 void feed_write_popularity(struct guess *g, struct buffer *b);
@@ -76,9 +79,10 @@ const char *feed_name(struct guess *g, const char *name);
 const char *feed_goal_list(struct guess *g);
 /* A duration for the configuration, rounded to whole minutes, hours or days. */
 const char *feed_duration(struct guess *g, double seconds);
-/* Returns the idle time after which a followed job may forget a user or an item, as a text such as "365 d". It
- * exceeds the span of the inspected log. NULL if the rows are ordered by a number that is no time. A log without any
- * order gets a duration too, which is used only to evict embeddings. */
+/* Returns how long a user or an item must be inactive before a followed job may forget it, as a text such as "365
+ * d". That is longer than the time span of the inspected log. It returns NULL if the rows are ordered by a number
+ * that is not a time. If the rows have no order at all, it still returns a duration, which only serves to evict
+ * embeddings. */
 const char *feed_memory(struct guess *g);
 
 #endif

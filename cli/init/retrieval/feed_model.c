@@ -25,7 +25,8 @@ static const char *item_feature(struct guess *g)
 
 /* ---- tables ---- */
 
-/* Begins the entry of `tables` that applies to all tables. The caller ends it. */
+/* Appends the start of the YAML entry tables.default, with the time after which unseen ids are evicted. The caller
+ * may add keys, and must write the closing brace. */
 static void begin_default_table(struct guess *g, struct buffer *b)
 {
     text_comment(

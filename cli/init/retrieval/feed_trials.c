@@ -54,7 +54,8 @@ static const char *split_rows(struct guess *g, struct trial_fold *fold)
     return guess_print(g, "hash(%s) %% 10000 < %.0f", user, 10000 * used);
 }
 
-/* Cuts the draft down for a trial, which is smaller, and never sees the test rows of the real training. */
+/* Turns a copy of the draft into the configuration of a short trial training. It has two epochs, fewer negatives and
+ * no tasks for further behaviours, and it leaves out the test rows of the real training. */
 static void shrink(struct guess *trial, struct trial_fold *fold)
 {
     const char *held_out = trial->data.holdout.text;
@@ -82,8 +83,9 @@ struct search {
     const char *tried; /* the other trials and their recalls, as a list */
 };
 
-/* Runs a trial of the plan, and keeps the plan if its recall gains a standard error, since trials are noisy. All
- * trials are scored on the same users, which about halves the error of a difference. */
+/* Runs a trial training with the settings `plan`. They become the best so far only if they raise the recall by more
+ * than the standard error of the difference, since trials are noisy. That error is taken as half that of one recall,
+ * because all trials are scored on the same users. */
 static enum status try_plan(struct search *s, struct feed_plan plan, const char *what, struct error *err)
 {
     const double best = s->of_best.recall;
@@ -183,8 +185,8 @@ static void take_weights(struct guess *g, const json_t *fit)
         "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f, with a standard error of %.4f.",
         json_number_value(json_object_get(fit, "users")), json_number_value(json_object_get(recall, "configured")),
         json_number_value(json_object_get(recall, "fitted")), json_number_value(json_object_get(recall, "error")));
-    /* Lets the feed recommend seen items again if such repeats make up two thirds of the trial's recall. They may be
-     * rare in the log, and yet be most of what a model can predict. */
+    /* Lets the feed recommend items that the user has seen, if such items account for two thirds of the trial's
+     * recall. Users may seldom return to an item, and yet such returns may be most of what a model can predict. */
     bool repeats_decide =
         json_number_value(json_object_get(fit, "repeats")) >= 2 / 3.0 && g->retrieval->log.return_share >= 0.05;
     if (repeats_decide && !g->feed->offers_some_again) feed_allow_repeats(g);
@@ -208,8 +210,8 @@ enum status feed_tune(struct guess *g, struct error *err)
     struct search s = {.trial = *g};
     struct error why;
     s.trial.feed = &plan;
-    /* The trials of a long log use only a sample of the users. Filtering the training rows would not save enough,
-     * since counters are computed from all rows of the files. */
+    /* For a long log, the trials run on the rows of a sample of the users. A filter on the training rows would not
+     * save enough time, since counters would still be computed from all rows of the files. */
     struct guess_retrieval sampled = *g->retrieval;
     const double share = fmin(1, MOST_COUNTED_ROWS / sampled.log.rows);
     const char *user = guess_print(g, "hash(%s)", guess_quoted(g, sampled.user.column->name));
@@ -221,8 +223,9 @@ enum status feed_tune(struct guess *g, struct error *err)
         return ST_OK;
     }
     enum status st = trial_runner_sample(s.runner, user, share, err);
-    /* Trials choose the softmax temperature and the weights of a history's newest items, but not for short-lived
-     * items. There, each history has an embedding table of its own, which learns the right scale. */
+    /* Trials choose the softmax temperature, and how much the newest items of a history weigh. A feed of short-lived
+     * items needs neither: each of its histories has a separate embedding table, so training finds the right scale
+     * by itself. */
     if (st == ST_OK && !g->feed->is_short_lived) st = choose_model(g, &s, err);
     if (st == ST_OK && g->feed->blend.n) st = fit_blend(g, &s, err);
     trial_runner_close(s.runner);

@@ -21,7 +21,7 @@ enum unnamed { UNNAMED_NONE, UNNAMED_FIRST, UNNAMED_LAST };
 /* The cells of the first lines. */
 struct cell_grid {
     struct raw_split split;
-    struct text *cells; /* [n, fields] */
+    struct text *cells; /* [n, fields] the text of each cell, row by row */
     size_t fields, n;   /* cells of a record; records that have this many */
     bool short_rows;    /* lines omit their trailing empty cells */
     enum unnamed unnamed;

@@ -16,7 +16,8 @@ struct key_changes {
 
 /* Appends assignments, which are borrowed. */
 void key_changes_add(struct key_changes *c, const char *const *sets, size_t n);
-/* Append an assignment with its value as JSON. NULL for a key or a text stands for a failed allocation. */
+/* These three append one assignment KEY=VALUE, whose value is given as JSON, as a text, or as a list of texts. A
+ * NULL key or text is taken as a failed allocation by the caller, and is reported later. */
 void key_changes_put(struct key_changes *c, const char *key, const char *json);
 void key_changes_put_text(struct key_changes *c, const char *key, const char *text);
 void key_changes_put_texts(struct key_changes *c, const char *key, const char *const *texts, size_t n);
@@ -29,11 +30,13 @@ enum status key_changes_load(const struct key_changes *c, const char *file, stru
 
 /* The value that the command line gives this key last, or NULL. */
 const char *key_changes_typed(const struct common_args *args, const char *key);
-/* Like key_changes_typed(), but without the value's quotes, and NULL unless it is a scalar. `key` may be NULL. */
+/* Returns the value that the command line last gives this key, without its quotes. It is NULL if there is none, if
+ * the value is a list or a mapping, or if `key` is NULL. */
 const char *key_changes_typed_scalar(struct arena *arena, const struct common_args *args, const char *key);
 
-/* Adds a key that keeps the new model from being published in the old run's folder of versions, from which `mtps
- * serve` may be loading. Returns that folder, or NULL if there is none or the command line has a key for it. */
+/* Adds follow.publish=null to `keys`, so that a new run does not publish into the folder of the run `old`, from
+ * which `mtps serve` may be loading versions. Returns that folder, or NULL if `old` has none or the command line
+ * `typed` sets follow.publish itself. */
 const char *key_changes_unpublish(const struct settings *old, const struct common_args *typed,
                                   struct key_changes *keys);
 

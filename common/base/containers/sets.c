@@ -89,7 +89,8 @@ bool key_set_copy(struct key_set *to, const struct key_set *from, size_t n)
     return true;
 }
 
-/* Finds or adds a key, and returns its index. The set has capacity for it; probing begins at `slot`. */
+/* Returns the index of the key, and adds it if it is new. The caller has made room for one more key. The search in
+ * the hash table begins at `slot`. */
 static uint32_t add_key(struct key_set *s, uint64_t key, size_t slot)
 {
     for (; s->slots[slot]; slot = (slot + 1) & (s->n_slots - 1))

@@ -192,9 +192,9 @@ size_t allowed_cores(void)
 
 size_t usable_cores(void)
 {
-    /* Caches for how many cores the limits on memory and processes allow threads. It is computed only once, because
-     * later the process's own threads would use up part of those limits. allowed_cores() is not cached here, since
-     * the affinity mask may still grow. */
+    /* `fitting` is the most cores whose threads fit within the limits on memory and on the number of processes. It
+     * is computed only once, because this process's own threads later use up part of those limits. allowed_cores()
+     * is called every time, since the affinity mask may still grow. */
     static _Atomic size_t fitting;
     if (!fitting) fitting = thread_limits_cores("", CPU_SETSIZE);
     const size_t cores = allowed_cores(), most = fitting;

@@ -27,8 +27,8 @@ static bool misfits_products(const struct settings *s, const struct table_cfg *v
     return true;
 }
 
-/* Makes a table ignore its vectors, with a warning, if the model type cannot use them. One file must serve for a
- * comparison of model types, so this is no error. */
+/* Turns a table of vectors into an ordinary learnt table, with a warning, because the model type cannot use the
+ * vectors. This is no error, so that one configuration file can be used to compare all model types. */
 static enum status leave_out(struct settings *s, struct table_cfg *t, struct error *err)
 {
     t->vectors.text = NULL;

@@ -1,5 +1,5 @@
-/* Derives the first training of data.holdout: the configuration that a user would write to split
- * data.train by hand. */
+/* With data.holdout, a run trains twice: first without the held-out rows, to measure test metrics, and then on all
+ * rows. This file derives the settings of the first training, as if the user had split data.train by hand. */
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/store/run_dir.h"

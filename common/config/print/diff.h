@@ -20,12 +20,13 @@ enum model_change {
 enum status settings_model_change(const struct settings *checkpoint, const struct settings *now, enum model_change *out,
                                   struct error *err) MUST_USE;
 
-/* Whether both models have tables of one kind, embeddings or the weights of `lr`, so that a hot start may load some. */
+/* Whether a hot start could load any embedding table of the checkpoint. Both models must have id features, and
+ * either both or neither must be of type `lr`, whose tables hold single weights instead of embeddings. */
 bool settings_may_share_tables(const struct settings *checkpoint, const struct settings *now);
 
 struct needed_resize {
     const char *option; /* the option to suggest in a hint, " --set hot_start.resize=VALUE"; "" if none */
-    bool is_mixed;      /* one size grows and another shrinks, so no value of hot_start.resize fits */
+    bool is_mixed;      /* the model has both grown and shrunk; no hot_start.resize allows that */
 };
 /* Finds the value of hot_start.resize with which a hot start can load the checkpoint's embedding tables although
  * sizes have changed. With `loads_layers`, the dense layers must load too. */

@@ -25,7 +25,7 @@ enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTIN
 struct rule_facts {
     bool has[N_TRAITS];
     const char *feature; /* the feature whose properties are in `has`, or NULL */
-    struct origin at;    /* where the setting that a rule may refuse is written, if that is known */
+    struct origin at;    /* the place in the configuration that an error should name, if known */
     bool is_published;   /* the export is a published version: messages name publish.rows, not --rows */
 };
 

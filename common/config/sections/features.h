@@ -55,7 +55,7 @@ struct feature_cfg {
     bool has_missing;
     bool keeps_missing_items;
     bool training_only; /* read by the bias tower alone, and absent when scoring */
-    bool is_item_bias;  /* added for retrieve.bias; no pattern and no model type reads it */
+    bool is_item_bias;  /* mtps added it for retrieve.bias; it is no ordinary input of the model */
     struct list_cfg missing;
     struct origin at;
 };
@@ -64,7 +64,7 @@ enum init_kind { INIT_ZERO, INIT_NORMAL, INIT_UNIFORM, INIT_CONSTANT };
 enum row_dtype { ROWS_F32, ROWS_BF16 };
 struct init_cfg {
     enum init_kind kind;
-    double scale;         /* the standard deviation, bound or value, by `kind` */
+    double scale;         /* normal: the standard deviation; uniform: the bound; constant: the value */
     enum row_dtype dtype; /* the table's type, to which values are rounded */
 };
 
@@ -94,7 +94,7 @@ struct table_cfg {
     enum row_dtype dtype; /* how weights are stored */
     struct init_cfg init;
     struct optimizer_cfg optimizer;
-    double l2; /* the L2 penalty of used rows */
+    double l2; /* L2 regularisation of the embedding rows that a batch uses */
 
     double id_dropout; /* the share of the ids that each training step hides */
     struct {

@@ -50,7 +50,7 @@ struct publish_cfg {
     size_t keep; /* the number of versions to keep */
     enum publish_rows rows;
     bool with_joins, with_counters;
-    bool recounts;          /* `predict` and `eval` count rows that the bundle has counted anew, from the files */
+    bool recounts;          /* `predict` and `eval` recompute counters for rows older than the bundle's */
     struct list_cfg shared; /* names and patterns of the features that all rows of a request share */
     size_t min_count;
     size_t max_age; /* the greatest age of a published row, in steps; 0: any age */

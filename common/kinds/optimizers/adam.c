@@ -1,8 +1,10 @@
-/* m = b1 m + (1 - b1) g
+/* The Adam optimiser. Update t changes a weight w with the gradient g as follows:
+ *
+ * m = b1 m + (1 - b1) g
  * v = b2 v + (1 - b2) g^2
  * w -= lr / (1 - b1^t) m / (sqrt(v) / sqrt(1 - b2^t) + eps)
  *
- * A step of k base batches takes sqrt(k) g, and up to sqrt(k) lr. */
+ * If the batch is k times the base batch, g is multiplied by sqrt(k), and lr by up to sqrt(k). */
 #include <math.h>
 
 #include "common/kinds/optimizer_parts.h"
@@ -38,8 +40,9 @@ ALWAYS_INLINE void adam(const struct optim *o, size_t n, const float *restrict g
 
 OPTIMIZER_KERNELS(adam)
 
-/* Returns the factor by which a step of k base batches raises the rate. Less noise allows a higher rate, but the
- * curvature of the loss still limits it, most of all in a new network (docs/internals/reasons.md). */
+/* Returns the factor on the learning rate at update t, for a batch that is k times the base batch. A larger batch
+ * has less noisy gradients, which allows up to sqrt(k). But too high a rate diverges whatever the noise, most of all
+ * in a new network, so the factor is capped and rises gradually over the first updates (docs/internals/reasons.md). */
 static double adam_rise(double lr, double k, uint64_t t)
 {
     enum { RISING_UPDATES = 50 };

@@ -46,7 +46,7 @@ enum status index_read(const char *address, struct index_name *name, struct mirr
 struct mirror_marker {
     const char *address, *run;
     const char *generation; /* the id under which this run directory last claimed the mirror (generation.h) */
-    const char *index;      /* the run directory has at least the files that this index of the mirror lists */
+    const char *index;      /* names an index of the mirror whose files are all in the run directory */
     bool restoring;         /* the run directory has fetched only a part of the mirror so far */
 };
 

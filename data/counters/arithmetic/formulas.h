@@ -37,9 +37,9 @@ ALWAYS_INLINE double counter_seconds_since(double then, double now)
     return now > then ? (micros - whole >= 0.5 ? whole + 1 : whole) / 1e6 : 0;
 }
 
-/* Returns a count counter's value for a row at `time`, from its group's totals `t`. The counter has no window or
- * half-life. `gives` selects the value: a number of rows, a number of seconds, or a session id.
- * counter_remembers_value() says what t.sum holds. */
+/* Returns the value of a counter of the kind `count`, without a window or half-life, for a row at `time`. `t` has
+ * the totals of the earlier rows of the row's group. `gives` selects what is returned: a number of rows, a number of
+ * seconds, or a session id. The meaning of t.sum depends on that (see counter_remembers_value()). */
 ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap, struct counter_totals t, double time)
 {
     const bool is_new = counter_starts_anew(gap, t.last, time);

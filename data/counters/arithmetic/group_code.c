@@ -6,7 +6,7 @@
 
 /* The one-byte codes that stand for 64-bit words: the first code of each kind. */
 enum {
-    CODE_LITERAL = 0, /* the word follows in full, and is cached in the register that the code names */
+    CODE_LITERAL = 0, /* CODE_LITERAL + r: the word follows in full, and is put into cache entry r */
     CODE_REGISTER = 64,
     CODE_NAME = 128,  /* CODE_NAME + k stands for the hash of the group's k-th `of` value */
     CODE_WHOLE = 136, /* CODE_WHOLE + k stands for the double k */
@@ -29,7 +29,7 @@ static uint64_t word_of_whole(unsigned n)
 struct encoder {
     const uint64_t *name;
     size_t n_name;
-    uint64_t filled; /* bit r: registers[r], a cache of recent words, has a word of this group */
+    uint64_t filled; /* bit r is set if entry r of the cache of recent words is in use */
     uint64_t *registers;
 };
 
@@ -40,8 +40,8 @@ static unsigned char *put_number(unsigned char *to, uint64_t n)
     return to;
 }
 
-/* Returns the one-byte code of a word that always has one, such as a small whole number or a hash of the group's
- * `of` values. Returns 0 for any other word, which is written in full and cached in a register. */
+/* Returns the one-byte code of a 64-bit word if it has a fixed one, as small whole numbers and the hashes of the
+ * group's `of` values do. Otherwise it returns 0, and the caller encodes the word through its cache of recent words. */
 static inline uint64_t fixed_code(const struct encoder *e, uint64_t word)
 {
     double x;

@@ -32,8 +32,9 @@ struct coded_group {
     struct text states; /* the end of `bytes`, which holds the counter states */
 };
 
-/* Encodes a group and appends it to a block. name[n_name] are the hashes of its `of` values, and states[n] those of
- * its counters. The buffer remembers a failure. */
+/* Encodes the counter states of one group, such as a user, and appends them to a block of a state file. name[n_name]
+ * are the hashes of the group's `of` values, and states[n] has a state for each counter. If memory is short, `block`
+ * is marked as failed. */
 void group_code_add(const uint64_t *name, size_t n_name, const struct marked_state *states, size_t n,
                     struct buffer *block);
 /* Appends a group with the `of` values of `g`, and no counter states. */

@@ -26,13 +26,13 @@ struct counter_past {
     struct text snapshots;
     counter_skips *skips; /* tells which rows have erased ids, and do not count; NULL: no id is erased */
     const void *arg;
-    double until;        /* the latest time of any row that an earlier run has counted, or that `skips` skips */
-    uint64_t hash;       /* a hash of the earlier runs' states; 0 if they change no counter's value */
-    struct text columns; /* the columns that were hashed into the row fingerprints of the newest states */
+    double until;                    /* the latest time of a row that was counted before, or is skipped as erased */
+    uint64_t hash;                   /* a hash of the earlier runs' states; 0 if they change no counter's value */
+    struct text columns;             /* the columns that were hashed into the row fingerprints of the newest states */
     const struct state_files *files; /* the files that hold the stored counter states */
     struct counter_stand_in stand_in;
-    /* Set if the counters once continued from earlier runs' states, through a hot start, but those states are not
-     * available here, as in a bundle. */
+    /* Set if the model's counters include rows of earlier runs, through a hot start, but the counter states of those
+     * runs are not available here, as in a bundle. Counting the model's own files again would then miss those rows. */
     bool lacks_earlier_runs;
     struct counter_keeper *keeper; /* a request to store the states when the files are next counted; or NULL */
 };

@@ -108,8 +108,8 @@ static uint64_t hash_moment(uint64_t key, double time)
     return hash_pair(key, bits);
 }
 
-/* Stores a list, and returns its offset. Successive rows of a group often have the same list, which is then stored
- * once. */
+/* Appends a row's value of a list counter to `kept`, and returns its offset there. If `kept` already ends with the
+ * same list, as is common for successive rows of a user, that copy is reused. */
 static size_t keep_items(struct buffer *kept, struct text items)
 {
     bool is_repeated = kept->n >= items.n && !memcmp(kept->text + kept->n - items.n, items.s, items.n);
@@ -158,12 +158,14 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 {
     size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
-    /* The row's fingerprint is stored even if it has none (0), so that its record always has the same size. A job
-     * that resumes without the counter states of its hot start computes no fingerprints, although it did before. */
+    /* A fingerprint field is added even if the row has no fingerprint (it is then 0), so that the size of the record
+     * does not depend on that. This matters after a resume: a job that no longer has the counter states of its hot
+     * start stops computing fingerprints. */
     counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 
-/* The context of the callbacks in one call of counter_rows_run(). */
+/* What the callbacks of counter_rows_run() need while one counter is run over a set of rows: where to find and store
+ * the groups' states, and which of a group's states to use (`role`). */
 struct set_run {
     struct followed_counts *counts;
     struct counting x;
@@ -190,8 +192,9 @@ static enum status take_state(void *arg, const struct counter_group *group, stru
     return counting_put(run->x, group->key, run->role, state, err);
 }
 
-/* Stores the events in `first` as the state of the counter's prior, the value towards which its mean is smoothed.
- * `out` gets a copy of that state. */
+/* Stores the counter's first events, `first`, from which it learns its prior: the value towards which each group's
+ * mean is smoothed. They are stored like a group's state, under a special key. `out` gets a copy of the stored
+ * bytes. */
 static enum status learn_prior(struct counting x, struct counter_first_events *first, struct buffer *out,
                                struct error *err)
 {
@@ -202,10 +205,12 @@ static enum status learn_prior(struct counting x, struct counter_first_events *f
     return is_same ? ST_OK : counting_put(x, key, ROLE_OWN, (struct text){out->text, out->n}, err);
 }
 
-/* Runs one counter over a set of rows, in one layer of group states (parts.h). In the layer of the current delivery,
- * it only computes the rows' values. In the other layers, it adds the rows' events to the states. After a jump in
- * time, a group may also have its state from before the jump (wrong_times.c). That gets the events too, in case the
- * group goes back to it. */
+/* Runs one counter over a set of rows. x.layer says which states are used: the committed ones, the uncommitted ones,
+ * or those of the current delivery (parts.h). For the current delivery, it only computes the rows' counter values.
+ * Otherwise it adds the rows' events to their groups' states.
+ *
+ * After a jump of the log's time, a group may also have a saved state from before the jump (wrong_times.c). The
+ * events are added to that too, in case the time jumps back. */
 static enum status run_set(struct followed_counts *c, struct counting x, const struct divided_set *d, struct text prior,
                            double horizon, struct error *err)
 {
@@ -224,9 +229,9 @@ static enum status run_set(struct followed_counts *c, struct counting x, const s
     return counter_rows_run(&spec, d->sets[ROLE_OWN], err);
 }
 
-/* Advances the counter's clock over a delivery, and gives the time up to which events may be folded into the totals.
- * An old delivery that the guard had set aside and now accepts leaves the clock alone, or it would look like a jump
- * back in time. */
+/* Advances the counter's clock by the times of a delivery's rows. *horizon gets the time up to which single events
+ * may be summed into their group's totals. The clock stays as it is for an old delivery that the guard had set aside
+ * and now accepts, which would otherwise look like a jump back in time. */
 static enum status find_horizon(const struct followed_counts *c, struct counting x, struct text set, double *horizon,
                                 struct error *err)
 {

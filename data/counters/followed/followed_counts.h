@@ -33,9 +33,9 @@ void followed_counts_destroy(struct followed_counts *c);
 void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter_row *row, uint64_t tag,
                              struct buffer *set);
 
-/* Computes the counter values of a delivery's rows, without changing the committed counts. rows[data->n_counters]
- * has each counter's set of rows. `changes` has the deliveries that were read since the last commit, as
- * followed_counts_end() has appended them; the new rows see their events too. */
+/* Computes the counter values for the rows of a new delivery, and leaves the committed counts unchanged.
+ * rows[data->n_counters] has what each counter reads of those rows. `changes` has the rows of the deliveries that
+ * were read since the last commit, from followed_counts_end(). They are counted in the values too. */
 enum status followed_counts_begin(struct followed_counts *c, const struct buffer *rows, struct text changes,
                                   struct error *err) MUST_USE;
 /* Returns a counter's value for a row of the current delivery, by the row's time and its group's key, which also
@@ -51,7 +51,8 @@ enum status followed_counts_end(const struct data_cfg *data, const struct buffer
  * empty if the guard has set the pass aside. Rows that were recorded for a counter whose settings have changed since
  * are ignored. ST_DATA if `changes` is damaged. */
 enum status followed_counts_commit(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
-/* Like followed_counts_commit(), for passes that the guard has set aside, and that are accepted later. */
+/* Adds the rows in `changes` to the counters for good, like followed_counts_commit(). It is for passes that the
+ * guard had set aside and now accepts, so their old times are not taken for a jump of the log's clock. */
 enum status followed_counts_commit_accepted(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
 
 /* ---- the committed groups ---- */
@@ -60,8 +61,8 @@ uint64_t followed_counts_groups(const struct followed_counts *c);
 /* The time of the latest row that a counter holds, leaving out wrong times. NaN if it has none. */
 double followed_counts_until(const struct followed_counts *c, size_t counter);
 
-/* Whether some counter has not yet passed the last row that earlier runs have counted (data.counter_past). Once all
- * have, the counts are the same without those runs' states. */
+/* Whether the counter states that a hot start has inherited (data.counter_past) are still needed. They are until
+ * every counter has got beyond the time of the last row that the earlier runs counted. */
 bool followed_counts_need_past(const struct followed_counts *c);
 
 /* A callback that gets a group's state, which is valid during the call. It is empty if the group has been forgotten. */
@@ -76,20 +77,22 @@ void followed_counts_restart_changes(struct followed_counts *c);
  * differ from every version. */
 bool followed_counts_know_changes(const struct followed_counts *c);
 
-/* Erases n ids of a column, such as users, given as sorted counter_part() hashes. It removes every group in which an
- * `of` expression is just this column and has one of these ids. Nothing of them stays in what is saved afterwards.
- * *n_groups gets the number of removed groups. followed_counts_restart_changes() must not have been called. */
+/* Erases the counter states of n ids, such as users, so that later saves have no trace of them. The ids are values
+ * of `column`, and are given as sorted counter_part() hashes. A group is removed if one of its `of` expressions is
+ * just that column, and has one of these values. *n_groups gets the number of removed groups.
+ * followed_counts_restart_changes() must not have been called before. */
 enum status followed_counts_erase(struct followed_counts *c, const char *column, const uint64_t *sorted_parts, size_t n,
                                   uint64_t *n_groups, struct error *err) MUST_USE;
 
 /* ---- saving and loading ---- */
 
-/* Saves the counts: appends a few bytes to `head`, and gives the bytes of the groups. These stay as they are until
- * the next call, whatever is committed meanwhile. */
+/* Serialises the committed counts for a checkpoint. It appends a small header to `head`, and points *groups at the
+ * states of all groups. Those bytes stay valid and unchanged until the next call, even if more passes are committed. */
 enum status followed_counts_save(struct followed_counts *c, struct buffer *head, struct text *groups,
                                  struct error *err) MUST_USE;
-/* Makes followed_counts_load() give a counter the stored groups of `earlier`, the counter that it continues
- * (data/counters/arithmetic/continued.h). With NULL it gets none. */
+/* Tells a later followed_counts_load() that the configured counter with the index `counter` continues the stored
+ * counter `earlier` (data/counters/arithmetic/continued.h), and so takes over its states. If `earlier` is NULL, the
+ * counter starts empty. */
 void followed_counts_continue(struct followed_counts *c, size_t counter, const struct counter_cfg *earlier);
 /* Loads what followed_counts_save() has given into a new object. A counter whose definition has changed starts from
  * zero. ST_DATA if the bytes are damaged. */

@@ -13,7 +13,7 @@ static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* spells "counts2" in 
 
 struct stored_head {
     uint64_t mark, n_counters;
-    uint64_t oldest, sweep; /* positions in the groups' log: the first live group, and the next to check for expiry */
+    uint64_t oldest, sweep; /* in the log of group states: the oldest live one, the next to test for expiry */
 };
 
 struct stored_counter {
@@ -42,9 +42,10 @@ void followed_counts_continue(struct followed_counts *c, size_t counter, const s
     c->loaded_definitions[counter] = earlier ? counter_definition(earlier) : 0;
 }
 
-/* Matches the n counters that a checkpoint stores with the configured ones, and loads the times of those that match.
- * Each saved state has a number that names its counter and role (group_record.owner). `owners` maps the stored
- * numbers to today's, or to GROUP_DROPPED if the counter is no longer configured. */
+/* Matches the n counters that a checkpoint stores with the configured ones, and loads the clocks of those that
+ * match. Each stored group state carries a number that says which counter it belongs to, and which of the group's
+ * n_roles states it is (group_record.owner). `owners` gets the new number for each stored one, or GROUP_DROPPED if
+ * the counter is no longer configured. */
 static void match_counters(struct followed_counts *c, const char *stored, size_t n, size_t n_roles, uint16_t *owners)
 {
     for (size_t k = 0; k < n; k++) {

@@ -1,22 +1,23 @@
-/* Drops the events of a request that a group's stored counter state has already. Those of the state's latest time
- * are matched one by one, except in a count of rows, which only knows how many there were. */
+/* Drops the events of a request that the bundle's counter state for the group has counted already. Events that have
+ * the same time as the latest stored one are compared with the stored events one by one. A plain count of rows
+ * stores only how many there were at that time, so that many are dropped. */
 #include "data/counters/request/held.h"
 
 #include "common/base/text/raw_text.h"
 #include "data/counters/arithmetic/layout.h"
 
-/* An iterator over the latest events of a group's stored counter state, for matching them with a request's events in
- * sorted order. */
+/* The stored events of a group that no event of the request has matched yet. They are visited in sorted order, to
+ * find the request's events that were counted already. */
 struct unmatched {
-    double n_folded; /* stored events of the latest time that are known only by their number */
+    double n_folded; /* events at the latest stored time, of which only the count was kept */
     struct counter_walk *walk;
-    struct counter_event next; /* the next pending event */
+    struct counter_event next; /* the next of the events that are stored one by one */
     bool has_next;
 };
 
-/* Returns how many events of a group's latest time are already summed into its stored total, and so cannot be
- * matched one by one. It is 0 unless the counter counts rows, because a counter of seconds, sessions or age is not
- * changed by a repeated row. */
+/* Returns how many events with the latest time in a group's stored state are only part of its total, and so cannot
+ * be compared with a request's events. It is 0 unless the counter counts rows. Counters of seconds, sessions or age
+ * do not need it, since a repeated row does not change their value. */
 static double n_folded_last(const struct counter_cfg *cfg, struct text state)
 {
     const struct counter_head *head = counter_layout_of(cfg, state).head;
@@ -29,7 +30,8 @@ static void advance(struct unmatched *u)
     u->has_next = counter_walk_next(u->walk, INFINITY, &u->next);
 }
 
-/* Uses up an event of the stored state that equals this one of the request, and returns whether there was one. */
+/* Returns whether the stored counter state already has this event of the request. The stored event is then used up,
+ * so that it matches only once. */
 static bool match(struct unmatched *u, const struct counter_event *event)
 {
     if (u->n_folded >= 1) {
@@ -50,10 +52,9 @@ static double last_known(const struct counter_holding *h)
     return n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;
 }
 
-/* Whether a request brings a late event, such as a conversion, for a row that the stored counter state has not
- * counted yet. That happens for the last rows of a finished log. The state counts a row when its event happens, or
- * else when the wait for one ends. So the event is new only if the state ends before both times; otherwise the row
- * would count twice. */
+/* Whether a request's event is a late one, such as a conversion, whose row the stored counter state has not counted
+ * yet. That happens for the last rows of a log. A row is counted when its late event happens, or without one when
+ * the join's `wait` has passed. So the stored state must end before both times, or the row would count twice. */
 static bool is_new_late_event(const struct counter_holding *h, const struct counter_event *event)
 {
     double absence_known = event->time + h->wait + h->cfg->delay;

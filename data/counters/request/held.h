@@ -12,18 +12,19 @@
 struct counter_holding {
     const struct counter_cfg *cfg;
     struct text state;
-    /* The latest time that the log is believed to have reached when the counter state was stored. A request's events
-     * after it always count as new, even if a row with a wrong time has put the state's own latest time further
-     * ahead. */
+    /* The log's current time when the counter state was stored. A request's events after this time always count as
+     * new. The time of the state's latest row is not enough to tell that, since a row with a wrong clock may have
+     * put it into the future. */
     double until;
-    /* Whether the counter reads an event log. Its stored events then cannot be matched with rows, so a request's
-     * rows of the state's latest time are all taken to be counted already. */
+    /* Whether the counter reads a column of an event log. The stored events then cannot be compared with a request's
+     * rows one by one. So a request's rows that have the same time as the latest stored row are all assumed to be
+     * counted already. */
     bool reads_event_log;
     double wait; /* the shortest `wait` of the event logs that the counter reads */
 };
 
-/* Removes from a request's events[n] those that the group's stored state has already, and returns how many are left.
- * They stay in the order of counter_events_compare(). `w` is only used for its memory. */
+/* Removes from a request's events[n] those that the bundle's counter state has counted already, and returns how many
+ * are left. They stay in the order of counter_events_compare(). `w` is scratch. */
 size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h, struct counter_event *events,
                          size_t n);
 

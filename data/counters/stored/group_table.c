@@ -46,7 +46,8 @@ static enum status need_words(struct group_table *t, size_t n, struct error *err
     return ARRAY_NEED(t->words, t->max_words, t->n_words + n + 1, WHAT, err);
 }
 
-/* Gives a group a counter state without copying it: the state has been written just after the used part of t->words. */
+/* Makes `s` the group's state for this counter. The caller has already decoded it into the free space at the end of
+ * t->words, so it need not be copied. */
 static void adopt(struct group_table *t, size_t group, size_t counter, struct marked_state s)
 {
     const size_t n = s.state.n / sizeof *t->words;
@@ -100,7 +101,7 @@ static enum status damaged(const struct loader *l, struct error *err)
 
 bool group_state_is_valid(const struct counter_cfg *cfg, struct marked_state s)
 {
-    if (!counter_state_is_valid(cfg, 0, s.state)) return false; /* key 0: checks it as a group, not as a prior */
+    if (!counter_state_is_valid(cfg, 0, s.state)) return false; /* with key 0, it is not taken for the prior's state */
     return !s.n_marks || s.n_marks == counter_layout_of(cfg, s.state).head->n_pending;
 }
 
@@ -112,7 +113,7 @@ static enum status load_group(struct loader *l, size_t group, struct error *err)
     struct marked_state s = {0};
     for (size_t k = 0, n_read = 0; k < l->n_counters; k++) {
         const size_t counter = l->counters[k], slot = l->from->snapshots[counter].slot;
-        const bool is_read = slot < n_read; /* two counters with equal stored states share them */
+        const bool is_read = slot < n_read; /* the previous counter shares this stored state */
         for (; n_read <= slot; n_read++)
             if (!group_decoder_state(&l->decoder, t->words + t->n_words, &s)) return damaged(l, err);
         if (!group_state_is_valid(t->family.counters[counter], s)) return damaged(l, err);
@@ -167,9 +168,9 @@ static enum status load_blocks(struct loader *l, const struct counter_snapshot *
     return ST_OK;
 }
 
-/* Lists the counters whose states are stored in the same file blocks as those of counter `first`, so that these
- * blocks are read once for all of them. False if an earlier counter is among them, since they have then been loaded
- * already. */
+/* Lists in l->counters all counters whose states are stored in the same file blocks as those of counter `first`, so
+ * that these blocks are read only once. Returns false if one of them has a lower index than `first`, since the
+ * blocks were then loaded with that counter. */
 static bool list_sharers(struct loader *l, size_t first)
 {
     const struct counter_snapshot *v = l->from->snapshots;

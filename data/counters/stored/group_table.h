@@ -35,7 +35,7 @@ static inline size_t positions_part_of(struct positions p, uint64_t hash, size_t
 }
 
 struct group_cell {
-    uint64_t at; /* 1 + the offset of the counter state in group_table.words; 0: none has been put */
+    uint64_t at; /* 1 + the offset of the counter state in group_table.words; 0: no state */
     uint32_t n_words, n_marks;
 };
 
@@ -48,14 +48,14 @@ struct sorted_group {
  * group_table_begin(). */
 struct group_table {
     struct counter_family family;
-    /* Whether the table finds a group by its key, and not by the hashes of its `of` values. States that were
-     * converted from an older format may lack those hashes. A key belongs to one counter, so such a table has only
-     * one. */
+    /* Whether groups are looked up by their 64-bit key, instead of the hashes of their `of` values. That is for
+     * states converted from an older format, which may lack those hashes. A group's key differs from counter to
+     * counter, so such a table holds only one counter. */
     bool is_by_key;
     size_t n_name;
     struct key_set hashes;
     uint64_t *names;          /* [hashes.n][n_name] the hashes of each group's `of` values, or its key */
-    struct group_cell *cells; /* [hashes.n][family.n] */
+    struct group_cell *cells; /* [hashes.n][family.n] where each group's state for each counter lies */
     uint64_t *words;
     struct sorted_group *sorted; /* [hashes.n] the groups in the order of their hashes, after group_table_sort() */
     size_t n_words, max_words, max_names, max_cells, max_sorted;
@@ -68,7 +68,8 @@ static inline const uint64_t *group_table_name(const struct group_table *t, size
 {
     return t->names + group * t->n_name;
 }
-/* Returns a group's key in one counter. `seed` is counter_key_begin() of that counter. */
+/* Returns the 64-bit key under which one counter stores this group, such as a user. `seed` selects the counter, and
+ * is its counter_key_begin(). */
 static inline uint64_t group_table_key(const struct group_table *t, size_t group, uint64_t seed)
 {
     return t->is_by_key ? t->names[group] : group_hash(seed, group_table_name(t, group), t->n_name);
@@ -107,9 +108,9 @@ struct group_loading {
     const struct state_files *files;
     const struct counter_snapshot *snapshots; /* [family.n] each counter's snapshot, which may be empty */
     struct positions range;
-    bool adds_groups; /* loading adds groups; else only those in the table get states */
-    /* NULL, or a buffer that receives the stored groups which are not loaded into the table, still encoded and in
-     * the order of their hashes. With a buffer, all snapshots must lie in the same file blocks. */
+    bool adds_groups; /* if false, stored groups that the table lacks are not loaded */
+    /* NULL, or a buffer that gets the stored groups which are not loaded into the table. They stay encoded, in the
+     * order of their hashes. With a buffer, the states of all counters must be stored in the same file blocks. */
     struct buffer *others;
 };
 /* Loads the stored states of the groups whose hashes lie in from->range. It reads only the file blocks of that

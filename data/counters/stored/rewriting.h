@@ -16,17 +16,17 @@ struct rewriting {
  * is copied from `like`. */
 enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
                            struct error *err) MUST_USE;
-/* Whether a group's key cannot be recomputed from the hashes of the `of` values that its state holds. Such a group
- * must be stored under its key, and not under those hashes. */
+/* Whether a group's stored counter state lacks the hashes of its `of` values, from which its key is normally
+ * computed. The group must then be written under its key instead of those hashes. */
 bool rewriting_lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state);
-/* Adds a group by its key, with its state. The row fingerprints of its pending events are looked up in the sorted
- * `marks`. */
+/* Adds the counter state of one group, such as a user, for writing. For the events that the state stores one by one,
+ * the fingerprints of their rows are looked up in `marks`, which is sorted. */
 enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, struct text marks,
                           struct error *err) MUST_USE;
-/* Writes the added groups. */
+/* Writes the counter states of the groups from rewriting_add() to the file, sorted by the groups' hashes. */
 enum status rewriting_write(struct rewriting *g, struct error *err) MUST_USE;
-/* Ends the writing and returns `st`. If that is ST_OK, it appends the description of the written counter states (a
- * snapshot) to `past`. */
+/* Finishes writing a counter's states, and returns `st`, the caller's status so far. If that is ST_OK, it appends to
+ * `past` a record (struct counter_snapshot) by which the written states can be found again. */
 enum status rewriting_close(struct rewriting *g, enum status st, struct buffer *past) MUST_USE;
 
 #endif

@@ -141,8 +141,8 @@ static void name_blocks(struct buffer *snapshots, uint64_t id)
         for (size_t i = 0; i < s.n_blocks; i++) ((struct snapshot_block *)s.blocks)[i].file = id;
 }
 
-/* Gives a complete file its name, without syncing it. Whoever takes a file from the cache verifies it, and a
- * checkpoint syncs its own. */
+/* Renames a completely written file of counter states to its final name, and adds it to `files`. It is not synced to
+ * disk: a file from the cache is verified before use, and a checkpoint syncs the files that it stores. */
 static enum status close_named(struct state_writer *w, struct state_file *file, struct state_files *files,
                                struct error *err)
 {

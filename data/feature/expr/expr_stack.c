@@ -159,8 +159,8 @@ static bool run_by_vectors(struct expr_block *b, const struct expr *e, const str
     return expr_vector_operate(op, to, n_args, b->n);
 }
 
-/* Runs coalesce(x, CONSTANT) by vector code, or returns false. Most jumps come from this form, which can do without
- * them. */
+/* If the instructions at `at` are coalesce(x, CONSTANT), runs them for all rows with SIMD code; otherwise returns
+ * false. coalesce() normally makes some rows jump over its second argument, which this most common form can avoid. */
 static bool fill_missing(struct expr_block *b, const struct expr *e, uint32_t at)
 {
     const struct expr_instr *now = &e->code[at];

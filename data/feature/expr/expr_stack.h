@@ -29,9 +29,10 @@ struct expr_block {
 /* Begins an evaluation of n rows. */
 enum status expr_stack_open(struct expr_block *b, const struct expr *e, size_t n, struct error *err) MUST_USE;
 
-/* Begins instruction `at` for a block of rows: resumes the rows that have jumped to it, and runs it by vector code
- * if that is possible. Otherwise it returns false with the arguments in b->cells. The caller then runs the
- * instruction for each active row, or sets resumes_at for a jump, and calls expr_stack_end(). */
+/* Tries to run instruction `at` of an expression for a whole block of rows with SIMD code. Rows that have jumped
+ * ahead to this instruction become active again first. If SIMD code cannot run it, the result is false, and the
+ * arguments are in b->cells. The caller must then run it for each active row, setting resumes_at for a row that
+ * jumps, and call expr_stack_end(). */
 bool expr_stack_begin(struct expr_block *b, const struct expr *e, uint32_t at,
                       const struct expr_numbers *columns) MUST_USE;
 void expr_stack_end(struct expr_block *b, const struct expr *e, uint32_t at);

@@ -102,7 +102,8 @@ static void test_list(const struct ranking_step *step, size_t n, double *x)
     for (size_t i = 0; i < n; i++) x[i] = expr_finite_or_missing(result);                                              \
     break
 
-/* The rows of one call, and the block of them that is being computed. */
+/* The inputs for computing named scores: all rows and parameters of one call, and the range [first, first + n) of
+ * rows that is being computed. */
 struct block {
     const struct ranking_rows *rows;
     bool is_by_columns;

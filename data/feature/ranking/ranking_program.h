@@ -28,7 +28,7 @@ struct ranking_step {
 };
 
 struct ranking_program {
-    struct expr *expr; /* the parsed expression of the score; its terms (ranking.terms) use its constants */
+    struct expr *expr; /* the score's parsed formula; ranking.terms borrows its constants */
     struct ranking_step *steps;
     size_t n_steps;
     size_t depth; /* most values on the stack */

@@ -10,11 +10,12 @@ struct values_elements {
     struct text rest;  /* the unread text; s is NULL after the last element */
     const char *split; /* the text between elements; NULL if `separator` applies */
     char separator;
-    const struct values_cfg *cfg; /* for values_element() */
+    const struct values_cfg *cfg; /* the settings with which values_element() parses an element */
 };
 
 struct values_elements values_elements(const struct values_cfg *cfg, struct text t, const char *split);
-/* Gives the next element without its spaces and quotes. */
+/* Gives the text of the list's next element, without surrounding spaces and quotes. Returns false after the last
+ * one. */
 bool values_next_element(struct values_elements *e, struct text *element);
 /* Parses an element. A missing one is VALUES_OK and NaN. */
 enum values_result values_element(const struct values_cfg *cfg, struct text t, float *out);

@@ -168,7 +168,8 @@ static struct text nested_pair(struct values_items *i, char *buffer)
     return (struct text){buffer + from, i->used - from};
 }
 
-/* Reads an entry of a mapping, such as "a": 2. */
+/* Reads the next entry of a text such as {"a": 2, "b": 1}, and returns it as an id with its weight. The result is
+ * written into `buffer`. */
 static struct text one_pair(struct values_items *i, char *buffer)
 {
     size_t from = i->used;

@@ -102,7 +102,8 @@ struct values_vector values_vector(const struct values_cfg *cfg, struct text t, 
     struct values_vector v = {.result = VALUES_OK};
     t = values_trim(t);
     bool enclosed = strip(&t, "[](){}");
-    /* An encoder that is given a batch of one text returns a matrix with one row. */
+    /* Accepts [[1, 2]] for [1, 2], since an embedding model that is called on one text often returns a matrix with
+     * one row. */
     if (enclosed && t.n && !memchr(t.s + 1, '[', t.n - 1)) strip(&t, "[]");
     if (!t.n) return v;
     bool comma = !enclosed && values_normalized(cfg) && cfg->decimal == DECIMAL_COMMA;

@@ -7,8 +7,8 @@
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/rows/packed.h"
 
-/* The columns that are chosen for the fingerprints of rows. They are among those that training reads, because every
- * training file has these, while others may come and go. */
+/* Says which columns of the training files are hashed into the fingerprint that identifies a row. Only columns that
+ * training reads are chosen, because every training file must have those, whereas other columns may come and go. */
 struct column_choice {
     struct raw_columns all;
     bool *is_chosen; /* [all.n] whether each column is hashed into the fingerprint */

@@ -44,8 +44,8 @@ static void empty_slot(struct slot *s)
     *s = (struct slot){.pages = s->pages, .report = s->report};
 }
 
-/* Divides the file into ranges. If it has grown beyond spec.bytes, the ranges end there; a file
- * that cannot be cut, such as a compressed one, then counts as changed. */
+/* Divides the file into byte ranges for parsing. If the file has grown beyond spec.bytes, the added bytes are left
+ * out. Where the format does not allow that, as in a compressed file, it fails with the error for a changed file. */
 static enum status list_ranges(struct file_rows *r, struct error *err)
 {
     struct raw_ranges *all = &r->ranges;
@@ -77,8 +77,8 @@ static enum status make_slots(struct file_rows *r, size_t n, struct error *err)
     return ST_OK;
 }
 
-/* Begins at the range that the position names, or at the first if there is no such range. The
- * rows before the position are parsed and dropped. */
+/* Prepares to read from the row spec.from. It begins with the byte range that this position records, or with the
+ * file's first range if none begins at that offset. The rows before the wanted one are then parsed and dropped. */
 static enum status open_at_position(struct file_rows *r, struct error *err)
 {
     const struct file_position *from = &r->spec.from;
@@ -157,7 +157,8 @@ static enum status open_range(const struct file_rows *r, size_t range, struct pa
     return address_is(path) ? source_guard_check(&r->guard, path, err) : ST_OK;
 }
 
-/* Parses more pages of the i-th range after the current one into that range's buffer, unless this still has some. */
+/* Parses the next pages of rows of range r->current + i into that range's buffer. It does nothing if the buffer
+ * still has unread pages, or the range has been parsed to its end. */
 static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct file_rows *r = arg;
@@ -185,13 +186,14 @@ static void join_ranges(struct file_rows *r)
     for (size_t i = 0; i < r->n_slots; i++) empty_slot(&r->slots[i]);
     while (r->ranges.n > r->current + 1) range->bytes += r->ranges.v[--r->ranges.n].bytes;
     range->end = r->end;
-    /* Reading goes back to the start of the extended range. The rows that the caller has got already are parsed
-     * again and dropped. */
+    /* The current byte range has been extended, so it is parsed again from its start. The rows that the caller has
+     * already got are dropped. */
     if (r->skip_to < r->at.row) r->skip_to = r->at.row;
     r->at.row = r->at.range_first_row;
 }
 
-/* Goes on to the next range, once all pages of the current one have been given. */
+/* Goes on to the file's next byte range, after the caller has got all rows of the current one. If the current range
+ * ended inside a quoted cell, it is extended to the end of the file instead. */
 static enum status end_range(struct file_rows *r, struct slot *s, struct error *err)
 {
     assert(s->complete && !s->unread.left);
@@ -210,9 +212,9 @@ static enum status end_range(struct file_rows *r, struct slot *s, struct error *
 
 /* ---- giving rows ---- */
 
-/* Makes the next parsed page in the buffer `s` the current one, and adds its parsing statistics to `report`. The
- * last entry of a file range has only statistics. Rows before r->skip_to are dropped, since the caller has got them
- * already. The statistics of a page with such rows were added then, and are not added again. */
+/* Takes the next parsed page of rows from the buffer `s`, and adds its parsing statistics to `report`. The last page
+ * of a byte range may have statistics but no rows. Rows before r->skip_to are dropped, since the caller has got them
+ * before. A page with such rows adds no statistics, or they would count twice. */
 static enum status begin_page(struct file_rows *r, struct slot *s, struct parse_report *report, struct error *err)
 {
     struct text bytes = unpack_text(&s->unread), counts = unpack_text(&s->unread);

@@ -1,6 +1,6 @@
-/* Remembers the files that were read, with their contents at that time, and finds them again by path, id, folder or
- * first bytes. Each such key has a list of entries, newest first. Keys only propose candidates; reading a new file
- * decides whether it begins with a known one's text. */
+/* Remembers the files that a followed job has read, with hashes of their contents at that time. A hash index finds
+ * them by path, id, folder or first bytes, the newest first. The index only gives candidates: whether a new file
+ * really begins with the text of a known one is decided by reading it. */
 #include "data/prepared/follow/known_files.h"
 
 #include <assert.h>
@@ -105,8 +105,9 @@ static uint64_t partitions_hash(const char *path)
     return hash;
 }
 
-/* Whether two files lie in different partitions. Folders NAME=VALUE give columns, so equal texts in two partitions
- * are different rows, unless the time shows that the file was moved. */
+/* Whether two files lie in different partitions, such as day=1/ and day=2/. Such folder names become columns, so the
+ * files have different rows even if their texts are equal. It is false if their modification times are equal, since
+ * that means that one file was moved. */
 static bool is_in_other_partition(const struct log_file *a, const struct log_file *b)
 {
     uint64_t of_a = partitions_hash(a->path), of_b = partitions_hash(b->path);
@@ -143,17 +144,19 @@ enum status known_files_match(const struct known_files *k, struct log_file *f, s
     *out = (struct log_file){0};
     TRY(log_file_heads(f->path, heads, &n, err));
     assert(n > 0);
-    /* The file may have been shorter when it was read, so the hashes of its shorter beginnings are tried too. */
+    /* `heads` has hashes of ever longer prefixes of the file. All are looked up, because the file may have been
+     * shorter when the job read it. */
     f->head = heads[n - 1];
     while (n--) TRY(try_key(k, BY_HEAD, heads[n], f, out, err));
-    /* Older journals have no hash of a file's first bytes. Their files are looked up by each prefix of this path,
-     * because log rotation appends to a name, and by the modification time, which compression keeps. */
+    /* Files that an older release has recorded have no hash of their first bytes, so they are looked up in two other
+     * ways. One is by the prefixes of f's path, because log rotation turns a.log into a.log.1. The other is by the
+     * modification time, which compressing a file keeps. */
     for (n = 1; f->path[n - 1]; n++)
         if (strchr(".-_", f->path[n])) TRY(try_key(k, BY_OLD_PATH, hash_id(f->path, n), f, out, err));
     TRY(try_key(k, BY_OLD_TIME, (uint64_t)f->modified_ns, f, out, err));
     if (!out->path) return ST_OK;
-    /* If the known file has since grown with other text than `f` has, `f` is a different file, and does not inherit
-     * its id. */
+    /* `f` begins with the text that the known file had at some time. If the known file was later read with more
+     * text, which `f` lacks, they are two different files, so `f` does not get its id. */
     const struct log_file last = log_file_of_entry(newest(k, BY_ID, out->id));
     if (log_file_text_bytes(&last) > log_file_text_bytes(out)) out->id = 0;
     return ST_OK;
@@ -193,8 +196,9 @@ enum status known_files_recognise(const struct known_files *k, bool in_any_order
 
 /* ---- forgetting ---- */
 
-/* Whether a file counts as deleted. A subfolder that is missing for a while cannot be told from an old partition
- * that was deleted, so its files are remembered until they are old. */
+/* Whether a file that was read counts as deleted. If its whole subfolder is missing, that may be a deleted old
+ * partition, or a folder that is only unavailable for a while. The file then counts as deleted only if it is older
+ * than SUBFOLDER_KEPT_S. */
 static bool is_gone(const struct log_file *f, const struct list_cfg *patterns)
 {
     enum absence absence = listing_absence(patterns, f->path);
@@ -219,7 +223,8 @@ enum status log_files_compact(struct file_entry *v, size_t *n, const struct list
     for (size_t i = *n; i-- > 0;) {
         const struct log_file f = log_file_of_entry(&v[i]);
         uint64_t path = path_hash(f.path);
-        /* The walk goes from new to old, so whatever was seen before is newer than this entry. */
+        /* The loop goes from the newest entry to the oldest. So if this path and id have occurred already, the file
+         * has a newer entry, and this one is dropped. */
         bool has_newer_state = was_seen(&seen, hash_pair(path, f.id), &failed);
         if (has_newer_state) continue;
         bool is_replaced = was_seen(&seen, path, &failed);
@@ -236,7 +241,8 @@ enum status log_files_compact(struct file_entry *v, size_t *n, const struct list
 
 enum status known_files_trim(struct known_files *k, const struct list_cfg *patterns, struct error *err)
 {
-    /* Compacting checks whether each file still exists, so it waits until the entries have doubled. */
+    /* Compacting is slow, since it checks whether each file still exists. So it is done only when the number of
+     * entries has doubled. */
     if (k->n < 2 * k->n_compacted + GONE_KEPT) return ST_OK;
     struct known_files old = *k;
     enum status st = log_files_compact(old.v, &old.n, patterns, err);

@@ -22,12 +22,13 @@ struct known_files {
 };
 void known_files_close(struct known_files *k);
 enum status known_files_add(struct known_files *k, const struct log_file *f, struct error *err) MUST_USE;
-/* Applies log_files_compact() if enough has been added since the last time. */
+/* Forgets entries that are no longer needed, such as those of long-deleted files (log_files_compact()). It does
+ * nothing until the number of entries has about doubled since the last time. */
 enum status known_files_trim(struct known_files *k, const struct list_cfg *patterns, struct error *err) MUST_USE;
 
 /* The file that was read last under this path, or NULL. */
 const struct file_entry *known_files_at(const struct known_files *k, const char *path);
-/* The file that was read first in the folder of this path, or NULL. */
+/* Returns the entry of the first file that the job read in the folder that contains `path`, or NULL. */
 const struct file_entry *known_files_first_beside(const struct known_files *k, const char *path);
 
 /* Finds the longest file read before whose whole text `f` begins with, and sets f->head. Of f, only the path, size

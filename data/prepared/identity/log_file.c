@@ -1,5 +1,6 @@
-/* Fingerprints of files, and their entries in the journal. A plain file is sampled, so that a
- * large log which grows is cheap to know again. A compressed one must be read through anyway. */
+/* Computes the hashes by which a log's files are recognised, and converts them to and from entries of the journal.
+ * Of a large uncompressed file only some samples are hashed, so that checking it again after it has grown is cheap.
+ * A compressed file is hashed whole, since it can only be read from its start. */
 #include "data/prepared/identity/log_file.h"
 
 #include <assert.h>
@@ -76,7 +77,8 @@ static enum status close_reader(struct reader *r)
     return r->status;
 }
 
-/* Hashes all that lies before the offset `end`, or before the end of the file. */
+/* Reads from the reader's position up to the offset `end`, or to the end of the file, and returns the hash of those
+ * bytes. */
 static uint64_t hash_until(struct reader *r, uint64_t end)
 {
     uint64_t hash = 0;
@@ -221,7 +223,9 @@ static size_t length_of_lines(struct text t, size_t n)
     return at ? (size_t)(at - t.s) : 0;
 }
 
-/* Where the earlier text has the first lines that follow f's header, or NULL. */
+/* Searches `earlier`, the text of an earlier file, for the first LEAST_REPEATS lines after the header of `f`.
+ * Returns where they begin in it, or NULL. `header` is the length of the header line, which must be equal in both
+ * files. */
 static const char *find_first_lines(const struct log_file *f, struct text earlier, size_t header)
 {
     const size_t n = smaller(log_file_text_bytes(f), header + HEAD_BYTES);
@@ -245,8 +249,9 @@ static uint64_t count_repeated_lines(const struct log_file *f, struct text earli
     return is_same ? count_lines(at, end) : 0;
 }
 
-/* Counts the lines of `f` that repeat those of `known`, and converts that to rows. A bad line gives no row, and any
- * of those in `known` may be among the repeats. So their number is subtracted, or the caller could skip new rows. */
+/* Counts the lines at the start of `f` that repeat lines of `known`. The result must count rows, and a bad line
+ * gives no row. Any of the bad lines of `known` may be among the repeated ones, so all of them are subtracted. Too
+ * high a result would make the caller skip new rows. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header)
 {
     const uint64_t n = log_file_text_bytes(known);

@@ -31,7 +31,7 @@ struct log_file {
     uint64_t text_bytes, text_hash; /* of the decompressed text; 0 unless the file is compressed */
     uint64_t lines;                 /* a hash of the lines in any order (log_file_hash_lines()), or 0 */
     struct file_position next;      /* the file's first row that is in no pass yet */
-    bool complete;                  /* passes have all rows of the file */
+    bool complete;                  /* every row of the file has been put into a pass */
 };
 
 static inline uint64_t log_file_text_bytes(const struct log_file *f)
@@ -46,17 +46,17 @@ static inline uint64_t log_file_text_bytes(const struct log_file *f)
 enum status log_file_hash_stored(const char *path, uint64_t bytes, uint64_t *out, struct error *err) MUST_USE;
 /* Sets hash, text_bytes and text_hash from the path and the size. */
 enum status log_file_describe(struct log_file *f, struct error *err) MUST_USE;
-/* Sets f->lines to a hash of the file's text that does not depend on the order of the lines. It follows
- * log_file_describe(). The hash stays 0 above 16 MiB of text. */
+/* Sets f->lines to a hash of the file's lines that does not depend on their order. Call it after
+ * log_file_describe(). For a file with more than 16 MiB of text, f->lines stays 0. */
 enum status log_file_hash_lines(struct log_file *f, struct error *err) MUST_USE;
 /* Returns ST_NOINPUT unless the file still begins with the bytes that it had. */
 enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE;
 /* Whether the text of f begins with all the text that `known` had. */
 enum status log_file_continues(const struct log_file *f, const struct log_file *known, bool *out,
                                struct error *err) MUST_USE;
-/* Hashes the prefixes of a file's text at a fixed series of lengths, each a sixteenth longer than the last, up to 64
- * KiB. The last hash, the *head*, covers most of a small file. If the file grows later, its old head is among its
- * new hashes, so it can still be looked up by that. */
+/* log_file_heads() hashes prefixes of a file's text, at fixed lengths that grow by a sixteenth each, up to 64 KiB.
+ * The hash of the longest prefix is the file's *head*, under which a file that was read is remembered. If the file
+ * grows later, one of its prefixes still has that hash, so it is recognised. */
 enum { LOG_FILE_HEADS = 160 };
 enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], size_t *n, struct error *err) MUST_USE;
 

@@ -20,7 +20,7 @@ struct conversion {
     const struct catalogue *catalogue;
     const struct schema *schema;
     struct item_rows *to;
-    size_t *cells;            /* [n_columns] the catalogue's column for each, or SIZE_MAX */
+    size_t *cells;            /* [n_columns] each schema column's index in the catalogue, or SIZE_MAX */
     struct text *texts;       /* [n_columns] the current item's cells */
     struct raw_field *fields; /* [n_columns] the current item's fields, for the parser */
     struct raw_field *none;   /* [n_columns] a row in which every field is missing */

@@ -13,10 +13,10 @@ struct item_rows {
     struct record record;
     struct store *store;
     struct pool_source pool;
-    /* The catalogue indices of the items that can be drawn as negatives: those that have a training row. An item
-     * without one would only ever have its score lowered, so it would never be shown, and never get a row. The
-     * exception is an item tower that reads only the id. Such an item's vector is then just noise, so all items can
-     * be drawn. */
+    /* The catalogue indices of the items that can be drawn as negatives. These are the items that have a training
+     * row. Any other item would only ever be a negative, so its score would fall, and it would never be shown and
+     * get a row. If the item tower reads only the id, all items can be drawn, since the vector of an untrained item
+     * is then just noise. */
     uint32_t *drawable;
     size_t n_drawable;
     double *cumulative; /* [n_drawable] the running sum of the drawable items' weights */

@@ -275,7 +275,8 @@ enum status fingerprinter_run(struct fingerprinter *f, const struct cursor *c, c
 
 /* ---- all rows ---- */
 
-/* The state of fingerprints_visit(). Each segment gets a copy, in which the last two members are set. */
+/* The arguments that fingerprints_visit() passes to its threads. Each segment of the data set gets a copy, with a
+ * `cursor` and a `fingerprinter` of its own. */
 struct visit {
     struct fingerprint_kind kind;
     fingerprint_visitor *visitor;

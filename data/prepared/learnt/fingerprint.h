@@ -30,8 +30,8 @@ static inline bool fingerprint_is_sampled(uint64_t fingerprint, float rate)
     return (double)(fingerprint >> 11) < (double)rate * 0x1p53;
 }
 
-/* Keeps 30 significant bits of a row's fingerprint. Someone who tries all items and times to recover an erased
- * user's rows then finds mostly false ones. */
+/* Rounds a row's fingerprint to 30 significant bits, for privacy. Someone could hash all items and times to recover
+ * an erased user's rows from stored fingerprints. With so few bits, most of the matches would be false. */
 static inline uint64_t fingerprint_shorten(uint64_t fingerprint)
 {
     int n = fingerprint >> 30 ? 34 - __builtin_clzll(fingerprint) : 0;
@@ -51,7 +51,7 @@ uint64_t fingerprint_finish(uint64_t hash, double time);
 
 /* The fingerprints of the rows of a slice. */
 struct fingerprints {
-    size_t file; /* the file's index in the data set; with one_pass, the segment's */
+    size_t file; /* the index of the rows' file; with data.one_pass, of their segment */
     /* Each row's fingerprint, or 0 if it has none. That happens if the row lacks a covered column or its time, or if
      * too few rows precede it where fingerprints cover those. */
     uint64_t v[PAGE_ROWS];

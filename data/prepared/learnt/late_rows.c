@@ -11,7 +11,8 @@ static const double LEAST_EVIDENCE = 14;
 /* A learnt time span in which less than this share of the rows has changed may be skipped. Such spans are learnt
  * again anyway if that is cheap: if together they have at most this share of the run's new rows. */
 static const double FEW = 0.25;
-/* Up to this share of a period's labels may change without the period being learnt again. */
+/* If at most this share of the labels of a learnt day or file have changed since, a hot start need not learn it
+ * again. */
 static const double FEW_LABELS = 0.02;
 
 /* ---- shares of positive labels ---- */
@@ -74,9 +75,9 @@ static double n_gained(const struct group *g)
     return (double)g->n_offered - (double)g->slot->n_offered;
 }
 
-/* Whether an earlier run has learnt the rows of g's time span or file, apart from those held out for validation.
- * With k above 0, it asks the same about the labels of task k - 1. It is false for a task that was frozen, whose
- * counts are recorded as 0. */
+/* Whether an earlier run has trained on the time span or file `g`, apart from the rows that it held out for
+ * validation. With k = 0 this is about the rows, and with k > 0 about the labels of task k - 1. It is false for a
+ * task that was frozen in that run, since no labels are recorded for it. */
 static bool was_learnt(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
@@ -84,13 +85,14 @@ static bool was_learnt(const struct row_selection *j, const struct group *g, siz
     return s->sums[k] == recorded_lists(j, g)[k] || s->fraction > 0 || g->sums[TRAINING][0] != g->sums[OFFERED][0];
 }
 
-/* Whether today's rows of g's time span or file differ from the learnt ones in only a small share, and it is unknown
- * which rows those are. It is false if the number of rows is unchanged: rows have then been repaired, and did not
- * just arrive late. */
+/* Whether the time span or file `g` was learnt before, and a small share of its rows have changed since, but it is
+ * unknown which. This is meant to find rows that arrived late. So it is false if the number of rows is the same as
+ * before, since rows have then been repaired instead. */
 static bool differs_little(const struct row_selection *j, const struct group *g)
 {
     if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
-    /* Checksums stored in the oldest format lack the row counts that this comparison needs. */
+    /* The comparison below needs the recorded number of rows, which the oldest format of the checkpoint's record of
+     * learnt rows lacks. */
     if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered) return false;
     if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share = fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
@@ -102,8 +104,8 @@ static bool uses_first_rules(const struct row_selection *j)
     return j->record->rules == SLOT_RULES_FIRST;
 }
 
-/* Returns today's checksums and counts (enum slot_list) over only those rows of the time span or file `g` that the
- * earlier run had too. It is NULL if new rows were added that cannot be told from them. */
+/* Returns the current checksums and label counts (enum slot_list) of the time span or file `g`, restricted to the
+ * rows that the earlier run had too. Returns NULL if those old rows cannot be told from rows that were added since. */
 static const uint64_t *lists_of_old_rows(const struct row_selection *j, const struct group *g)
 {
     if (!g->slot || j->record->rules != SLOT_RULES_CURRENT) return NULL;
@@ -111,9 +113,9 @@ static const uint64_t *lists_of_old_rows(const struct row_selection *j, const st
     return g->sums[LISTED][0] == recorded_lists(j, g)[0] ? g->sums[LISTED] : NULL;
 }
 
-/* Whether task k - 1 has learnt all but a few labels of the old rows in the time span or file `g`. Those few were
- * corrected since, or were held out for validation when the task was added. They cannot be picked out, so the task
- * skips all rows that the model has learnt. */
+/* Whether task k - 1 has learnt all but a few labels of the rows that an earlier run had in the time span or file
+ * `g`. The few have been corrected since, or were held out for validation when the task was added. It is unknown
+ * which rows they are in, so the task skips them along with the learnt ones. */
 static bool lacks_few_labels(const struct row_selection *j, const struct group *g, size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
@@ -130,8 +132,9 @@ static uint8_t learnt_by(const struct row_selection *j, const struct group *g, s
     if (!selection_has_other_rows(j, g))
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k] ? TALLY_OFFERED : 0;
     if (g->is_spared || g->is_remnant) return TALLY_OFFERED;
-    /* The time span has fewer rows than when it was learnt, as when a day's file is deleted while its late rows
-     * remain in the files of later days. Remaining rows that lie in learnt files still count as learnt. */
+    /* Handles a time span that has fewer rows than when it was learnt. For example, a day's file was deleted, but
+     * some rows of that day arrived late and are in the files of later days. If those files were learnt, the
+     * remaining rows still count as learnt. */
     const bool is_left_over = selection_is_shortened(g) && g->sums[LISTED][0];
     if (!is_left_over) return 0;
     return g->sums[LISTED][0] == g->sums[LISTED_OR_TRAINING][0] ? TALLY_OFFERED : TALLY_LISTED;
@@ -163,8 +166,9 @@ static struct group *end_of_period(struct group *first, const struct group *all_
     return end;
 }
 
-/* Estimates how many rows of `g` that were learnt before now have another label for task k - 1. Each counts twice in
- * sketch_distance(): once with its old label, and once with its new one. */
+/* Estimates in how many learnt rows of the time span or file `g` the label of task k - 1 has changed since.
+ * sketch_distance() is halved, because it counts such a row twice: as a removed row with the old label, and as an
+ * added row with the new one. */
 static double count_corrected(const struct row_selection *j, const struct group *g, size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
@@ -175,9 +179,10 @@ static double count_corrected(const struct row_selection *j, const struct group 
                 fmax(fabs(now.n - then.n), fabs(now.positive - then.positive)));
 }
 
-/* Marks the tasks that have too few corrected labels in the period [first, end) to learn it again. They are few if
- * they are a small share of the period's labels, and also of its positive ones. For a rare label, they may be as
- * many as the standard deviation of the positive count. */
+/* Finds the tasks for which so few labels were corrected in a learnt day or file that it is not learnt again, and
+ * notes them in `corrected_tasks`. [first, end) are the time spans of that day or file. The corrections must be at
+ * most the share FEW_LABELS of all labels, and also of the positive ones. For a rare label, the second limit is
+ * raised to the square root of the number of positives. */
 static void find_few_corrections(const struct row_selection *j, struct group *first, const struct group *end)
 {
     for (size_t k = 1; k < j->width && k < 64; k++) {
@@ -197,15 +202,15 @@ static void find_few_corrections(const struct row_selection *j, struct group *fi
     }
 }
 
-/* Whether task k - 1 has changed labels in those time spans of [first, end) that would be skipped because only a few
- * of their rows differ. The labels' checksums cannot tell, since any differing row changes them too. So the labels
- * count as changed if far more labels than rows differ, or if the number of positives has moved by more than the
- * differing rows can explain. */
+/* Whether labels of task k - 1 were changed in time spans of [first, end) that are about to be skipped as nearly
+ * unchanged. Checksums of the labels cannot show that, since any added or removed row changes them too. So it is
+ * true if far more labels than rows differ from the learnt ones, or if the number of positives has changed by more
+ * than the differing rows explain. */
 static bool hides_labels(const struct row_selection *j, const struct group *first, const struct group *end, size_t k)
 {
     static const double LEAST_FACTOR = 3;
     struct labels then = {0}, now = {0};
-    double n_rows = 0, n_labels = 0; /* rows and labels that differ from the learnt ones */
+    double n_rows = 0, n_labels = 0; /* how many rows, and how many labels, have changed since learning */
     for (const struct group *g = first; g < end; g++) {
         if (!g->is_spared || !was_learnt(j, g, k)) continue;
         then = sum_of(then, labels_in(j, recorded_lists(j, g), k));
@@ -230,9 +235,10 @@ static bool has_changed(const struct row_selection *j, const struct group *first
     return false;
 }
 
-/* Finds the time spans of a period that have lost mainly negative rows, and sets their `is_remnant`, so that they
- * are skipped. They have no more positive labels than before, but a far higher share of them. For example, a day's
- * views leave a rolling export while its late likes stay for another day. Learning only those would bias the model. */
+/* Finds the time spans in [first, end) that have lost mainly negative rows since they were learnt, and sets their
+ * `is_remnant` so that they are skipped. Such spans have no more positive labels than before, but a far higher rate
+ * of them. For example, an export of the last 30 days drops a day's views, but keeps the likes that came a day late.
+ * Learning only those likes would bias the model. */
 static void find_remnants(const struct row_selection *j, struct group *first, const struct group *end)
 {
     bool is_biased = false;
@@ -262,10 +268,12 @@ static bool was_joined(const struct row_selection *j, const struct group *first,
 
 /* ---- all periods ---- */
 
-/* Sets `is_spared` for the learnt time spans in which only a few rows have changed. They are then skipped, late rows
- * included, because learning them again would overfit. Nothing is marked if learning them again adds little to the
- * run, or if their late rows are many compared with the run's new ones. The latter happens when times are dates, and
- * the last day has gone on. */
+/* Sets `is_spared` for the learnt time spans in which only a few rows have changed. Training skips these spans, even
+ * their late rows, because learning the other rows again would overfit.
+ *
+ * No span is skipped in two cases. One is that the spans have few rows compared with the run's new rows, so that
+ * repeating them does little harm. The other is that their late rows are many compared with the new rows, as when
+ * times are dates and the last learnt day was not over yet. */
 static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
     double n_fresh = 0, n_late = 0, n_again = 0;
@@ -281,10 +289,10 @@ static void spare_slots(const struct row_selection *j, struct group *groups, siz
     for (struct group *g = groups; g < groups + n; g++) g->is_spared = differs_little(j, g);
 }
 
-/* Whether task k - 1 would be biased if it learnt late rows without the rest of their day or file. That is so if
- * this run's odds of a positive label, with the late rows, differ both from those of its new rows alone and from
- * those of the whole days or files. So late positives are harmless if they only replace the positives that have yet
- * to arrive for the newest rows. */
+/* Whether task k - 1 would be biased by learning the rows that arrived late, without the other rows of their days or
+ * files. It compares the odds of a positive label in the new and late rows together with two references: the new
+ * rows alone, and the whole days or files of the late rows. It is true only if the odds differ from both. So late
+ * positives do no harm if they just make up for those that the newest rows still lack. */
 static bool is_biased(const struct row_selection *j, struct group *groups, size_t n, size_t k)
 {
     static const double MOST_FACTOR = 1.1;
@@ -313,8 +321,8 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);
         find_remnants(j, first, end);
-        /* A few corrected labels are ignored only if there are new rows. A run without any was started for the sake
-         * of the corrections. */
+        /* A few corrected labels are ignored only if the run also has new rows to learn. Otherwise the user must
+         * have started it in order to learn the corrections. */
         if (has_new_rows) find_few_corrections(j, first, end);
     }
     for (struct group *g = groups; g < groups + n; g++) {
@@ -331,9 +339,10 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
     }
 }
 
-/* Decides which rows of a learnt file to skip. All are learnt again if the added rows look like late conversions.
- * Without times, these show only in the odds of a positive label, which then differ from those of the file's learnt
- * rows by a large factor, and by more than chance. */
+/* Decides which rows to skip of a file that an earlier run has learnt, and sets g->skipped. Usually only the rows
+ * added since are learnt. But if these look like late conversions, learning them alone would bias the model, so the
+ * whole file is learnt again. They look so if their odds of a positive label differ from those of the learnt rows by
+ * LEAST_FACTOR, and by more than chance. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows)
 {
     static const double LEAST_FACTOR = 2;

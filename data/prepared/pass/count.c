@@ -13,7 +13,8 @@ struct counting {
     struct arena arena;
 };
 
-/* With counters, a range is parsed by the worker that computed its counters. Otherwise the workers take turns. */
+/* If there are counters, each byte range of the files must be parsed by the worker that computed its counter values.
+ * Otherwise the ranges go to the workers in turn. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn)
 {
     if (d->inputs.ranges[range].one_process) return 0;

@@ -71,9 +71,9 @@ VECTOR_CLONES static void find_homes(const uint64_t *restrict cells, size_t n, u
     }
 }
 
-/* Sets index[i] to the position at which key i first occurs, and lists those positions in firsts[]. An empty slot of
- * the hash table leads to position i itself. So whether a key is new, which no processor can predict, decides no
- * branch. */
+/* Sets index[i] to the position in `cells` at which key i first occurs, lists those positions in firsts[], and
+ * returns their number. An empty slot of the hash table is read as position i, where the key always matches. So new
+ * and known keys run the same code, which avoids a branch that the processor could not predict. */
 static size_t find_firsts(struct distinct *d, size_t n)
 {
     const unsigned bits = slot_bits(n);
@@ -142,7 +142,7 @@ ALWAYS_INLINE void order_pair(uint64_t *low, uint64_t *high)
 static void bubble_up(uint64_t *r, size_t n)
 {
     if (n < 3) return;
-    uint64_t a = r[0], b = r[1], c = r[2]; /* the three largest so far, in order */
+    uint64_t a = r[0], b = r[1], c = r[2]; /* the three largest values passed so far, ascending */
     order_pair(&a, &b);
     order_pair(&b, &c);
     order_pair(&a, &b);
@@ -189,8 +189,9 @@ VECTOR_CLONES static void rank_keys(const uint32_t *restrict firsts, size_t n, u
     }
 }
 
-/* Sorts the n distinct keys into d->sorted, as the words of rank_keys(). A counting sort with as many bins as keys
- * comes first. Hashed keys rarely share a bin, so hardly anything is left to sort after it. */
+/* Sorts the n distinct keys into d->sorted, each encoded as the sortable word that rank_keys() makes of it. A
+ * counting sort first puts them into about n bins by their highest bits. Keys are hashes, so few share a bin, and
+ * little is left to sort afterwards. */
 static void sort_firsts(struct distinct *d, size_t n)
 {
     const unsigned bits = bits_for(n), shift = 64 - bits;

@@ -1,6 +1,9 @@
-/* Applies the journal's changes of joins, and stores the result. A copy of a joined file that goes out of use is
- * *retired*, and is kept until no checkpoint's replay can need it. All of a ledger lies in one arena. A list that
- * grows is copied there, and the end of each pass moves what is still in use to a new arena. */
+/* Tracks which versions of side tables and which event files a followed job uses, by applying the changes in its
+ * journal. The run directory has copies of these files. A copy that goes out of use is *retired*: it is kept until
+ * no resume from a checkpoint can need it.
+ *
+ * All memory of a ledger is in one arena. To free unused memory, the end of each pass moves the ledger to a new
+ * arena. */
 #include "data/prepared/follow/joins/ledger.h"
 
 #include <assert.h>
@@ -143,8 +146,8 @@ bool ledger_is_same_file(const struct file_entry *a, const struct file_entry *b)
     return a->id && b->id ? a->id == b->id : !strcmp(a->path, b->path);
 }
 
-/* The version of a side table that a pass had. A pass from before the table was configured gets
- * its oldest version. */
+/* Finds the version of the side table `id` that this pass was joined with, or NULL. For a pass from before the table
+ * was configured, it is the oldest version. */
 static struct table_entry *find_table(const struct ledger *l, const char *id, uint64_t pass)
 {
     struct table_entry *found = NULL;
@@ -173,7 +176,8 @@ const struct ledger_log *ledger_events(const struct ledger *l, const struct join
 
 /* ---- opening and saving ---- */
 
-/* Gives `to` the contents of `from`, which may be the same, in a new arena. */
+/* Replaces `to` by a deep copy of `from` in a new arena. If both are the same ledger, this frees the memory that it
+ * no longer uses. */
 static enum status refill(struct ledger *to, const struct ledger *from, struct error *err)
 {
     struct arena arena = {0};
@@ -227,7 +231,8 @@ void ledger_close(struct ledger *l)
 
 /* ---- changes, whose memory is the ledger's ---- */
 
-/* Notes that the pass being made is the last that may use the copy of a joined file with this hash. */
+/* Records that no pass after the next one uses the run directory's copy of a side table or event file, which `hash`
+ * names. The copy can be deleted once all checkpoints include that pass. */
 static void retire(struct ledger *l, const char *hash)
 {
     size_t i = 0;
@@ -253,9 +258,9 @@ static uint64_t unused_events(const struct event_batch *b)
     return b->n > b->used ? b->n - b->used : 0;
 }
 
-/* Adds an event file to the list, in which the caller has made room. A file that has grown, or is read again,
- * replaces its earlier entry. If the file is not loaded into memory, no row can use its events, so the unused ones
- * are added to *expired. */
+/* Adds the event file `b` to `all`, in which the caller has made room. If the file has an entry already, because it
+ * has grown or is read again, that entry is replaced. If the file is not loaded into memory, its events can never be
+ * joined to a row, so the number of those not joined yet is added to *expired. */
 static void add_batch(struct ledger *l, struct event_batches *all, struct event_batch b, uint64_t *expired)
 {
     size_t i = 0;
@@ -270,8 +275,8 @@ static void add_batch(struct ledger *l, struct event_batches *all, struct event_
     all->n += i == all->n;
 }
 
-/* Adds the new files of an event log, and gives up the copies of those that lie outside c->keep. Their events that
- * no row has used are added to *expired. */
+/* Applies a change of an event log: adds its new files, and unloads the files whose events all lie outside the time
+ * span c->keep. The number of unloaded events that were never joined to a row is added to *expired. */
 static void change_events(struct ledger *l, const struct events_change *c, uint64_t *expired)
 {
     if (!find_log(l, c->id) && MAKE_ROOM(l, l->events, 1)) l->events.v[l->events.n++] = (struct log_entry){.id = c->id};
@@ -404,9 +409,9 @@ static bool is_configured(const struct data_cfg *data, const char *id)
     return false;
 }
 
-/* Removes the entries of event files that have been deleted and are not in memory. The latest one before the current
- * rows stays; without it, the event log would seem to have begun later. Nothing is removed if all files are gone,
- * since the folder may only be missing for a while. */
+/* Forgets the event files that have been deleted and are no longer loaded in memory. The last file that ends before
+ * log->from is remembered even so, as proof that the event log had begun by then. Nothing is forgotten if all files
+ * are gone, since their folder may just be unavailable for a while. */
 static void forget_deleted(struct ledger_log *log)
 {
     struct event_batches *all = &log->batches;

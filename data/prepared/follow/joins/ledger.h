@@ -29,8 +29,8 @@ enum status ledger_copy(const struct ledger *l, struct ledger **out, struct erro
 enum status ledger_save(const struct ledger *l, struct buffer *out, struct error *err) MUST_USE;
 void ledger_close(struct ledger *l);
 
-/* Applies one change of joined files, made in the next pass. Adds the number of events that it drops unused to
- * *expired. */
+/* Applies one change of the joins, such as a new version of a side table, that belongs to the pass being assembled.
+ * If it unloads events that were never joined to a row, their number is added to *expired. */
 enum status ledger_change(struct ledger *l, const struct join_change *change, uint64_t *expired,
                           struct error *err) MUST_USE;
 enum status ledger_end_pass(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
@@ -40,7 +40,8 @@ enum status ledger_apply(struct ledger *l, const struct pass_record *record, str
 /* Says that a pass has been trained on. The side tables of the newest such pass are kept. */
 enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
 
-/* Return the last pass whose changes of joined files have been applied, and the newest pass that was trained on. */
+/* ledger_pass() returns the number of the last pass whose changes of side tables and event files have been applied.
+ * ledger_learnt() returns that of the newest pass that was trained on. */
 uint64_t ledger_pass(const struct ledger *l);
 uint64_t ledger_learnt(const struct ledger *l);
 
@@ -51,7 +52,7 @@ struct join_id {
 };
 struct join_id ledger_id(const struct join_cfg *join);
 
-/* Whether the two entries describe one file at two times. It may have grown or moved in between. */
+/* Whether two entries of the journal refer to the same file, even if it has grown or moved between them. */
 bool ledger_is_same_file(const struct file_entry *a, const struct file_entry *b);
 
 /* Return a side table's version in a pass, and the state of an event log, or NULL. The results are valid until the
@@ -61,18 +62,18 @@ const struct ledger_log *ledger_events(const struct ledger *l, const struct join
 /* Returns the files of the delivery that has begun and not ended, if any. They are valid until the ledger changes. */
 struct delivery_files ledger_delivery(const struct ledger *l);
 
-/* Makes a copy of the data settings in which each side table points to the run directory's copy of the version that
- * this pass used, if that exists. With `events`, each event log points to the copies of the files whose events are
- * in memory. */
+/* Copies the data settings to `out`, changed so that the joins read what this pass was joined with. Each side
+ * table's files are replaced by the run directory's copy of the version that the pass used, if that copy exists.
+ * With `events`, each event log's files are replaced by the copies of those that are loaded in memory. */
 enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass, bool events,
                         struct arena *arena, struct data_cfg *out, struct error *err) MUST_USE;
 
 /* Returns ST_NOINPUT if a side table or an event file that the pass's record adds can no longer be read. */
 enum status ledger_check_record(const char *run_dir, const struct pass_record *record, struct error *err) MUST_USE;
 
-/* Removes from the ledger what is no longer needed: copies of files that only passes up to `covered` have used,
- * joins that are no longer configured, and old event files that have been deleted. No checkpoint is older than the
- * pass `covered`. */
+/* Removes from the ledger what is no longer needed: joins that are no longer configured, old event files that have
+ * been deleted, and copies of files that no pass after `covered` has used. Every checkpoint must include the pass
+ * `covered`, so that no resume needs those copies. */
 void ledger_forget(struct ledger *l, const struct data_cfg *data, uint64_t covered);
 /* Adds the hashes that name the copies of side tables and event files that are still needed. False when memory is
  * short. */

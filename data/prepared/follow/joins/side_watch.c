@@ -21,7 +21,7 @@
 
 /* A side table that only gains rows does not count as changed (side_watch_name()) until it has grown by this share. */
 static const double MOST_ADDED = 0.1;
-static const double LEAST_KEPT = 0.9; /* a new version with a smaller share of the old one's rows may be cut off */
+static const double LEAST_KEPT = 0.9; /* a table that shrinks below this share of its rows may be truncated */
 
 static const struct join_cfg *join_of(const struct side_watch *w)
 {
@@ -39,7 +39,7 @@ struct side_files {
     bool written;     /* a process has a file open for writing */
     bool open_line;   /* a file ends within a line */
     bool folder_done; /* the folder has a done file that was written after the files */
-    bool marked_done; /* each file has a done file that has also arrived after it */
+    bool marked_done; /* each file has a done file, which arrived after the file itself */
 };
 
 /* Whether NAME.done exists, and is not older than the file NAME. */
@@ -102,8 +102,9 @@ static void look_inside(struct side_files *f)
     }
 }
 
-/* The seconds for which the files have been unchanged. Their own times say nothing if they lie ahead of this host's
- * clock, but they are at least as old as the watch's first sight of them. */
+/* Returns for how many seconds the side table's files have been unchanged. That usually follows from their
+ * modification times. But those may be in the future if another host's clock is ahead, so the result is at least the
+ * time since this watch first saw the files as they are now. */
 static double age_of(struct side_watch *w, const struct side_files *f)
 {
     if (f->state != w->awaited) w->awaited_since = clock_seconds();
@@ -111,7 +112,8 @@ static double age_of(struct side_watch *w, const struct side_files *f)
     return fmax(f->age, clock_seconds() - w->awaited_since);
 }
 
-/* Sets *settled if the files, as they are listed afterwards, are no longer being written. */
+/* Sets *settled if the side table's files are completely written. If they changed less than follow.settle ago, it
+ * may wait a few seconds, and then lists them again into `f`. */
 static enum status await_files(struct side_watch *w, struct side_files *f, bool *settled, struct error *err)
 {
     const struct follow_cfg *cfg = &w->settings->follow;
@@ -120,7 +122,8 @@ static enum status await_files(struct side_watch *w, struct side_files *f, bool 
     look_inside(f);
     *settled = !f->written;
     if (!*settled || left <= 0) return ST_OK;
-    /* The table was still being written at the last check too. Waiting again would delay every delivery. */
+    /* The side table was being written at the previous check too, so do not wait for it again. A table that changes
+     * all the time would otherwise delay every delivery. */
     if (w->unsettled) {
         *settled = false;
         return ST_OK;
@@ -146,8 +149,9 @@ static struct side_trial trial_of(struct side_watch *w, const struct schema *sch
     return (struct side_trial){&w->settings->data, schema, w->join, w->folder, copy_of(w, v), &w->known};
 }
 
-/* Returns the hash that names version v's copy of a file, or NULL. `state` is the hash of the file's name, size and
- * time. Files keep their order, so the search goes on from *at. */
+/* Finds the copy that the side table's version `v` has of a file, and returns the hash that names that copy, or
+ * NULL. The file is identified by `state`, a hash of its name, size and time. The search begins at index *at, where
+ * the previous one ended, since files usually keep their order. */
 static const char *find_copy(const struct side_watch *w, const struct side_version *v, uint64_t state, size_t *at)
 {
     const size_t n = v ? copies_n_folders(COPY_OF(v)) : 0;
@@ -159,8 +163,8 @@ static const char *find_copy(const struct side_watch *w, const struct side_versi
     return NULL;
 }
 
-/* Copies the side table's files that its version `held` has no copy of. *n_kept counts the files whose copies are
- * reused. */
+/* Copies the side table's files into w->folder, and lists the copies in `out`. A file that is unchanged since the
+ * earlier version `held` is not copied again; *n_kept counts such files. */
 static enum status copy_files(const struct side_watch *w, struct side_files *f, const struct side_version *held,
                               struct file_copies *out, size_t *n_kept, struct error *err)
 {
@@ -236,8 +240,8 @@ static void note_extension(struct side_version *made, const struct side_version 
     made->extended_rows = rows;
 }
 
-/* Returns the files of the old version `held` in which a new file may replace rows: all of them if the join has
- * `replace`, and otherwise none. */
+/* Returns the files whose rows a newly added file of the side table may override. If the join has `replace`, these
+ * are all files of the old version `held`. Otherwise there are none. */
 static struct copy replaceable(const struct side_watch *w, const struct side_version *held)
 {
     return join_of(w)->replaces ? copy_of(w, held) : (struct copy){0};
@@ -314,7 +318,9 @@ static enum status check_uploads(struct side_watch *w, const struct schema *sche
     return ST_OK;
 }
 
-/* Checks the vectors of a table that has lost or changed files. `hash` is the text of made->hash. */
+/* Checks the vectors in `made`, the new version of a side table in which files were changed or removed. If they are
+ * invalid, it tries again without the bad new files. `hash`, the buffer that made->hash points to, gets the hash of
+ * the version. */
 static enum status check_vectors(struct side_watch *w, const struct schema *schema, const struct side_version *held,
                                  struct side_version *made, char *hash, struct error *err)
 {
@@ -332,7 +338,7 @@ static enum status check_vectors(struct side_watch *w, const struct schema *sche
 /* ---- uploads, one at a time ---- */
 
 struct upload {
-    size_t index; /* among the table's files */
+    size_t index; /* the file's index among the side table's files */
     int64_t arrival_ns;
 };
 
@@ -441,8 +447,8 @@ static enum status check_rows(struct side_watch *w, const struct schema *schema,
     return ST_OK;
 }
 
-/* Checks a side table that has only gained files. Usually all of them are sound, and reading them together once
- * shows that. */
+/* Checks `made`, the new version of a side table that has only gained files. It first reads all files together,
+ * since usually all are valid. Only if that fails are the new files tried one at a time. */
 static enum status check_gained(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                 const struct side_version *current, struct side_version *made, char *hash,
                                 struct error *err)
@@ -540,8 +546,9 @@ static void end_refusal(struct side_watch *w)
     w->refused = 0;
 }
 
-/* Notes that the side table's files, whose hash is `state`, are refused. Every new reason gets a warning, also while
- * another table or other contents are refused. */
+/* Records that the side table's files are refused, and warns with the reason `why`. `state` is a hash of the files'
+ * names, sizes and times. Each new state gets one warning, even if an earlier refusal of this or another table still
+ * lasts. */
 static void refuse(struct side_watch *w, uint64_t state, const struct error *why, bool has_version)
 {
     bool has_begun = notice_count(NOTICE_SIDE_TABLE_REFUSED).since > 0;

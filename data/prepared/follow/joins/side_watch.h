@@ -12,14 +12,14 @@ struct side_watch {
     const struct settings *settings;
     size_t join;
     const char *folder; /* where the side table's files are copied to (copies.h) */
-    /* Keeps a refusal of the side table from being reported twice. It has a hash of the names, sizes and times of
-     * the files at the last report. All watches of one table share it. */
+    /* Points to a hash of the names, sizes and times that the side table's files had when a warning last said that
+     * they are refused. All watches of one table share it, so that the warning is given only once. */
     _Atomic uint64_t *reported;
-    /* The version of the side table whose copied files a new version may reuse instead of copying them again; NULL:
-     * the current version. It is set only if the watch copies into a folder of its own, though these files may lie
-     * in the run directory. */
+    /* To make a new version of the side table, the watch copies only the files that this earlier version has no copy
+     * of. NULL stands for the current version. It is set only if the watch writes its copies into a separate folder;
+     * the reused copies may still be in the run directory. */
     const struct side_version *held;
-    uint64_t seen;     /* a hash of the files' names, sizes and times that the caller knows already */
+    uint64_t seen;     /* hashes the names, sizes and times of the files as the caller last got them */
     uint64_t n_copies; /* how often the watch has begun to copy the side table */
     uint64_t refused;  /* a hash of the files' names, sizes and times when they were last refused */
     bool retries;      /* the table was refused for an I/O error, so it is tried again */
@@ -47,16 +47,17 @@ void side_watch_close(struct side_watch *w);
 enum status side_watch_check(struct side_watch *w, const struct schema *schema, const struct side_version *current,
                              struct side_version **version, struct error *err) MUST_USE;
 
-/* Whether a side table's version has bad vectors, so that the job must wait for another. It is for the first version
- * of a new model. That was accepted unchecked, because its columns were needed to build the schema by which values
- * are checked. */
+/* Whether a version of a side table has invalid vectors, so that the job must wait for another version. Call it for
+ * the first version that a new model gets. That version could not be checked when it was read, because checking
+ * needs the schema, which is built from the table's columns. */
 bool side_watch_has_bad_vectors(struct side_watch *w, const struct schema *schema, const struct side_version *version);
 
 /* Reads the keys of a side table's version ahead of time, if it can gain files, so that the next added file is
  * checked without that delay. */
 void side_watch_prepare(struct side_watch *w, const struct schema *schema, const struct side_version *version);
 
-/* Whether a table has lost so many rows that its export may have broken off. */
+/* Whether a side table's new version, with `rows` rows, is so much smaller than the previous one that its file may
+ * be truncated. */
 bool side_watch_may_be_cut(uint64_t rows_before, uint64_t rows);
 
 /* Returns a name that identifies the contents of a side table's version. A version that only adds a few keys to an
