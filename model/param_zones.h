@@ -18,8 +18,9 @@ static inline bool param_zones_are_on(void)
     return HAS_RED_ZONES && getenv("MTPS_PARAM_ZONES") != NULL;
 }
 
-/* Marks the cache lines of v[net.n_params] that lie outside of all tensors. In an ensemble,
- * m is one member and v is its part of the vector. */
+/* Turns the gaps between the tensors in v[net.n_params] into red zones, so that the address sanitizer reports any
+ * access to them. Only whole cache lines are marked. In an ensemble, m is one member and v is its part of the
+ * vector. */
 static inline void param_zones_mark(const struct model *m, float *v)
 {
     if (!param_zones_are_on()) return;

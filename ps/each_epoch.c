@@ -70,8 +70,9 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     return ST_OK;
 }
 
-/* Restores the embedding rows of these keys from the copies that were made before their first update. If a key's row
- * is gone, its copy is removed. Keys are looked up together, so that their cache misses overlap. */
+/* Resets the embedding rows of these keys to the values that the hot start loaded, from the copies made before the
+ * rows' first update. If a row has been deleted since, its copy is deleted too. All keys are looked up together, so
+ * that their cache misses overlap. */
 static enum status restore_keys(const struct server *s, struct shard *h, size_t table, const uint64_t *keys, size_t n,
                                 struct error *err)
 {

@@ -29,7 +29,7 @@ struct lane_moves {
      * taken. */
     double busy_s[DEAL_MOST_SAMPLES], seconds[DEAL_MOST_SAMPLES];
     uint64_t n_samples, steps;
-    double busy_before_s, train_before_s; /* the totals at the start of the current sample */
+    double busy_before_s, train_before_s; /* the busy and the total training seconds when the current sample began */
     /* Only the leader uses the members below. */
     const char *script;         /* fixed shares of lanes (deal/script.h), or NULL */
     struct deal_choice *choice; /* assigns lanes by the workers' measured speeds, or NULL */
@@ -137,8 +137,8 @@ void lane_moves_close(struct lane_moves *m)
     mem_free(m);
 }
 
-/* Returns this worker's busy seconds. Waits for rows do not count: in one pass, all workers wait for the slowest
- * reader. */
+/* Returns the seconds that this worker has spent computing. Waiting for rows is left out, because with data.one_pass
+ * all workers wait for the slowest reader, so it says nothing about this worker's speed. */
 static double total_busy_s(const struct train_run *r)
 {
     struct stage_times t;
@@ -204,6 +204,6 @@ enum status lane_moves_after_step(struct train_run *r, struct error *err)
     /* In a followed job, lanes move only between passes, where that costs nothing. */
     bool can_move = session_follows(r->spec->session) ? is_over : trainer_can_move(r->trainer);
     if (can_move && r->state.step >= m->order->next_check) TRY(check(r, err));
-    if (is_over) m->busy_before_s -= total_busy_s(r); /* the next pass's busy time restarts at 0 */
+    if (is_over) m->busy_before_s -= total_busy_s(r); /* total_busy_s() restarts at 0 in the next pass */
     return ST_OK;
 }

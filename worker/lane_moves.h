@@ -5,7 +5,8 @@
 
 #include "worker/train_run.h"
 
-/* Sets r->moves and r->lane_table. */
+/* Makes the run's first assignment of lanes to workers, r->lane_table. With several workers it also creates
+ * r->moves, the state for moving lanes later. */
 enum status lane_moves_open(struct train_run *r, struct error *err) MUST_USE;
 /* Samples this worker's busy time, and moves lanes if that is due. Call it last after each step. */
 enum status lane_moves_after_step(struct train_run *r, struct error *err) MUST_USE;

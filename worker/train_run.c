@@ -127,7 +127,7 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     saver.parts.calibration = session_follows(session) ? session->calibration : maps;
     saver.base = &r->base;
     saver.spares = spares_folder(r->spares);
-    /* The last checkpoint of a run is a full one. */
+    /* A run's last checkpoint, at its end or at an early stop, is written in full instead of incrementally. */
     saver.full = r->state.step == r->total_steps || r->state.stopped_early;
     saver.parts.stale = stale_state;
     r->saved = r->state;

@@ -21,7 +21,7 @@ struct train_run {
      * data.one_pass, total_steps is only an upper limit until the end of the data is known, and steps_per_epoch is
      * an estimate. */
     uint64_t total_steps, steps_per_epoch;
-    int64_t step_shift;       /* step + step_shift is the step that the present batch size would have reached */
+    int64_t step_shift;       /* added to a step, counts it as if the batch size had always been the present one */
     uint64_t expected_end;    /* the last step, as progress reports show it; 0 = none */
     uint64_t start_rows;      /* rows that had been trained on at the start or resume (spec->start) */
     bool pass_is_over;        /* data.one_pass has come to the end of the data */
@@ -31,14 +31,14 @@ struct train_run {
     struct saving *saving;    /* the checkpoint that is being saved (leader), or NULL */
     struct train_state saved; /* the progress that is stored in the checkpoint being written */
     bool must_save;           /* the run ends if the checkpoint being written fails */
-    struct saver_base base;   /* what the next checkpoint may build on */
+    struct saver_base base;   /* the newest checkpoint, on which an incremental one may build */
     struct spares *spares;    /* background copies of counter files for the next checkpoint, or NULL */
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
     struct skip_cause skip_cause;  /* why the latest consecutive steps were skipped */
     struct metric_result *results; /* the metrics of the last evaluation (evaluator.h) */
-    struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
+    struct metric_result *valid;   /* [n_scores] the metrics on data.valid, measured at valid_step */
     uint64_t valid_step;
     uint64_t factor_step; /* the step at which the leader last measured the regressions' correction factors */
     json_t *calibrated;   /* the metrics before and after calibration, or NULL */
@@ -46,8 +46,8 @@ struct train_run {
     bool said_undefined, said_frozen;
     bool looked;                     /* validation on data.valid is due at this step */
     bool hurries;                    /* a stop was requested, so no time is spent on calibration */
-    uint32_t asked;                  /* flags raised by this worker's timers that have not yet come back with a step */
-    struct worker_progress *earlier; /* the counts of rows, losses and times from earlier passes' trainers, or NULL */
+    uint32_t asked;                  /* timed requests, such as for a checkpoint, that the servers have yet to echo */
+    struct worker_progress *earlier; /* a followed job's rows, losses and times from earlier passes, or NULL */
     uint64_t skipped_earlier, reported_step;
     struct run_parts parts;   /* what checkpoints store beside the weights; a followed job adds to it */
     struct skew_profile skew; /* what the training rows look like, at the leader (worker/skew_meter.h) */
@@ -75,8 +75,9 @@ enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_U
 /* At the leader of a run whose data has an end: gives the session the regression tasks' correction factors for this
  * step's model. */
 enum status run_measure_factors(struct train_run *r, struct error *err) MUST_USE;
-/* At the leader of a run whose data has an end: measures r->skew, the statistics by which serving detects skew. It
- * uses the current model, with this calibration or NULL. */
+/* Measures r->skew, the statistics of the training rows with which `mtps serve` compares requests to detect skew.
+ * The rows are scored by the current model, with the calibration `maps`, which may be NULL. Call it only at the
+ * leader, and not in a followed job. */
 enum status run_measure_skew(struct train_run *r, struct calibration *maps, struct error *err) MUST_USE;
 /* Waits until the checkpoint that is being written is finished. Not collective. */
 enum status run_settle(struct train_run *r, struct error *err) MUST_USE;

@@ -4,10 +4,12 @@
 
 #include "data/feature/schema.h"
 
-/* Appends to `columns` those that the first file lacks but other files of the source have, and
- * data.optional_columns. They are marked COLUMN_OF_PATH, like partition columns, which the first file's header lacks
- * too. No file is opened if no column is lacking. The search begins with the last file, and covers up to 1,000
- * evenly spaced ones. A file that cannot be read is passed over, because its reader reports it. */
+/* `columns` has the columns of the source's first file. This appends data.optional_columns, and the columns that
+ * tasks or features need and only other files have. They are marked COLUMN_OF_PATH, the mark for columns that are
+ * not in the first file's header.
+ *
+ * If no needed column is lacking, no file is opened. Otherwise it searches the headers of up to 1,000 evenly spaced
+ * files, from the last one on. It skips unreadable files, which are reported when their rows are read. */
 enum status later_columns_add(const struct source_cfg *source, struct raw_columns *columns, struct error *err) MUST_USE;
 
 #endif

@@ -16,7 +16,7 @@ struct raw_range {
     uint64_t bytes;      /* the range's size on disk */
     bool one_process;    /* only the process that listed the range can read it, as with standard input */
     bool parquet;        /* begin and end count row groups */
-    bool unhashed;       /* nobody needs the hash that raw_range_finish() gives */
+    bool unhashed;       /* the range's bytes are not hashed while it is read */
 };
 
 struct raw_ranges {
@@ -43,8 +43,8 @@ void raw_range_expect(const char *path, const struct raw_range *range, uint64_t 
  * end, and any thread may continue it. Bad rows go to the reader's struct bad_rows, with line numbers that count
  * from the range's start (bad_rows_place() in raw.h). path is borrowed. */
 enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range, struct error *err) MUST_USE;
-/* The part of the range that the rows so far stand for, from 0 to 1. It is an estimate for
- * compressed files, but the same on every machine and in every run. */
+/* Returns the fraction of the current range that has been read, from 0 to 1. For a compressed file it is an
+ * estimate, but the same one on every machine and in every run. */
 double raw_range_done(const struct raw *r);
 
 struct raw_range_end {
@@ -74,7 +74,8 @@ struct raw_assignment {
     const struct raw_ranges *all;
     const size_t *own; /* [n_own] this process's ranges, as indices into all->v */
     size_t n_own;
-    /* Is told of bytes and rows that have been read, or NULL. Its failure ends the counting. */
+    /* A callback that reports how many bytes and rows have been read, or NULL. If it returns an error, computing the
+     * counters stops. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
     size_t threads; /* threads of this process; 0: all cores that it may use */

@@ -11,14 +11,14 @@
 #include "common/base/containers/buffer.h"
 #include "data/raw/raw.h"
 
-/* The most threads that parse rows, and the size of a full block of parsed rows. More of them would only wait for
- * the slowest consumer. Each has two blocks. */
+/* ROW_READERS is the most threads that parse rows, since more would only wait for the slowest consumer of the parsed
+ * rows. Each of these threads has two blocks for its output, which are full at ROW_BLOCK_BYTES. */
 enum { ROW_READERS = 16, ROW_BLOCK_BYTES = 1 << 20 };
 
 struct row_block {
-    struct buffer *streams; /* [n_streams] */
+    struct buffer *streams; /* [n_streams] the rows' data, usually one buffer for each column */
     size_t reader;          /* the parsing thread that fills the block; below ROW_READERS */
-    size_t n_rows;          /* put() counts the rows that it keeps */
+    size_t n_rows;          /* the rows in the block; the put() callback must count them */
     uint64_t first_row;     /* for take(): the sum of n_rows in all earlier blocks */
     size_t bytes;
 };

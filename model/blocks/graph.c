@@ -32,8 +32,9 @@ const struct block *graph_owner(const struct graph *g, const char *tensor)
 
 void graph_mark_sources(const struct graph *g, bool *reached)
 {
-    /* One backward pass is enough, since blocks come after their inputs. A list feature may come before its
-     * attention target, but that target reads nothing further. */
+    /* One pass from the last block to the first is enough, since each block comes after its inputs. The exception is
+     * a list feature, which may come before its attention target. That does no harm, because the target has no
+     * inputs of its own to mark. */
     for (size_t i = g->n_blocks; i-- > 0;) {
         const struct block_list *reads = &g->blocks[i]->reads;
         if (reached[i])
@@ -59,8 +60,9 @@ bool graph_has_vectors(const struct graph *g)
     return true;
 }
 
-/* Whether b, a term of the task's output, can be rescaled because it is not tied to the label's unit (see
- * graph_fixes_unit()). Sums within sums are not followed further, and count as tied. */
+/* Whether block b, one of the summands of the task's output, would still be right if that output were standardised
+ * (see graph_fixes_unit()). It would if it is a learnt term of this task alone, which can adapt to any scale. A
+ * nested sum is not examined, and gives false. */
 static bool is_free_term(const struct graph *g, const struct block *b, size_t task)
 {
     static const struct block_kind *const free_kinds[] = {&block_mlp,    &block_chosen, &block_fm,  &block_wide,

@@ -13,7 +13,7 @@
 struct graph_feature {
     const char *name;
     enum feature_kind kind;
-    size_t width; /* an id's dim in one ensemble member, or the count of levels or numbers; 0: levels not known yet */
+    size_t width; /* an id's dim per ensemble member, or how many levels or numbers; 0: not known yet */
     bool is_list;
     size_t max_len;         /* the most items of a list; 0: no limit */
     const char *target;     /* the target of pool: attention; else NULL */
@@ -21,7 +21,7 @@ struct graph_feature {
     bool is_cross;
     bool is_item_bias; /* it is an item's retrieval bias, which patterns among a block's inputs skip */
     const char *table; /* an id's embedding table, for hints; may be NULL */
-    struct origin at;  /* its place in the configuration; may be empty */
+    struct origin at;  /* where the configuration defines the feature; may be empty */
 };
 
 /* The input of graph_build(). Everything is borrowed while the graph is built. */
@@ -39,7 +39,7 @@ struct graph_spec {
 enum feature_use {
     USE_VALUE = 1,        /* a block reads the feature's embedding, levels or numbers */
     USE_WIDE_WEIGHTS = 2, /* a wide block reads the feature's linear weights, from the table wide/NAME */
-    USE_OWN_WEIGHTS = 4,  /* a linear block uses its table as weights; an id then lacks USE_VALUE */
+    USE_OWN_WEIGHTS = 4,  /* a linear block reads its table as weights, so none may read it as embeddings */
 };
 
 struct graph_task {
@@ -55,8 +55,8 @@ struct graph_retrieval {
 };
 
 struct graph {
-    struct graph_feature *features; /* a copy of graph_spec.features */
-    unsigned *uses;                 /* [n_features] enum feature_use */
+    struct graph_feature *features; /* the model's input features, copied from graph_spec.features */
+    unsigned *uses;                 /* [n_features] how each feature is read, as flags of enum feature_use */
     size_t n_features;
     const struct block **blocks; /* the features, then the other blocks in written order */
     size_t n_blocks;
@@ -66,16 +66,17 @@ struct graph {
     size_t n_tasks, n_outputs;
     struct graph_retrieval *retrieval; /* [n_outputs - n_tasks] */
     const struct block *popularity;    /* the regression of retrieve.popularity, or NULL */
-    /* [n_blocks] For the user's side and the item's, the blocks that its vectors are computed from; NULL if the
-     * model has no such vectors. */
+    /* For the user tower and for the item tower: [n_blocks] whether the tower's vector is computed from each block.
+     * NULL if the model has no such vectors. */
     bool *side_reads[N_SIDES];
-    struct sizes_cfg steps; /* tasks of model.funnel */
+    struct sizes_cfg steps; /* the indices of the tasks in model.funnel, in order */
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */
     double funnel_constraint;
     bool *is_entry_used; /* for each entry of model.blocks, whether any of its blocks leads to an output */
-    /* A block that was dropped because no task's output depends on it, for a warning; NULL if there is none. Only
-     * blocks that compute something count, and it is taken from the last entry of model.blocks that has one. */
+    /* A block that was dropped because no task's output depends on it, so that a warning can name it; NULL if there
+     * is none. A mere concat is not reported. If several entries of model.blocks were dropped, the block is from the
+     * last of them. */
     const struct block *left_out;
     size_t n_links; /* the inputs and fields of all blocks, at most GRAPH_MOST_LINKS */
     struct arena *arena;

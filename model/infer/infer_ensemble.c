@@ -34,7 +34,7 @@ static void pool_lists(const struct ensemble *e, const struct batch *b, const st
     for (size_t i = 0; i < m->n_inputs; i++) {
         struct model_input full = m->inputs[i];
         if (full.kind != INPUT_ID || full.direct || model_input_attends(&full)) continue;
-        if (full.own_feature != NULL) continue; /* a task's own copy of a feature has the original's ids */
+        if (full.own_feature != NULL) continue; /* one task's extra embeddings of a feature are not pooled here */
         const struct batch_id *id = &b->ids[full.place];
         w->pooled[full.place] = id->off != NULL ? to : NULL;
         if (id->off == NULL) continue;

@@ -51,7 +51,8 @@ struct gain {
     double plain, discounted;
 };
 
-/* Adds a label that occupies [from, to), where rank p is the interval [p - 1, p). */
+/* Adds one label to the cumulative gain, with and without the DCG discount. The label covers the ranks in [from,
+ * to), where rank p is the interval [p - 1, p). The bounds may be fractions, since rows have weights. */
 static void add_ranks(struct gain *gain, double label, double from, double to)
 {
     for (size_t rank = (size_t)from + 1; from < to; rank++) {

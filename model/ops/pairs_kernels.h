@@ -30,8 +30,8 @@ struct pairs_operands {
 
 struct pairs {
     size_t n_fields;
-    struct pairs_field *fields;      /* [n_fields] */
-    struct pairs_operands *operands; /* [pairs_count(n_fields)] */
+    struct pairs_field *fields;      /* [n_fields] the columns of each field */
+    struct pairs_operands *operands; /* [pairs_count(n_fields)] the two vectors of each dot product */
     size_t narrowest, widest, padded_width;
 };
 
@@ -51,7 +51,8 @@ typedef void pairs_kernel(const struct pairs *p, size_t rows, struct op_rows x, 
 struct pairs_kernels {
     /* Computes the dot products of all pairs of fields, each with the bits of vec_dot(). */
     pairs_kernel *forward;
-    /* Computes the fields' gradients. Each gets the bits of one vec_axpy() for each other field, in their order. */
+    /* Computes the gradient of each field's vector. The result has the same bits as calling vec_axpy() once for each
+     * other field, in the order of the fields. */
     pairs_kernel *backward;
 };
 

@@ -110,7 +110,8 @@ void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece)
 
 /* ---- values as runs of columns ---- */
 
-/* Adds a node whose output is its inputs side by side: gathered features, or copies of other nodes' outputs. */
+/* Adds a node that concatenates its inputs, which are either features or outputs of other nodes, and returns its
+ * output. */
 static struct plan_piece add_side_by_side(struct plan *p, struct plan_node node)
 {
     struct range learns = {0, 0};
@@ -153,7 +154,8 @@ static struct plan_piece part_of(struct plan *p, struct plan_piece *features, si
     return find_or_add(p, (struct plan_node){.sort = NODE_PART, .in = features, .n_in = n});
 }
 
-/* Returns some columns of a feature, as columns of a node that gathers the whole feature. */
+/* Returns a slice of a feature's columns in a form that other nodes can read. The whole feature is first copied into
+ * the output of a node, and the slice refers to that output. */
 static struct plan_piece cut_feature(struct plan *p, struct plan_piece piece)
 {
     struct plan_piece all = piece;
@@ -198,9 +200,9 @@ struct plan_piece node_source(struct plan *p, struct plan_value v)
     return n == 1 ? pieces[0] : find_or_add(p, join_of(pieces, n));
 }
 
-/* Returns a block's value as adjacent columns of one node, for a reader that always writes its inputs' gradients, as
- * ops and mixtures of experts do. Behind a stop_gradient it returns a copy of the value, so that those gradients do
- * not reach the original. */
+/* Returns a block's value as adjacent columns of one node, for use as the input of an op or a mixture of experts.
+ * Those always write their inputs' gradients. So if the value is behind a stop_gradient, they get a copy of it, and
+ * the gradients do not reach the original. */
 static struct plan_piece writable_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = node_source(p, v);

@@ -27,7 +27,8 @@ static inline size_t sequence_columns(struct sequence s)
 
 /* ---- for shape functions ---- */
 
-/* Finds the shape of an input as a sequence that has a max_len. `max_len` cuts it, unless that is 0. */
+/* Gives the shape that the block `input` has when it is read as a sequence. Its length is limited to `max_len`,
+ * unless that is 0. ST_USAGE if the sequence then has no maximum length. */
 enum status sequence_shape_of(struct shaping *s, const struct block *input, size_t max_len, struct shape *out) MUST_USE;
 /* Fails with ST_USAGE if a row of this shape has more than SEQUENCE_MOST_FLOATS. */
 enum status sequence_check_size(const struct shaping *s, const struct shape *shape) MUST_USE;
@@ -69,7 +70,7 @@ void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row, si
 /* ---- for traces ---- */
 
 struct traced_sequence {
-    op_value items;  /* [rows, n, width] */
+    op_value items;  /* [rows, n, width] the vectors of each row's items */
     op_value length; /* [rows, 1] each row's number of items, at most n */
 };
 

@@ -126,7 +126,8 @@ static float *gradient_of(const struct example *e, size_t param)
     return e->grads + (param - e->l->params.first);
 }
 
-/* Adds to the gradients of w and b, and computes g.c = g.start + dy w^T for g.m rows. */
+/* The backward pass of y = x w + b, for g.m rows with the gradient dy. It adds to the gradients of w and b, and
+ * writes that of x, dy w^T, plus g.start to g.c. */
 static void dense_backward(const struct example *e, const struct op_matrix *w, const float *x, const float *dy,
                            struct gemm g)
 {
@@ -289,7 +290,8 @@ static void backward(const struct op_run *r)
             float *dy = sequence_items(l->result, op_out(r, RESULT), row).grad;
             e.grads = op_partial(r, PARTIALS, row);
             after_heads(&e);
-            /* The backward pass needs the last residual sum again only if a norm follows it. */
+            /* Recomputes the layer's last residual sum only if the layer norm comes after it, since only that norm's
+             * backward pass needs it. */
             if (!norm_is_before(&e)) close_residual(&e, FEED, e.middle, e.u, e.dx);
             feed_backward(&e, dy);
             attend_backward(&e, dy);
@@ -354,7 +356,8 @@ static const struct op_kind op_transformer = {"transformer", forward, backward, 
 
 /* ---- the plan ---- */
 
-/* Reserves a matrix that multiplies up to so many items of each example. */
+/* Adds an [in, out] weight matrix with a bias to the model. It multiplies up to `items` items of each example. If
+ * that product is small, it is computed in f32 whatever train.precision says. */
 static struct op_matrix plan_weights(struct plan *p, struct layer *l, size_t items, size_t in, size_t out)
 {
     if (!list_product_is_large(items, in, out)) return plan_matrix(p, in, out, MATRIX_BIAS | MATRIX_F32);

@@ -32,7 +32,8 @@ static struct loss_rows task_rows(const struct loss_block *k, size_t task)
                               .ld = m->n_tasks};
 }
 
-/* Adds a transfer block's penalty on a funnel step that is likelier than the step before it. */
+/* Adds to the losses and gradients the penalty for predicting a task of the funnel as likelier than the task before
+ * it, such as a purchase than a click. Only a model with a `transfer` block has that penalty. */
 static void add_constraints(const struct loss_block *k, const double *scale, const double *factor, double *loss)
 {
     const struct model_cfg *cfg = &k->m->cfg;

@@ -16,11 +16,11 @@ static const char WHAT[] = "a lane's buffers";
 /* The rows for which a thread keeps activations before the weights' gradients are summed (a round). Fewer cost more
  * barriers and more passes over those gradients; more cost only memory. */
 enum { THREAD_ROWS = 2 * SUMS_ROUND };
-/* A model with more weights than this does not fit into the second-level cache. It runs more rows through the net at
- * once (a chunk), so that the weights are fetched less often. */
+/* A model with more than CACHED_WEIGHTS dense weights does not fit into the second-level cache. It sends LONG_CHUNK
+ * rows through the net at once, which is more than usual, so that the weights are fetched from memory less often. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
-/* The examples that go through the net at once (a chunk) in a model without dense weights. Larger chunks only help
- * to reuse weights. */
+/* How many examples go through the net at once in a model without dense weights. It is small, because the only gain
+ * from more examples would be to reuse weights. */
 enum { SHORT_CHUNK = 3 * NET_BLOCK };
 
 /* Whether the activations of the whole lane must be kept at once. Gradient surgery compares the gradients of a whole
@@ -158,8 +158,8 @@ static enum status make_results(struct lane_work *w, struct error *err)
     return arena_status(&w->arena, WHAT, err);
 }
 
-/* Allocates the items' gradients of each list that attention pools, and makes them a source of the gradients of its
- * embedding rows. */
+/* For each list feature that is pooled by attention, allocates the gradients of its items' embeddings. It registers
+ * them in w->row_grads, which sums the gradients of each embedding row. */
 static enum status make_item_grads(struct lane_work *w, const struct model_caps *caps, struct error *err)
 {
     const struct net *net = &w->m->net;
@@ -275,7 +275,8 @@ enum status model_work_reserve(struct model_work *w, size_t negatives, struct er
     return ST_OK;
 }
 
-/* The floats that a lane keeps for one input of the first layer, with their gradients. */
+/* Returns how many floats of memory a lane needs for one input feature of the first layer, including the feature's
+ * gradients. */
 static size_t input_floats(const struct model *m, const struct model_input *in, const struct model_caps *caps)
 {
     if (in->direct || in->kind == INPUT_ONE_HOT) return 0;

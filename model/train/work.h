@@ -16,7 +16,7 @@ struct work_thread {
     double *factor;                        /* [K] what multiplies a task's gradient */
     uint32_t *scratch;                     /* scratch for summing weight gradients in bf16 (sums.h); NULL in f32 */
     float *gemm_scratch;                   /* scratch for matrix products; NULL if they are small */
-    bool moderate;                         /* all its gradients of this step pass vec_is_moderate() */
+    bool moderate;                         /* the thread's gradients in this step are all finite and below 2^50 */
 };
 
 /* The memory of one lane at a time, which a group of threads shares. */
@@ -24,16 +24,18 @@ struct lane_work {
     const struct model *m; /* the model, or an ensemble's first member; all members use this memory */
     struct arena arena;
     struct thread_group group;
-    struct work_thread *thread;              /* [group.n] */
-    struct steal tiles, examples, by_id;     /* work stealing for first-layer tiles, examples and distinct ids */
-    size_t max_rows, round_rows, chunk_rows; /* most rows of a lane, kept at once, and computed at once */
-    /* A lane's examples are computed in rounds, with a barrier between two. `round` has the activations and their
-     * gradients for one round. `lane` has what must last for the whole lane: the model's inputs, which their
-     * gradients later overwrite, and the first layer's output if that begins with sums of projected embedding rows. */
+    struct work_thread *thread;          /* [group.n] */
+    struct steal tiles, examples, by_id; /* work stealing among the threads, for each kind of work item */
+    size_t max_rows, round_rows,
+        chunk_rows; /* the most rows in a lane, with stored activations, and in one forward pass */
+    /* A lane's examples are computed some at a time, in *rounds*, and the threads meet at a barrier after each.
+     * `round` has the activations and their gradients for one round. `lane` has what is needed for all rounds. That
+     * is the model's inputs, which are later overwritten by their gradients. It also has the first layer's output,
+     * if embedding rows are multiplied by that layer before they are summed. */
     struct level_chunk *round, *lane;
-    /* Whether each thread reuses one small set of activations for all its examples, so that it stays in the cache.
-     * That is possible in a model without dense parameters, where no weight gradient needs the activations later.
-     * The lane is then computed in one round. */
+    /* Whether each thread overwrites one small buffer of activations for all its examples, so that the buffer stays
+     * in the cache. That is possible only in a model without dense parameters, since their gradients would need the
+     * activations later. All of the lane's examples are then computed without a barrier in between. */
     bool reuses_chunks;
     struct weights *weights;
     struct layer1_work *layer1;    /* the memory of layer 1, or NULL */
@@ -43,7 +45,7 @@ struct lane_work {
     struct softmax *softmax;      /* the retrieval loss's memory; NULL before model_work_reserve() */
     float *list_scratch;          /* scratch for list_loss.h; NULL if no task has that loss */
     double *block_loss;           /* [blocks of a lane, K] */
-    float **member_logits;        /* [members] -> [max_rows, K]; NULL without an ensemble */
+    float **member_logits;        /* for each member of an ensemble, its logits [max_rows, K]; else NULL */
     /* A copy of the parameters that has red zones (model/param_zones.h), or NULL. */
     float *zoned_params;
 };

@@ -88,8 +88,8 @@ size_t changes_take(struct table *t, bool all, uint64_t step, uint64_t *out)
     for (size_t i = 0; i < t->n_rows; i++) {
         const struct row *r = block_row(t->blocks, t->stride, i);
         if (filter_keeps(t, r)) out[n++] = r->key;
-        /* Raise `since` above every row's last step, or that row's next update would go unlisted. A row loaded from
-         * a checkpoint may have a step that is later than the current one. */
+        /* An update lists a row as changed only if the row's last_step is below `since`, so `since` must exceed that
+         * of every row. The current step may not be enough: a row loaded from a checkpoint can have a later one. */
         uint64_t last_step = table_usage(t, r).last_step;
         if (c->since <= last_step) c->since = last_step + 1;
     }

@@ -10,7 +10,7 @@
 struct changed_keys {
     uint64_t *keys; /* in no order; a key may occur several times */
     size_t n, capacity;
-    uint64_t since; /* rows with a lower last_step are not in `keys` yet; 0: not tracking */
+    uint64_t since; /* a row is in `keys` already if its last_step is at least this; 0: not tracking */
     struct row_filter filter;
 };
 
@@ -21,9 +21,12 @@ void changes_add(struct table *t, uint64_t key);
 void changes_add_rows(struct table *t, size_t n, struct row *const *rows);
 void changes_stop(struct table *t);
 
-/* Sets the filter, such as a maximum age, that leaves rows out of the next list of changed keys. Rows that have
- * become too old since the last call count as changed; finding them takes a pass over the table. Apart from its age
- * limit moving on, the filter may change only if the next changes_take() asks for all keys. */
+/* Sets the filter, such as a maximum age, that says which embedding rows changes_take() leaves out. Rows that have
+ * become too old since the last call are listed as changed, so that the next version can remove them. Finding them
+ * takes a pass over the table.
+ *
+ * The filter's min_step may rise at any time. Any other change of it requires that the next changes_take() asks for
+ * all keys. */
 void changes_set_filter(struct table *t, struct row_filter filter);
 /* Replaces by NULL each of rows[n] that the filter of changes_set_filter() leaves out. */
 void changes_filter_rows(const struct table *t, size_t n, struct row **rows);

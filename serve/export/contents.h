@@ -15,11 +15,11 @@ struct dense_arrays {
     size_t n_state, n_tensors;
 };
 
-/* What a bundle file holds of one side table in data.joins. */
+/* The rows and statistics of one side table of data.joins that are to be written into a bundle file. */
 struct side_contents {
     size_t join;
     const struct side_table *table; /* the side table's rows, or NULL */
-    const void *lists;              /* its stored list statistics (stored_stats.h), or NULL */
+    const void *lists;              /* statistics of the table's list columns (stored_stats.h), or NULL */
     size_t lists_bytes;
 };
 
@@ -29,11 +29,11 @@ struct catalogue_contents {
     uint32_t *counts;    /* [n] the number of each item's rows */
     float *lately;       /* [n] each item's recent popularity; NULL if the checkpoint has none */
     uint64_t *offsets;   /* [n * n_columns + 1] where each cell begins in `bytes` */
-    uint32_t *places;    /* [n] each row's index in the whole catalogue, if only changed rows are stored; else NULL */
-    uint64_t *erased;    /* [n_erased] hashes that mark erased items */
+    uint32_t *places;    /* [n] each item's index in the whole catalogue; NULL unless only changes are stored */
+    uint64_t *erased;    /* [n_erased] hashes of erased ids, which must not become items */
     size_t n_erased;
     struct buffer bytes;
-    struct json_t *member; /* the catalogue's entry in the bundle's JSON header */
+    struct json_t *member; /* the description of the catalogue for the bundle's JSON header */
     struct arena arena;
 };
 
@@ -41,12 +41,12 @@ struct contents {
     const char *head; /* members of the bundle's JSON header, without the braces */
     bool shares;      /* the file is a part that versions share, or refers to such parts */
     struct dense_arrays dense;
-    const struct side_contents *sides; /* [n_sides] */
+    const struct side_contents *sides; /* [n_sides] the side tables to store */
     size_t n_sides;
     const struct table_source *rows; /* the embedding rows, or NULL */
     const struct packed_source *packed;
     const double *counters_until;               /* the time of the latest counted row; NULL without counters */
-    const struct catalogue_contents *catalogue; /* NULL if the file has no catalogue */
+    const struct catalogue_contents *catalogue; /* the retrievable items to store, or NULL */
 };
 
 /* Creates and syncs the file. After a failure there is none. */

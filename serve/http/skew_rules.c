@@ -42,9 +42,9 @@ static bool share_has_risen(const struct skew_evidence *e, double margin)
 
 /* ---- numbers ---- */
 
-/* Whether a feature's numbers seem to have another unit than in training, which moves all their logarithms alike. A
- * few users or items may be far from the mean too, so the limit is 3 standard deviations for the fewest requests,
- * and falls towards 2. */
+/* Whether a feature's numbers seem to be in another unit than in training, such as milliseconds instead of seconds.
+ * That shifts the mean of their logarithms. A few unusual users or items could shift it too, so the shift must
+ * exceed 3 of training's standard deviations with the fewest requests, and about 2 with many. */
 static bool magnitude_has_moved(const struct skew_evidence *e)
 {
     double distance = fabs(skew_mean(e->served) - skew_mean(e->training));

@@ -6,7 +6,8 @@
 
 #include "data/feature/skew.h"
 
-/* What training and requests show for one measure of one feature or task. */
+/* One statistic of a feature or task, such as its share of missing values, as measured in the training rows and in
+ * the served requests. */
 struct skew_evidence {
     struct skew_sums training, served;
     /* The effective sample size of `served`: the number of equally weighted requests that would be as precise.

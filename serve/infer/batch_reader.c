@@ -190,7 +190,8 @@ static enum status read_nested(struct batch_reader *r, size_t input, struct arro
 
 /* ---- rows ---- */
 
-/* Gives an input of the row its value. Without a row, it only notes in r->slots that the input has one. */
+/* Stores the Arrow value `v` in `row`, as the value of this input. If `row` is NULL, it only notes in r->slots that
+ * the input has a value in some row. */
 static inline enum status put(struct batch_reader *r, size_t input, struct arrow_value v, struct mtps_value *row,
                               struct error *err)
 {

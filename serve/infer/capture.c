@@ -9,7 +9,7 @@
 #include "serve/infer/sent_vectors.h"
 
 struct captured_feature {
-    uint64_t *keys;    /* [n_keys] */
+    uint64_t *keys;    /* [n_keys] the feature's embedding keys, row after row */
     float *weights;    /* [n_keys]; NULL unless the feature is weighted */
     uint32_t *offsets; /* [rows + 1] index of each row's first key */
     float *numbers;    /* [rows, width] the values of a numeric feature */
@@ -40,7 +40,7 @@ static void append_feature(void *arg, size_t feature, const uint64_t *keys, size
         keys = &no_category;
         n = 1;
     }
-    /* One spare element keeps the arrays from being NULL when all lists are empty. */
+    /* Reserves one element more than needed, so that the caller never gets NULL arrays, even if all lists are empty. */
     size_t needed = to->n_keys + n + 1;
     if (!ARRAY_RESERVE(to->keys, to->max_keys, needed) ||
         (f->is_weighted && !ARRAY_RESERVE(to->weights, to->max_weights, needed))) {

@@ -24,8 +24,8 @@ static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
     return ST_OK;
 }
 
-/* The embedding tables as each file of a model holds them (layers). A published version has a layer in each of its
- * files of embedding rows. */
+/* The state for opening a model's embedding tables. In a published version, a table's rows may be spread over
+ * several files. The rows in one file are a *layer* of the table, and newer layers override older ones. */
 struct layers {
     struct mtps_model *model;
     bool check;

@@ -12,14 +12,14 @@ struct loaded_tables {
      * such rows. */
     size_t projected_width;  /* floats of an embedding row multiplied by the first layer; 0: the bundle has none */
     const float **projected; /* [n_features] each feature's rows multiplied by the first layer, or NULL */
-    /* [n_features] For a feature whose rows are stored multiplied by the first layer, a lookup that reads and checks
-     * those rows instead of the plain ones. */
+    /* [n_features] A bundle may store a feature's embedding rows already multiplied by the first layer's weights.
+     * For such a feature, this is the lookup that finds those products and verifies their checksums. */
     struct lookup *of_projected;
-    const float **missing; /* [n_features] a missing id's initial embedding, times the first layer */
+    const float **missing; /* [n_features] the embedding of a missing id, multiplied by the first layer */
     uint64_t missing_key;
-    /* Whether the bundle is from an older release that kept weights so close to 0 that they slow down arithmetic
-     * (common/math/tiny.h). Its embedding rows that were multiplied by the first layer then have such values too, so
-     * scoring reads copies in which they are 0. */
+    /* Whether the bundle is from an older release that did not round tiny weights to 0 (common/math/tiny.h). Such
+     * values slow down arithmetic. They also occur in the embedding rows that the bundle stores multiplied by the
+     * first layer, so scoring uses cleaned copies of those rows. */
     bool had_tiny_weights;
 };
 
@@ -33,8 +33,8 @@ struct infer;
 struct model_tables;
 /* Whether the feature's embedding rows can be multiplied by the first layer ahead of time. */
 bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer, size_t feature);
-/* For a feature with loaded_can_project(): return its embedding table, and multiply one of its rows by the first
- * layer. */
+/* Both functions need a feature that passes loaded_can_project(). loaded_embeddings() returns its embedding table.
+ * loaded_project() multiplies one of its embedding rows by the first layer's weights. */
 const struct lookup *loaded_embeddings(const struct mtps_model *m, size_t feature);
 void loaded_project(const struct mtps_model *m, size_t feature, const float *row, float *out);
 

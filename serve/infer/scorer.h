@@ -44,13 +44,15 @@ struct mtps_scorer {
 enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row, struct chunk *to,
                            struct error *err) MUST_USE;
 enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to, struct error *err) MUST_USE;
-/* Makes each later scorer_add_row() fill the parser's fields of these columns[n] at once, so that the caller can
- * read them. Entries of SIZE_MAX are ignored. */
+/* Makes the parsed values of these columns[n] available to the caller right after each later scorer_add_row().
+ * Otherwise the parsing of some columns is deferred until a whole chunk of rows is computed. Entries of SIZE_MAX are
+ * ignored. */
 enum status scorer_keep_fields(struct mtps_scorer *s, const size_t *columns, size_t n, struct error *err) MUST_USE;
 
 /* Writes the chunk's scores[n_rows, n_tasks], leaves their logits in s->logits, and empties it. */
 enum status scorer_run_chunk(struct mtps_scorer *s, float *scores, struct error *err) MUST_USE;
-/* Runs the last step of scorer_run_chunk(), from logits to scores, for those who compute s->logits in another way. */
+/* Turns the logits in s->logits into the scores of the current chunk of rows. scorer_run_chunk() does that itself,
+ * so this is for callers that compute the logits in another way. */
 void scorer_finish_chunk(struct mtps_scorer *s, float *scores);
 
 #endif

@@ -14,8 +14,8 @@
 /* The members of a version's header that list the ids of its parts. */
 #define PARTS_OF_ROWS "row_parts"
 #define PARTS_OF_SIDE_TABLES "side_parts"
-/* In the header of a version that only adds keys to the side tables of the version before it: the
- * id of the newest version that has changed anything else. */
+/* The header field of a version that differs from the previous one only by added keys in its side tables. It holds
+ * the id of the last version that made any other change. */
 #define PARTS_EXTENDS "extends"
 /* The name of the header field that gives a file's range of hash buckets. Only a *slice* has it: a part that holds
  * the embedding rows of just that range of keys. */

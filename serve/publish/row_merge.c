@@ -24,7 +24,8 @@ struct keyed_input {
     const struct counter_states *states; /* the states if the input is a counter, or NULL */
 };
 
-/* For each row of the inputs, in merged order: which input has it, and whether it is dropped. */
+/* The plan for merging one table: a byte for each row of the input files, in merged order. It says which file has
+ * the row, and whether the row is dropped. */
 struct decisions {
     uint8_t *v;
     size_t n;
@@ -34,11 +35,11 @@ struct merging {
     const struct row_merge *spec;
     struct arena arena;
     struct bundle *files[PARTS_MAX_OF_ROWS];
-    struct lookup *inputs;         /* [n_tables, n_inputs] */
-    struct counter_states *states; /* [n_counters, n_inputs] */
+    struct lookup *inputs;         /* [n_tables, n_inputs] each embedding table in each input file */
+    struct counter_states *states; /* [n_counters, n_inputs] each counter's states in each input file */
     struct decisions *of_tables, *of_counters;
     uint64_t *counts;         /* [n_tables] the rows of the output */
-    struct state_size *sizes; /* [n_counters] the states of the output */
+    struct state_size *sizes; /* [n_counters] the number and bytes of each counter's merged states */
 };
 
 static enum status check_cancel(const struct merging *m, struct error *err)
@@ -115,7 +116,8 @@ static struct state_size decide_rows(const struct merging *m, const struct keyed
         c->mixed = c->following;
         c->following = mixed_at(&l->keys, at + 2);
         bool has_newer_row = (d != first) & (least == last);
-        /* A removal must be kept only while an older part may still have the key. */
+        /* A row that marks its key as removed only serves to hide that key in older files. If the merge includes the
+         * oldest file, the mark can be dropped. */
         bool is_spent_removal = is_oldest && is_removal(l, at);
         size_t stays = !(has_newer_row | is_spent_removal);
         *d = (uint8_t)(c->input + (1 - stays) * DROPPED);
@@ -164,7 +166,8 @@ struct row_origin {
     uint32_t input, at;
 };
 
-/* Walks through the merge's decisions on which rows stay, in their order. */
+/* An iterator over the merge's plan (struct decisions), which gives the input file and the row number of each row to
+ * copy. */
 struct decision_reader {
     const uint8_t *at, *end;
     uint32_t next[PARTS_MAX_OF_ROWS]; /* the next row of each input */
@@ -175,8 +178,8 @@ static struct decision_reader read_decisions(const struct decisions *d)
     return (struct decision_reader){.at = d->v, .end = d->v + d->n};
 }
 
-/* Gives the input and the row number of the next rows that the merge keeps, and returns their number, which is at
- * most `most`. */
+/* Fills `out` with the input file and the row number of each of the next rows to copy, skipping those that the merge
+ * drops. Returns how many it has given, at most `most`. */
 static size_t next_origins(struct decision_reader *r, size_t most, struct row_origin *out)
 {
     size_t n = 0;

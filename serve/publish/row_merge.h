@@ -8,8 +8,8 @@
 
 #define ROW_PART_HEAD "\"part\": \"rows\""
 
-/* A part with embedding rows. If each server has written its own part of a version, these follow one another in the
- * order of their hash buckets. */
+/* A file with embedding rows that belongs to a published version, and the range of hash buckets that its keys lie
+ * in. If each server has written a file of its own, these files are listed in the order of their ranges. */
 struct chain_part {
     struct stored_part file;
     struct range buckets;

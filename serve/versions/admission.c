@@ -30,8 +30,9 @@ static enum status folder_is_ours(struct destination *d, UNUSED struct new_versi
     return destination_lock(d, err);
 }
 
-/* Gives the new version the model name of the served one. For an address, a job finds that in its local folder, but
- * an export's local folder is empty, so it asks the store. */
+/* Gives the new version the same model name as the version that is being served. That name is read from the local
+ * folder of versions. An export to object storage has only an empty temporary folder, so it reads the name from the
+ * store. */
 static enum status keeps_served_name(struct destination *d, struct new_version *v, UNUSED struct error *err)
 {
     if (!v->name) return ST_OK;
@@ -54,9 +55,9 @@ static enum status number_is_free(struct destination *d, struct new_version *v, 
 
 enum { EXPORT = 1 << WRITER_EXPORT, REISSUE = 1 << WRITER_REISSUE, JOB = 1 << WRITER_JOB };
 
-/* The checks of a new version, each with its stage and the kinds of writer that it applies to. No check chooses the
- * number of a job's version. A job must put that number in its journal before writing, so it takes
- * destination_newest() + 1 itself. */
+/* The checks that a new version must pass, each with the stage at which it runs and the kinds of writer that it
+ * applies to. Only for exports does a check choose the version's number. A training job must record that number in
+ * its journal before it writes the version, so it takes destination_newest() + 1 itself. */
 static const struct check {
     enum admission_stage stage;
     unsigned writers;
@@ -72,7 +73,7 @@ static const struct check {
     {ADMIT_PLAN, EXPORT | REISSUE, number_is_free},
     {ADMIT_FILES, EXPORT | REISSUE | JOB, destination_check_erasures},
     {ADMIT_FILES, EXPORT | REISSUE | JOB,
-     destination_record_erasures}, /* before the commit, so that a kill cannot lose the erased ids */
+     destination_record_erasures}, /* records the erased ids before the version appears, in case of a crash */
 };
 
 enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v, struct error *err)

@@ -10,7 +10,7 @@
 
 enum admission_stage {
     ADMIT_WRITER, /* once, before any version is made; a job locks its folder here */
-    ADMIT_PLAN,   /* before each version is written; the checks may change its name and raise its number */
+    ADMIT_PLAN,   /* before each version is written; may change its model name or raise its number */
     ADMIT_FILES   /* after a version's files are written, in destination_commit() */
 };
 

@@ -10,8 +10,9 @@
 #define WHAT "the check of data.group"
 
 enum { LEAST_FOLLOWED_ROWS = 1000, LANES_OF_LONG_LIST = 4 };
-/* The limits for a warning. A few groups may come in two separate stretches of rows, and a log may have many lists
- * of one item. */
+/* A *run* is a stretch of adjacent rows with the same data.group. There is a warning if groups have more than
+ * MOST_RUNS_OF_GROUP runs on average, or if runs have fewer than LEAST_MEAN_LENGTH rows. These limits tolerate a few
+ * split groups, and many lists of one item. */
 static const double MOST_RUNS_OF_GROUP = 1.5, LEAST_MEAN_LENGTH = 1.1;
 
 /* Counts of the stretches of adjacent rows with one data.group. Rows without a group belong to no stretch. */
@@ -85,8 +86,8 @@ static bool warn_scattered(const struct list_runs *l)
     return true;
 }
 
-/* Warns if nearly all lists have one row. A sample of a large, shuffled log has hardly any group twice, and so looks
- * like this too. */
+/* Warns, and returns true, if nearly all lists for the listwise loss have only one row. The cause may also be a
+ * large shuffled log, since a sample of it has hardly any group twice. So the message gives advice for both cases. */
 static bool warn_single(const struct list_runs *l)
 {
     if ((double)l->n.grouped_rows >= LEAST_MEAN_LENGTH * (double)l->n.runs) return false;

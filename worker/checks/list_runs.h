@@ -12,8 +12,9 @@ void list_runs_destroy(struct list_runs *l);
 
 /* Adds rows to the sample, in the order of the log. */
 enum status list_runs_add(struct list_runs *l, const struct page_slice *rows, struct error *err) MUST_USE;
-/* Warns if the sampled rows do not suit a listwise loss, and begins a new sample. A small sample is kept instead if
- * a followed log may add to it. Only the first finding gives a warning. */
+/* Warns if the rows sampled so far do not suit a listwise loss, and then empties the sample. In a followed job, it
+ * does nothing while the sample is still small, since later passes will add to it. At most one warning is given in
+ * all. */
 void list_runs_warn(struct list_runs *l, size_t lane_rows);
 
 #endif

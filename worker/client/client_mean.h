@@ -9,8 +9,8 @@ enum status client_scoring_weights(struct client *c, float *params, struct error
 /* Set and read the running mean[P], and counts[P] of the updates that each weight has had. */
 enum status client_mean_put(struct client *c, const float *mean, const float *counts, struct error *err) MUST_USE;
 enum status client_mean_get(struct client *c, float *mean, float *counts, struct error *err) MUST_USE;
-/* Tells the servers how far back the running mean of the dense weights may reach in the following steps. `limit`
- * caps the count of updates in running_mean_add(), and the mean spans about a tenth of it. */
+/* Limits how many recent updates the servers' running mean of the dense weights averages over, from the next step
+ * on. It spans about `limit` / 10 updates at most (see running_mean_add()). */
 enum status client_mean_limit(struct client *c, uint64_t limit, struct error *err) MUST_USE;
 
 #endif

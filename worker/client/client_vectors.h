@@ -4,7 +4,7 @@
 
 #include "worker/client/client.h"
 
-/* Gives the keys these rows[n, dim]. A row of zeros removes its key. */
+/* Sets the embedding rows of these keys on the servers to rows[n, dim]. A row of all zeros deletes its key instead. */
 enum status client_put_rows(struct client *c, size_t table, struct wire_keys keys, const float *rows,
                             struct error *err) MUST_USE;
 /* Removes the rows of all keys but these, and adds their number to *removed. */

@@ -4,11 +4,12 @@
 
 /* Up to one row in so many may lie outside the span of time that its file covers, as late rows do. */
 enum { STRAY_ONE_IN = 100 };
-/* Correcting a file's time zone shifts its times by at most ZONE_S. A file that is shifted by more, such as a day,
- * is taken for a later export. */
+/* ZONE_S is the most seconds by which correcting a wrong time zone can shift a file's times. A file whose times have
+ * moved further, such as by a day, is taken to hold newer rows instead. */
 enum { ZONE_S = 15 * 3600, DAY_S = 24 * 3600 };
-/* Files that replace counted ones may be smaller by at most this factor, as after removing duplicates. If they are
- * smaller still, they probably hold only the late rows of that span of time, whose own files are gone. */
+/* Files that replace already counted ones may be up to this many times smaller, as after removing duplicates. If
+ * they are smaller still, they are probably no replacement: the counted files were deleted, and only some late rows
+ * of their time span remain in other files. */
 enum { MOST_SHRINKING = 4 };
 
 static bool has_only_old_rows(const struct present_file *f)
@@ -16,9 +17,9 @@ static bool has_only_old_rows(const struct present_file *f)
     return f->is_read_whole && f->rows.n_later <= f->rows.n / STRAY_ONE_IN;
 }
 
-/* Whether a changed file still covers the span of time that it did when it was counted, and so is a repaired version
- * of itself. A rolling export, or today's file under yesterday's name, does not: it begins later and has the new
- * day's rows. A repaired file may begin with other rows too, but keeps its place in time among the other files. */
+/* Whether a changed file still covers the same span of time as when it was counted, and so is a repaired version of
+ * itself. It does not if it now begins later and has newer rows, as when each day's export overwrites the last. A
+ * repaired file may have other first rows too, but keeps its order in time among the other files. */
 static bool keeps_period(const struct file_facts *c, const struct present_file *f)
 {
     const double latest_start = f->stored->head_last + ZONE_S;
@@ -26,9 +27,9 @@ static bool keeps_period(const struct file_facts *c, const struct present_file *
     if (c->n_unchanged && f->now.head_last <= c->latest &&
         f->rows.head_middle <= (c->n_new ? latest_start : f->stored->head_last))
         return true;
-    /* The file's rows may have been reordered, so that its first rows say little. It then still covers its period if
-     * nearly all its rows are old, and its earliest is not much later than the first rows that it had when it was
-     * counted. */
+    /* The file's rows may have been reordered, so that its first rows do not show when it begins. It still counts as
+     * covering the same span of time if nearly none of its rows is newer than the counted ones, and its earliest row
+     * is not much later than its former first rows. */
     return has_only_old_rows(f) && f->rows.first <= latest_start;
 }
 
@@ -47,18 +48,19 @@ static bool may_replace(const struct present_file *f)
     return !f->stored && has_only_old_rows(f);
 }
 
-/* Whether f is the vanished file `gone` under a new name, with its times shifted by a repair of the time zone. The
- * shift may make the newest file end after the last counted row, but that file must still begin before that row. */
+/* Whether the new file `f` is the vanished file `gone` under another name, with its times shifted because their time
+ * zone was corrected. After the shift, `f` may end up to ZONE_S later than the last counted row, but it must still
+ * begin before that row. */
 static bool is_shifted(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     return !f->stored && f->is_read_whole && f->now.head_last <= c->latest && f->rows.last <= c->latest + ZONE_S &&
            fabs(f->rows.head_middle - gone->head_last) <= ZONE_S && gone->bytes <= MOST_SHRINKING * f->now.bytes;
 }
 
-/* Whether the start of the counted log is still there, in the files that may replace old ones. The last run sampled
- * the first GLANCE_HEAD_ROWS rows of its oldest file, and these files together must have more than half as many rows
- * from that time. A single row with the earliest time would be no proof: it may be a late row, have only a date, or
- * come from a wrong clock. */
+/* Whether the earliest rows of the log that the last run counted are still present, in new or changed files. That
+ * run noted the time span of the first GLANCE_HEAD_ROWS rows of its oldest file. The files must have more than half
+ * as many rows in that span. One row would be no proof, since it may have arrived late, have only a date, or come
+ * from a wrong clock. */
 static bool has_oldest_head(const struct file_facts *c)
 {
     uint64_t n = 0;
@@ -66,8 +68,9 @@ static bool has_oldest_head(const struct file_facts *c)
     return 2 * n > GLANCE_HEAD_ROWS && c->origin < c->earliest_head_end && c->earliest_head_end < c->origin + DAY_S;
 }
 
-/* Whether f begins where the log that the last run counted began. The times prove nothing if all rows have one date,
- * and little if the log was a single file. */
+/* Whether the file `f` has the first rows of the log that the last run counted. That is usually decided by the rows'
+ * times. But times prove little if all rows have one date, or if the log was a single file. The first rows of `f`
+ * must then equal those of the vanished file `gone`. */
 static bool begins_log(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     if (c->n_stored < 2 || c->origin == c->latest) return f->now.head == gone->head;
@@ -81,9 +84,9 @@ static bool is_replaced(const struct file_facts *c, const struct counted_entry *
     bool is_spanned = false, has_moved = false, has_start = false;
     uint32_t outcomes = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
-        /* If retention has deleted the oldest days, a later file may span the vanished file's time only because it
-         * has a few late rows. So there must also be a sign that the log's start is still there, such as an older
-         * counted file. */
+        /* Looks for a sign that the oldest rows of the log still exist, such as a counted file that is older than
+         * the vanished one. Without it, the vanished file may simply have been deleted for its age, and a later file
+         * may span its time only because of a few late rows. */
         has_start |= f->stored && f->stored->head_last < gone->head_last;
         has_moved |= is_shifted(c, f, gone) && !(gone->outcomes & ~f->rows.outcomes);
         if (!may_replace(f)) continue;
@@ -119,8 +122,8 @@ bool file_changes_only_add(const struct file_facts *c)
     return c->can_skip && c->was_complete && c->n_stored && c->n_unchanged == c->n_stored;
 }
 
-/* Whether the new files' rows come after those already counted, but for a few late ones. With more late rows, the
- * old files must be read too, because training learns those rows' days again as a whole. */
+/* Whether all but a few rows of the new files are later than the rows already counted. If more are earlier, the old
+ * files must be read too, because a hot start then trains again on all rows of the days that got late rows. */
 static bool new_rows_come_last(const struct file_facts *c)
 {
     uint64_t n_rows = 0, n_late = 0;

@@ -21,7 +21,7 @@ struct counted_entry {
     uint64_t head, n_head;       /* a hash of the file's first n_head rows, as in struct glance */
     double head_last;
     uint32_t is_left_out;
-    uint32_t outcomes; /* a bit for each counter whose `where` and value columns the file has; may be 0 if stored */
+    uint32_t outcomes; /* bit i: the file has the columns that counter i counts; may be 0 for old files */
 };
 _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 
@@ -30,7 +30,7 @@ struct present_file {
     struct counted_entry now;
     const struct counted_entry *stored; /* the last run's entry for a file of the same name, or NULL */
     bool is_unchanged;
-    /* The members below are set only for new and changed files. */
+    /* The members below are set only if the file is new or has changed since the last retraining. */
     bool keeps_head; /* the file begins with the same rows as it did in the last run */
     bool is_read_whole;
     struct glance_rows rows;
@@ -44,9 +44,9 @@ struct file_facts {
     struct present_file *files;
     size_t n, n_unchanged, n_new;
     bool was_complete;
-    double origin, latest, folded; /* times of the counters' first row, last row and last event added into totals */
-    double earliest_head_end;      /* when the sampled first rows of the last run's oldest file end (least head_last) */
-    bool can_skip, can_recount;    /* whether old files may stay unread, or be recounted (old_files.h) */
+    double origin, latest, folded; /* times of the first and last counted row, and of the last event summed up */
+    double earliest_head_end;      /* the time at which the first rows of the oldest counted file end */
+    bool can_skip, can_recount;    /* whether old files may stay unread; whether recounting them is exact */
 };
 
 enum file_change {
@@ -57,8 +57,9 @@ enum file_change {
 };
 enum file_change file_changes_classify(const struct file_facts *c, const struct present_file *f);
 
-/* Whether the files of the last run may stay unread, judging by those files alone. That is not yet enough: the new
- * files must be read whole, to check that their rows come after the counted ones. */
+/* Whether all files that the last retraining counted are unchanged, and the settings allow leaving them unread.
+ * Before skipping them, the caller must also read the new files, to check that their rows are later than the counted
+ * ones. */
 bool file_changes_only_add(const struct file_facts *c);
 
 enum file_reading {

@@ -14,7 +14,8 @@
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
 static const double SAMPLE_S = 1;
 static const double MIN_GAIN = 0.05,
-                    CLEAR_GAIN = 0.25; /* shares of a step that a move must save: at the least, and with few samples */
+                    CLEAR_GAIN =
+                        0.25; /* share of a step that moving lanes must save: always, and after only 3 samples */
 static const double STANDARD_ERRORS = 3;
 static const double TIE = 0.01; /* if savings are this close, the assignment that sends fewer gradients wins */
 /* The work that a host has however few lanes it gets, mainly that of its parameter server, as a share of the average
@@ -30,13 +31,14 @@ struct deal_choice {
     size_t n_lanes, n_workers;
     struct sample samples[LONGEST_WINDOW]; /* timings under the present assignment of lanes, the newest first */
     size_t n_samples;
-    bool is_warm;            /* the first sample after a move of lanes touches new memory, and is dropped */
-    uint64_t patience, calm; /* a multiplier of the timing samples' length; samples taken since it changed */
+    bool is_warm;            /* a sample was taken since lanes last moved; that first one is slow, and unused */
+    uint64_t patience, calm; /* the factor by which samples are lengthened; samples since it last changed */
     double move_s, subtree_s;
-    double old_rest_s, added_subtrees; /* a step's overhead before the last move; gradients sent in addition since */
+    double old_rest_s,
+        added_subtrees; /* a step's overhead before lanes last moved; gradient messages that this added */
     /* Scratch. */
-    double *lane_s, *doubt, *sorted; /* [n_workers] seconds per lane, a caution factor, and the times sorted */
-    size_t *most, *tried, *best;     /* [n_workers + 1] limits on lanes; a tried and the best assignment */
+    double *lane_s, *doubt, *sorted; /* [n_workers] seconds per lane; a penalty on them for noise; the seconds sorted */
+    size_t *most, *tried, *best;     /* [n_workers + 1] each worker's most lanes; the tried and the best assignment */
     struct arena arena;
 };
 
@@ -98,7 +100,8 @@ static double busiest_s(const struct deal_choice *c, const struct sample *s)
     return most;
 }
 
-/* The mean time that a step takes beyond its busiest worker's. */
+/* Returns a step's overhead in seconds: its time minus the computing time of the busiest worker, averaged over the
+ * newest `window` samples. */
 static double rest_s(const struct deal_choice *c, size_t window)
 {
     double sum = 0;
@@ -156,9 +159,9 @@ static int compare_times(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Measures each worker's time for a lane over the newest `window` samples, and returns the median. Among many
- * workers, one will seem fast by chance in a short window, and giving it lanes would slow all down. So a worker's
- * lead over the median is discounted by up to 1 / window. */
+/* Sets c->lane_s to each worker's seconds per lane, averaged over the newest `window` samples, and returns the
+ * median. With many workers and few samples, some worker will seem fast by chance, and giving it more lanes would
+ * slow the job down. So a time below the median is raised towards it, by a factor of at most 1 + 1 / window. */
 static double measure_lanes(struct deal_choice *c, size_t window, const size_t *now)
 {
     for (size_t w = 0; w < c->n_workers; w++) {
@@ -175,7 +178,8 @@ static double measure_lanes(struct deal_choice *c, size_t window, const size_t *
     return median;
 }
 
-/* Allows one more lane (c->most) to the worker that would finish soonest with that extra lane. */
+/* c->most has the most lanes that each worker may get. This raises it by one for the worker that would finish
+ * soonest with an extra lane. */
 static void allow_lane(struct deal_choice *c)
 {
     size_t first = 0;
@@ -184,9 +188,11 @@ static void allow_lane(struct deal_choice *c)
     c->most[first]++;
 }
 
-/* Searches for the assignment of lanes that saves the most time, given each worker's time per lane (c->lane_s). It
- * goes to c->best unless it saves less than `least`. The search raises the limits on each worker's lanes step by
- * step. Higher limits allow assignments that send fewer gradients, but balance the load less evenly. */
+/* Searches for the assignment of lanes to workers that saves the most time, given each worker's time per lane
+ * (c->lane_s). If it saves at least `least`, it is stored in c->best, and its saving in *best.
+ *
+ * The search gradually raises the most lanes that each worker may get. Higher limits balance the load less evenly,
+ * but allow assignments in which the workers send fewer gradients. */
 static enum status try_tables(struct deal_choice *c, size_t window, const size_t *now, double least, struct gain *best,
                               struct error *err)
 {
@@ -274,13 +280,14 @@ enum status deal_choice_decide(struct deal_choice *c, uint64_t steps_left, size_
         out->gain = g.mean;
         move(c, window, before, out);
     }
-    /* A timing sample must be so long that, over LONGEST_WINDOW samples, even the smallest accepted saving
-     * (MIN_GAIN) repays the cost of moving lanes. */
+    /* Sets the length of the next timing samples. Lanes move only if the time that they would have saved during the
+     * kept samples exceeds the cost of moving them. So LONGEST_WINDOW samples must last long enough for the smallest
+     * accepted saving, MIN_GAIN, to reach that cost. */
     double sample_s = fmax(SAMPLE_S, c->move_s / (MIN_GAIN * LONGEST_WINDOW));
     out->sample_steps = c->patience * (uint64_t)ceil(sample_s / c->samples->step_s);
     if (out->sample_steps > 1) out->n_samples /= 2;
-    /* Each decision on moving lanes makes all workers wait. So the next one is brought forward only if the newest
-     * sample already suggests a clear gain. */
+    /* All workers must stop and wait for each decision on moving lanes. So the next decision comes sooner than usual
+     * only if the newest timing sample already suggests that a move would save much time. */
     if (c->n_samples) {
         TRY(find_best(c, 1, before, &g, err));
         if (g.mean > CLEAR_GAIN) out->n_samples = SHORTEST_WINDOW - 1;

@@ -33,7 +33,7 @@ void deal_choice_moved(struct deal_choice *c, double seconds);
 
 struct deal_verdict {
     double gain;   /* the share of a step's time that moving lanes should save; 0: no move */
-    size_t worker; /* the worker whose lanes change most */
+    size_t worker; /* the worker whose number of lanes changes most */
     /* The next decision is due after n_samples timing samples of sample_steps steps each. */
     uint64_t n_samples, sample_steps;
 };

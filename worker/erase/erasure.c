@@ -1,6 +1,6 @@
-/* Erases ids from a checkpoint (erasure.h). An id's embedding rows are in the tables of the id features that read
- * its column as it is. A row that is keyed by more than the id, such as that of a cross, cannot be told from the
- * others. */
+/* Erases ids from a checkpoint (erasure.h). It deletes an id's embedding rows from the tables of the features that
+ * read the id's column unchanged. Rows whose keys combine the id with something else, as in a feature cross, cannot
+ * be found, and so stay. */
 #include "worker/erase/erasure.h"
 
 #include <inttypes.h>
@@ -151,7 +151,7 @@ struct erasing {
     struct ckpt *ckpt;
     struct erasure_model model;
     struct arena arena;
-    struct table_keys *tables; /* [ckpt_n_tables] */
+    struct table_keys *tables; /* [ckpt_n_tables] how each embedding table makes keys of the ids */
     struct state_erasing state;
     struct ckpt_erasure done;
 };

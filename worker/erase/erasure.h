@@ -12,7 +12,8 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/schema.h"
 
-/* What is needed of a checkpoint's model to find the tables and counters that hold the ids of a column. */
+/* The settings and the schema of a checkpoint's model. Erasing needs them to find the embedding tables and counters
+ * that hold the ids of a column. */
 struct erasure_model {
     struct settings *settings;
     struct raw_columns columns;
@@ -36,8 +37,9 @@ struct erasure {
     size_t n;
     uint64_t mark; /* identifies the erasure in checkpoints; from 1 to INT64_MAX */
 };
-/* Writes the checkpoint at `path` without the ids, as a full one, into the run directory. It
- * replaces the checkpoint of that step there, so none may build on that. The caller holds the lock. */
+/* Copies the checkpoint at `path` into the run directory as a full checkpoint, without the erased ids. The copy
+ * replaces any checkpoint of the same step there, so no incremental checkpoint may depend on that one. The caller
+ * must hold the run's lock. */
 enum status erasure_apply(const struct erasure *e, const char *path, const char *run_dir, struct ckpt_erasure *out,
                           struct error *err) MUST_USE;
 

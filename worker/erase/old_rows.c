@@ -46,7 +46,7 @@ static enum status keep_entries(struct carried *c, uint64_t kind, struct buffer 
     for (size_t i = 1; i < e.n_rows && e.rows[0] == kind; i++) pack_u64(entries, e.rows[i]);
     for (size_t i = 0; i < e.n; i++)
         if (isinf(e.until[i])) pack_u64(entries, erased_listing(e.fingerprints[i]));
-    pack_u64(entries, 0); /* room for the kind */
+    pack_u64(entries, 0); /* one more entry, since `kind` is put in front below */
     TRY(packed_status(entries, WHAT, err));
     uint64_t *v = (uint64_t *)(void *)entries->text;
     const size_t n = entries->n / sizeof *v - 1;
@@ -57,9 +57,9 @@ static enum status keep_entries(struct carried *c, uint64_t kind, struct buffer 
     return carried_set_erased(c, e, err);
 }
 
-/* Collective. In a log without times, lists which rows the erased ids had before their erasure, so that their later
- * rows can still be learnt. With data.one_pass a run knows only a sample of its rows in advance, so it cannot make
- * that list. */
+/* Collective. In a log without times, the rows that an erased id had before its erasure cannot be told from later
+ * ones by their time. So this records which rows the ids have now, and later rows can still be learnt. With
+ * data.one_pass that is impossible, since a run sees only a sample of its rows in advance. */
 static enum status list_rows(struct session *s, struct error *err)
 {
     struct carried *c = s->spec.carried;
@@ -84,9 +84,9 @@ static enum status list_rows(struct session *s, struct error *err)
 
 /* ---- skipping ---- */
 
-/* Collective. Selects the data set's rows again, leaving out those that the ids of `erased` had before their
- * erasure. `erased` may be NULL. With spares_unsettled, that applies only to ids erased from earlier runs, and not
- * from this run's own checkpoint. */
+/* Collective. Selects the data set's rows again, and leaves out those that the ids in `erased` had before their
+ * erasure. `erased` may be NULL. If spares_unsettled is set, rows are left out only for ids that were erased from an
+ * earlier run, and not for those erased from this run's own checkpoint. */
 static enum status skip(struct dataset *d, const struct erased_ids *erased, bool spares_unsettled, struct error *err)
 {
     struct row_overrides *o = &d->overrides;
@@ -101,10 +101,11 @@ static bool began_otherwise(struct ckpt *resumed, uint64_t n_rows)
     return a && a->type == DTYPE_U64 && a->rows == 1 && *(const uint64_t *)a->data != n_rows;
 }
 
-/* Chooses which rows of erased ids a resume leaves out. A finished run must keep the rows that it has learnt, or it
- * would seem to have another length. The checkpoint's number of rows tells which those were. If it does not match,
- * the rows of ids erased from this run itself (*unsettled* ones) are put back, and if it still does not, those of
- * all erased ids. A run with steps left goes on without any of these rows. */
+/* Chooses which rows of erased ids a resumed run leaves out. A run with steps left omits all of them. A finished run
+ * must keep the rows that it has learnt, or its number of steps would change.
+ *
+ * The checkpoint's number of rows tells which rows those were. If the data has another number, the rows of the ids
+ * that were erased from this run itself are put back. If it still differs, those of all erased ids are. */
 static enum status skip_in_resume(struct session *s, struct ckpt *resumed, struct error *err)
 {
     struct dataset *d = s->train;

@@ -5,8 +5,9 @@
 #include "worker/erase/erasure.h"
 #include "worker/session/session.h"
 
-/* Collective. Makes s->train leave out the rows from before the erasure, for the erased ids that have embedding
- * rows. Call it once the number of epochs is known, because a finished run keeps the rows that it has learnt. */
+/* Collective. Makes s->train leave out the rows that erased ids had before their erasure, so that training does not
+ * bring their embeddings back. Call it once the number of epochs is known: it must tell whether a resumed run has
+ * finished, since such a run keeps the rows that it has learnt. */
 enum status old_rows_skip(struct session *s, struct ckpt *resumed, struct error *err) MUST_USE;
 
 /* Counts the rows of a data set that have an id of this erasure. */

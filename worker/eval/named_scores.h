@@ -14,7 +14,8 @@
 /* Appends the columns that the scores read to `keep`. The new list is in the arena. */
 enum status named_scores_keep(const struct settings *s, struct arena *arena, struct keep_request *keep,
                               struct error *err) MUST_USE;
-/* Appends the columns that the scores read to the kept columns of a session. */
+/* Makes the session keep the raw text of the columns that the named scores' formulas read, by adding them to those
+ * that `spec` keeps. */
 enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena, struct error *err) MUST_USE;
 
 struct named_scores {
@@ -30,7 +31,8 @@ struct named_scores {
 enum status named_scores_open(struct dataset *d, struct named_scores *out, struct error *err) MUST_USE;
 void named_scores_close(struct named_scores *s);
 
-/* Warns of the first text so far that is no number. Objects that share *has_warned give one warning in all. */
+/* Warns if a formula has met a text where it needs a number, and names the first such text. It warns only if
+ * *has_warned is false, and then sets it, so that several objects can share one warning. */
 void named_scores_warn(const struct named_scores *s, bool *has_warned);
 
 /* Writes terms[n, n_terms]: the parts of the scores' formulas that depend on the rows' columns. rows[n] are numbers

@@ -220,8 +220,8 @@ static enum status compare(struct comparison *c, struct error *err)
 
 void new_items_rank(const struct scorer_spec *spec, struct metric_result *results)
 {
-    /* Leaves out the diagnostic counters of `spec`, since the main evaluation has already counted these rows in
-     * them. */
+    /* Copies `spec` without its members that collect diagnostics. The main evaluation has already counted the test
+     * rows in those, and they must not count twice. */
     const struct scorer_spec plain = {.session = spec->session,
                                       .data = spec->data,
                                       .client = spec->client,

@@ -60,8 +60,9 @@ struct wire_expiry expiry_of(const struct timeline *t, double before, double per
     if (isnan(before) || !(period > 0)) return e;
     double now = t->marks[t->n - 1].time;
     for (size_t i = 0; i < t->n && t->marks[i].time < now - period; i++) e.min_step = t->marks[i].step;
-    /* The hash buckets of keys are scanned for expired rows in turn, TURNS_PER_PERIOD times in each evict.unseen.
-     * Those whose turn fell between `before` and now are due. */
+    /* The hash buckets of keys take turns at being scanned for expired rows, so that each is scanned
+     * TURNS_PER_PERIOD times within `period`. This finds the buckets whose turn came between the times `before` and
+     * `now`. */
     double per_bucket = period / TURNS_PER_PERIOD / N_BUCKETS;
     double from = floor(before / per_bucket), to = floor(now / per_bucket);
     if (!e.min_step) return e;

@@ -13,8 +13,9 @@
 
 enum { EXPIRY_MARKS = 2048 };
 
-/* The times at which steps were trained. Plain data, which checkpoints store up to the last mark. A zeroed timeline
- * is empty. */
+/* Records at what time of the log each step was trained, as a list of (step, time) marks, for evicting embedding
+ * rows by age. It has no pointers, so checkpoints store its bytes, up to the last mark in use. A zeroed timeline is
+ * empty. */
 struct timeline {
     uint64_t by_rows; /* the times come from data.time, not from when the passes were recorded */
     uint64_t n;
@@ -29,13 +30,16 @@ size_t timeline_bytes(const struct timeline *t);
 /* Reads a stored timeline. False, with an empty timeline, if the bytes are not one. */
 bool timeline_read(struct timeline *t, const void *bytes, size_t n);
 
-/* Records that all steps before `step` were trained by `time`, and returns the previously recorded time, or NaN if
- * there was none. `step` is counted like the last_step of embedding rows. The recorded time never decreases. If
- * `time` is NaN, nothing is recorded and NaN is returned, so these steps get the time of the next call. */
+/* Records that all steps before `step` had been trained at `time`. Steps are numbered as in an embedding row's
+ * last_step. The timeline's time never goes back. Returns the time that was recorded before, or NaN if there was
+ * none.
+ *
+ * If `time` is NaN, it records nothing and returns NaN. These steps then get the time of the next call. */
 double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows);
 
-/* Returns which embedding rows to evict, now that the timeline's newest time has advanced from `before`. `period` is
- * the table's evict.unseen in seconds. */
+/* Returns the servers' order for evicting a table's expired embedding rows: which hash buckets to scan, and the step
+ * before which a row's last update counts as too old. `before` is the timeline's previous newest time, from
+ * timeline_add(). `period` is the table's evict.unseen in seconds. */
 struct wire_expiry expiry_of(const struct timeline *t, double before, double period);
 
 #endif

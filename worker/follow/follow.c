@@ -61,7 +61,8 @@ static enum status save_checkpoint(struct follow_run *f, bool must, struct error
     f->asked &= ~(uint32_t)WIRE_CHECKPOINT;
     f->passes = 0;
     if (leads(r)) TRY(run_settle(r, err));
-    /* The checkpoint of this step may have failed, which only the leader knows. */
+    /* Only the leader knows whether writing this step's checkpoint has failed, so it tells the other workers whether
+     * the step has one. */
     bool has_one = r->last_commit == r->state.step && !r->failed_saves;
     TRY(crew_tell(f->spec->crew, &has_one, sizeof has_one, "the last checkpoint", err));
     if (has_one) return ST_OK;
@@ -131,7 +132,8 @@ static enum status observe_step(void *follow_run, UNUSED struct error *err)
     return ST_OK;
 }
 
-/* Defers a stop or a checkpoint to the end of the pass, where the journal has a position. */
+/* Notes a request to stop or to write a checkpoint, to be carried out when the current pass ends. A job can resume
+ * only between two passes, because its journal records whole passes. */
 static enum status defer_requests(void *follow_run, uint32_t requests, UNUSED struct error *err)
 {
     struct follow_run *f = follow_run;

@@ -15,7 +15,7 @@
 #define FOLLOW_TICK_S 0.5
 
 struct follow_spec {
-    const struct run_spec *run; /* its session's training data is the first pass to learn, or none yet */
+    const struct run_spec *run; /* the run; its session has the first pass to learn as training data, if any */
     /* Only the leader has the members below. */
     const struct follow_request *request;
     struct stage *stage;

@@ -17,9 +17,9 @@
 #define CLOCK_ARRAY "clock"
 #define TIMELINE_ARRAY "timeline"
 
-/* Reads from a checkpoint the clock that tracks the log's current time. Without a stored clock, it starts at the
- * last time of the eviction timeline. `by_rows` says whether times now come from data.time or from when passes are
- * recorded; a stored clock of the other kind is dropped. */
+/* Reads from a checkpoint's `bytes` the clock that tracks the log's current time. If none is stored, the clock
+ * starts at the last time in the eviction timeline `t`. `by_rows` says whether the job now takes its time from the
+ * rows (data.time) or from when passes are recorded. If the checkpoint used the other source, the clock starts anew. */
 static struct log_clock read_clock(struct text bytes, const struct timeline *t, bool by_rows)
 {
     struct stored_clock stored = {.by_rows = t->by_rows};
@@ -101,8 +101,8 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
                pass, whose);
 }
 
-/* Evicts the expired embedding rows. A pass whose time is not the log's present evicts nothing, and its steps get
- * the time of the next pass that is. */
+/* Nothing is evicted after a pass for which the log's clock cannot be trusted as the present time, as after wrong
+ * timestamps. The steps of such a pass get the time of the next pass with a trusted clock. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err)
 {
@@ -143,8 +143,8 @@ static enum status count_lists(struct log_state *s, const struct data_cfg *data,
     return ST_OK;
 }
 
-/* Renews the statistics of the side tables' list columns if the files have changed. The job's copies of these files
- * are named by their contents. */
+/* Recomputes the statistics of the side tables' list columns if those tables have changed. Comparing their paths is
+ * enough to tell, since the job names its copies of the files by a hash of their contents. */
 static enum status update_lists(struct log_state *s, struct session *session, struct error *err)
 {
     const struct data_cfg *data;
@@ -182,7 +182,8 @@ static enum status store_joins(struct join_state *joins, struct state_arrays *ou
     struct stored_joins stored;
     TRY(join_state_save(joins, &stored, err));
     copy_bytes(out, JOIN_STATE_ARRAY, stored.state.s, stored.state.n);
-    /* The counters' states are too large to copy, so they are borrowed. Later passes leave these bytes as they are. */
+    /* The counters' states are too large to copy, so the checkpoint borrows them. That is safe while it is being
+     * written, since later passes do not change these bytes. */
     const struct named_array counts = state_bytes(JOIN_COUNTS_ARRAY, stored.counts.s, stored.counts.n);
     if (counts.rows) state_arrays_lend(out, &counts, 1);
     return ST_OK;
@@ -217,7 +218,7 @@ enum status erase_log(struct state_erasing *e, struct error *err)
 {
     const struct stored_joins stored = join_state_stored(e->ckpt);
     const struct log_clock no_clock = {
-        0}; /* a dummy: the real clock is in another array, which an erasure leaves alone */
+        0}; /* unused: the log's clock is stored separately, and erasing does not change it */
     struct join_state *joins = NULL;
     struct carried *past;
     if (!stored.state.n || !counters_read_earlier_rows(&e->settings->data)) return ST_OK;

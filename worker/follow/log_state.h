@@ -1,6 +1,6 @@
-/* What the leader keeps from pass to pass besides the model: the state of joins and counters with
- * the clock of the log (data/prepared/follow/joins/join_state.h), and the timeline by which
- * embedding rows are evicted (worker/follow/expiry.h). */
+/* The state besides the model that a followed job's leader carries from one pass to the next. It has the joins, the
+ * counters and the log's current time (data/prepared/follow/joins/join_state.h). It also has the times at which
+ * steps were trained, for evicting embedding rows by age (worker/follow/expiry.h). */
 #ifndef MTPS_WORKER_FOLLOW_LOG_STATE_H
 #define MTPS_WORKER_FOLLOW_LOG_STATE_H
 
@@ -19,9 +19,9 @@ struct log_state {
         struct log_clock clock;
     } saved_clock;
     struct ckpt_erasure erasure; /* the newest `mtps forget`; each new checkpoint stores it again */
-    struct buffer counted_files; /* the side tables' files whose statistics `lists` holds */
+    struct buffer counted_files; /* the paths of the side tables whose list statistics are in `lists` */
     struct arena lists;
-    struct buffer joined_files; /* the side tables that the catalogue has read (pass_items.h) */
+    struct buffer joined_files; /* the paths of the side tables' files when the catalogue last read them */
 };
 
 /* Frees the state, which state_start() opens. Call it also if that has failed. */
@@ -29,8 +29,8 @@ void log_state_close(struct log_state *s);
 
 /* Reports if the time of the current pass is far from the log's clock, or has made that clock jump. */
 void log_state_report_time(const struct log_state *s, uint64_t pass);
-/* Evicts the embedding rows whose time is up, after the current pass has been trained on. `step` counts like their
- * last_step. */
+/* Evicts the embedding rows that have not been updated for their table's evict.unseen. Call it after the current
+ * pass has been trained on. `step` is the number of steps so far, counted as in a row's last_step. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
@@ -39,8 +39,9 @@ enum status log_state_evict(struct log_state *s, const struct session *session, 
  * without a period. */
 uint64_t log_state_expired(const struct log_state *s, double period);
 
-/* Gives the session the statistics of the list columns in the current side tables, and drops the snapshots that the
- * counters no longer need. Call it before a checkpoint, while none is being written. */
+/* Updates what the session stores in a checkpoint. It renews the statistics of the side tables' list columns, and
+ * drops the counter states that a hot start has inherited once they are no longer needed. Call it before a
+ * checkpoint, while none is being written. */
 enum status log_state_update_session(struct log_state *s, struct session *session, struct error *err) MUST_USE;
 
 #endif

@@ -65,9 +65,9 @@ static void add_labels(const struct tally *t, const struct tally_entry *e, size_
     to->n_positive += (double)e->sums[SLOT_POSITIVE * width + 1 + task];
 }
 
-/* Returns how many positive labels the earliest rows lack, given the positive rate of all rows. Each positive that
- * they do have is counted FAR_FEWER times, so the result is above 0 only if they have hardly any. It is 0 if they
- * are only a small share of all rows. */
+/* Returns how many positive labels the earliest rows, `first`, lack compared with the positive rate of `all` rows.
+ * The positives that they do have are subtracted FAR_FEWER times, so the result is above 0 only if they have hardly
+ * any. It is 0 if `first` is only a small share of all rows. */
 static double lack_of(struct labels first, struct labels all)
 {
     if (LONG_STRETCH * first.n <= all.n) return 0;
@@ -112,11 +112,12 @@ static bool lacks_negatives(const double *past, struct labels now)
     return now.n * (1 - past[1]) - FAR_FEWER * (now.n - now.n_positive) >= MANY_LABELS;
 }
 
-/* Collective. Sets *why if training on the new rows would ruin an old task, because all together they lack its
- * labels, or its positives or negatives.
+/* Collective. Sets *why to a reason if training on the new rows would ruin an old task, because they have no labels
+ * for it, or lack its positives or its negatives.
  *
- * Two cases are tolerated if no task is added. Missing labels are, unless only the embeddings are loaded. Missing
- * positives are if hot_start.relearn is set, as in `mtps retrain`, whose own test catches a harmed model. */
+ * If no task is added, there are two exceptions. Having no labels is tolerated, unless only the embeddings are
+ * loaded. Having no positives is tolerated if hot_start.relearn is set, as in `mtps retrain`, whose own test catches
+ * a harmed model. */
 static enum status why_untaught(const struct session *s, const struct learner_facts *f, size_t task, const char **why,
                                 struct error *err)
 {

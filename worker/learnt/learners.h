@@ -17,7 +17,7 @@ struct learner_facts {
     uint64_t n_rows;
     uint64_t n_new;     /* rows that the old tasks have not learnt */
     bool is_same_model; /* the model is loaded whole, and has at most gained tasks and features */
-    bool is_reordered;  /* the data has learnt rows in another order, so they cannot be told from new ones */
+    bool is_reordered;  /* the rows are mostly learnt ones, but reordered, so that they look new */
 };
 
 /* The tasks (learnt_task_bit()) that the session's hot start adds to a trained model. */
@@ -27,11 +27,12 @@ uint64_t learners_added(const struct session *s);
  * The reason is in the settings' arena. */
 enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
                             struct error *err) MUST_USE;
-/* Leader, for a hot start of a changed model. Fails with ST_DATA if there are new rows, but an old task would mostly
- * repeat learnt ones without the user asking for that. */
+/* Checks a hot start that changes the model; only the leader calls it. Fails with ST_DATA if there are new rows, but
+ * most rows that an old task would train on were learnt before, unless the user has asked for that. */
 enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err) MUST_USE;
-/* Fails with ST_DATA if a new followed job would ruin a task with its first pass, which the guard takes on trust.
- * The session has its statistics. */
+/* Fails with ST_DATA if the labels in a new followed job's first pass would ruin a task, as when nearly all are
+ * positive. The guard cannot catch that, since it has no earlier pass to compare with. The session's statistics of
+ * the labels must have been computed. */
 enum status learners_check_first_pass(const struct session *s, struct error *err) MUST_USE;
 
 #endif

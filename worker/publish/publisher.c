@@ -23,7 +23,7 @@
 #include "worker/publish/row_queue.h"
 #include "worker/publish/server_files.h"
 
-enum { PIECE_BYTES = 2 << 20 }; /* of the rows in one reply of a server */
+enum { PIECE_BYTES = 2 << 20 }; /* the bytes of embedding rows that one reply of a server carries */
 
 /* A version that is being written, with copies of all that its thread needs. */
 struct publication {
@@ -85,7 +85,8 @@ static void discard_slices(struct publication *v)
     *v->slice_folder = '\0';
 }
 
-/* Waits for the version that is on its way, if any, and makes room for the next. */
+/* Waits until the version that is being written, if any, is finished. Then it frees that version's memory and
+ * temporary files, and resets `v` for the next one. */
 static void end_publication(struct publication *v)
 {
     background_join(&v->thread);
@@ -323,8 +324,8 @@ static enum status list_rows(struct publisher *p, const struct publish_request *
     return ST_OK;
 }
 
-/* Lets each server write its own embedding rows of a large version. Their folder is a new one, so a host that has
- * only a local folder of the same name fails, and the leader then writes all rows itself. */
+/* For a large version, has each server write its own embedding rows into a new temporary folder. A server whose host
+ * does not share the file system cannot see that folder, and fails. The leader then writes all rows itself. */
 static enum status write_slices(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct publication *v = &p->current;
@@ -401,9 +402,10 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
     return ST_OK;
 }
 
-/* Returns a number that identifies which erasures of ids the model has had, or 0 without any. Versions share files
- * only if this number is equal. Only a followed job numbers its erasures. Any other run gets ERASURES_UNNAMED and
- * shares nothing, because an id may have been erased again since the served version. */
+/* Returns a number that identifies which ids have been erased from the model, or 0 if none has. A version may reuse
+ * the files of an earlier one only if this number is equal, or erased ids could come back. Only a followed job keeps
+ * track of its erasures. Any other run returns ERASURES_UNNAMED and reuses no files, since more may have been erased
+ * since the served version. */
 static uint64_t name_erasures(const struct publish_request *r)
 {
     const struct carried *carried = r->session->spec.carried;
@@ -413,8 +415,9 @@ static uint64_t name_erasures(const struct publish_request *r)
     return hash_bytes(r->job, strlen(r->job), hash_pair(r->erasure, n_ids)) >> 1 | 1;
 }
 
-/* Gives the run id for the version's model card: the same that an export of this step's checkpoint would have. Each
- * start of the job has its own id, so if an earlier start has written that checkpoint, the id is read from there. */
+/* Gives the run id that the version's model card records. It must equal the id in an export of this step's
+ * checkpoint. A job gets a new id each time it starts, so if that checkpoint exists already, its id is used instead
+ * of the current one. */
 static void name_run(const struct publish_request *r, char out[SERVED_JOB])
 {
     char path[PATH_MAX];
@@ -465,8 +468,8 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
     return st;
 }
 
-/* A version that the folder has already is not written again. Only the loss of a server is
- * returned as an error; other failures are reported, and training goes on. */
+/* If the folder already has a version with this number or a higher one, nothing is written. Only the loss of a
+ * server is returned as an error. Other failures are logged, and training goes on. */
 enum status publisher_publish(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct error why;

@@ -46,9 +46,10 @@ const struct served_version *publisher_served(struct publisher *p);
 
 /* The model to publish. Everything is borrowed only during the call. */
 struct publish_request {
-    struct session *session; /* not const, because its users' histories track what has been published */
+    struct session *session; /* not const: publishing notes which of the users' histories it has written */
     struct client *client;
-    /* The version's number, or 0 for the next free one. Nothing is published unless it is above the folder's newest. */
+    /* The number of the new version, or 0 for the next free one. If the folder already has a version with this
+     * number or a higher one, nothing is published. */
     uint64_t version;
     uint64_t step;
     const struct skew_profile *skew; /* statistics of the training rows, for detecting skew; or NULL */
@@ -61,13 +62,14 @@ struct publish_request {
     const bool *withheld;
     /* Data settings whose joins name the files of the side tables; NULL: the session's. */
     const struct data_cfg *side_tables;
-    bool takes_uploads, has_same_model; /* a side table may gain files; the model is unchanged since the last version */
+    bool takes_uploads,
+        has_same_model; /* side tables may gain files during the job; the model equals the last version's */
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct followed_counts *counts;
     bool has_packers; /* the call is within publisher_lead(), so other workers help to pack the counters */
 };
-/* Collective over all workers. The leader calls `work`, while the others stand by to pack their parts of the
- * counters' states. */
+/* Collective over all workers. The leader calls `work`, which may publish a version. Meanwhile the other workers
+ * wait, and on its request serialise the counter states that they hold, for that version. */
 enum status publisher_lead(const struct session *session, packing_work *work, void *arg, struct error *err) MUST_USE;
 /* Begins to publish the model as a version. Call it while the servers have no step to do (trainer_settle). It fails
  * only if a server is lost. Any other failure is a notice, which lasts until a version is written. */
@@ -82,8 +84,8 @@ bool publisher_tidy(struct publisher *p);
 /* Waits until the last requested version is on disk, and gives its outcome. */
 enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
 
-/* These three describe, discard and commit a version that is written but not yet served (is_staged), after a
- * successful publisher_wait(). */
+/* These three are for a version that was requested with is_staged, and so is written but not yet served. They
+ * describe it, delete it, or put it into service. Call them after a successful publisher_wait(). */
 const struct staged_version *publisher_staged(const struct publisher *p);
 void publisher_discard(struct publisher *p); /* frees the version's number again */
 enum status publisher_commit(struct publisher *p, struct error *err) MUST_USE;

@@ -3,8 +3,8 @@
 #include <math.h>
 #include <stdio.h>
 
-/* Where a task's standard errors go for one way of ranking the items. `name` is that of a baseline or a named score,
- * or "" for the task's own score. */
+/* The JSON object that gets the standard errors of a task's metrics, and the score by which the items were ranked
+ * for them. `name` is that of a baseline or a named score, or "" for the task's own score. */
 struct order {
     json_t *object;
     const char *name;

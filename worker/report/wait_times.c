@@ -21,7 +21,7 @@ struct wait_times {
     struct lane_table lane_table;
     size_t n_servers;
     struct stage_times *workers, *worker_totals; /* [n_workers] times in the last period, and since the start */
-    struct wire_stats *servers, *server_totals;  /* [n_servers] */
+    struct wire_stats *servers, *server_totals;  /* [n_servers] statistics of the last period, and since the start */
     double ended, seconds;
     struct wait_diagnosis diagnosis;
     enum wait_cause before, logged; /* the previous cause and the last logged one; WAIT_CAUSES: none yet */
@@ -46,9 +46,10 @@ struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers, siz
     }
     for (size_t i = 0; i < n_servers; i++)
         if (servers[i].busy_s > servers[busiest].busy_s) busiest = i;
-    /* Divides the waiting time among its causes. Whatever the others wait longer than the slowest worker is blamed
-     * on that worker. Its own wait is blamed on the busiest server, up to that server's busy time, and the rest on
-     * the network. The cause with the most time is reported, if that exceeds MIN_SHARE of all time. */
+    /* Divides the workers' waiting time among its causes. The time that the other workers wait longer than the
+     * slowest one is blamed on that slowest worker. The slowest worker's own wait is blamed on the busiest server,
+     * up to that server's busy time, and the rest on the network. The cause with the most time is reported, if that
+     * exceeds the share MIN_SHARE of all time. */
     due[WAIT_NOTHING] = MIN_SHARE * all;
     due[WAIT_READING] = workers[slowest].read;
     due[WAIT_WORKER] = waited - workers[slowest].wait;
@@ -166,8 +167,9 @@ static bool is_raised(const struct settings *s)
     return s->train.batch_size > s->train.base_batch_size;
 }
 
-/* Whether the job would be faster on one host. The servers' busy time is added only if they work in turn with the
- * workers; if both overlap, the workers' times include it already. */
+/* Whether the job would be faster on one host. That host would also do the busiest server's work. Its time is added
+ * only if servers and workers take turns. If they work at the same time, the workers' measured times include it
+ * already. */
 static bool one_host_is_faster(const struct wait_times *w)
 {
     double serving_s = 0;
@@ -176,8 +178,8 @@ static bool one_host_is_faster(const struct wait_times *w)
     return wait_times_one_host(w->workers, w->crew->n_workers, workers_of_first_host(w->crew), serving_s) > MIN_GAIN;
 }
 
-/* Returns a number of lanes that is enough to give workers of different speeds uneven shares, as far as the batch
- * allows. */
+/* Returns the number of lanes to advise, so that faster workers can be given more lanes than slower ones. It aims at
+ * 8 lanes for each worker, as far as the batch can be divided without making lanes too small. */
 static size_t finer_lanes(const struct wait_times *w)
 {
     enum { OF_WORKER = 8, LEAST_ROWS = 256 };
@@ -225,7 +227,8 @@ static void advise_on_traffic(const struct wait_times *w, char *out, size_t size
                  : "");
 }
 
-/* Writes the advice for the diagnosed cause. It names only changes that a resume accepts. */
+/* Writes into `out` the advice on how to shorten the workers' waits, for the diagnosed cause. It suggests only
+ * changes that the user can make when resuming the run. */
 static void advise(const struct wait_times *w, char *out, size_t size)
 {
     if (w->diagnosis.cause == WAIT_READING)

@@ -1,5 +1,5 @@
-/* Warns of side tables that give a data set far less than they gave the training rows
- * (data/feature/side_gaps.h). Only the leader should call this. */
+/* Warns if far fewer rows of a data set, such as the test rows, find their key in a side table than training rows
+ * did (data/feature/side_gaps.h). Only the leader should call this. */
 #ifndef MTPS_WORKER_SESSION_TABLE_MATCHES_H
 #define MTPS_WORKER_SESSION_TABLE_MATCHES_H
 

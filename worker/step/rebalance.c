@@ -11,7 +11,7 @@ enum {
     INTERVAL = 1024,             /* steps between checks of the servers' loads */
     GROWTH = 4,                  /* the factor by which the first intervals between checks grow */
     MIN_BYTES_SAVED = 16 * 1024, /* per step; less is not worth a move */
-    CHUNK_BYTES = 8 << 20        /* of rows in one message */
+    CHUNK_BYTES = 8 << 20        /* the bytes of embedding rows that are moved in one message */
 };
 
 static const double MAX_IMBALANCE = 1.2; /* the largest tolerated load, as a multiple of the mean */
@@ -54,8 +54,8 @@ static bool assign_within(const struct rebalance_loads *l, double limit, size_t 
     return taken == slices;
 }
 
-/* Finds the boundaries with the smallest limit on a server's load. The sum of all loads is a limit that always
- * works. */
+/* Finds the boundaries between the servers' ranges of keys that minimise the highest load of a server, by bisection
+ * over that load. `sum`, the total load, is the first upper bound. */
 static void assign(const struct rebalance_loads *l, double sum, size_t *boundaries)
 {
     double too_small = 0, enough = sum;
@@ -94,7 +94,8 @@ static uint64_t previous_check(uint64_t steps)
 bool rebalance_due(const struct client *c, uint64_t steps)
 {
     size_t n = client_n_servers(c);
-    /* Servers exchange whole slices of the key space, so there must be more slices than servers. */
+    /* Keys move between servers only in whole slices, which are equal ranges of hash buckets. Each server keeps at
+     * least one, so nothing can move unless there are more slices than servers. */
     bool can_move = n > 1 && partition_slices(n) > n;
     bool is_check = steps > 0 && previous_check(steps + 1) == steps;
     return can_move && is_check;

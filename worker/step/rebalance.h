@@ -18,7 +18,7 @@ struct rebalance_loads {
     size_t n_servers;
     uint64_t dense[N_BUCKETS]; /* [n_servers] each server's traffic for the dense parameters */
     uint64_t buckets[N_BUCKETS];
-    bool tight; /* a server is short of memory, so nothing may move */
+    bool tight; /* a server is short of memory, so no embedding rows may be moved */
 };
 
 struct rebalance {

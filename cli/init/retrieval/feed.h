@@ -56,7 +56,7 @@ void feed_write_data(struct guess *g, struct buffer *b);
 /* Appends the entries of `features` that describe the user. */
 void feed_write_features(struct guess *g, struct buffer *b);
 /* Returns the names of the user tower's context features: the time since the user's last event, if the feed uses it,
- * and the features from context columns. */
+ * and the user's last value of each context column. */
 struct list_cfg feed_context(struct guess *g);
 /* Appends all that follows `features`. */
 void feed_write_model(struct guess *g, struct buffer *b);

@@ -17,14 +17,14 @@
 #define WHAT "the popularity of the items"
 
 enum {
-    SHORTEST_HALF_LIFE = 32, /* rows */
-    MOST_HALVINGS = 20,      /* from one timestamp to the next, older weights halve at most so often */
+    SHORTEST_HALF_LIFE = 32, /* the least half-life that is tried, counted in rows */
+    MOST_HALVINGS = 20,      /* limits the decay of the weights between two successive timestamps */
     FORECAST_ROWS = 16384,   /* the newest rows, on which a forecast of the popular items is judged */
-    /* When a half-life is tested, the forecast for a row ignores so many rows just before it. Those are often of the
-     * same visit, which a served list would not know. */
+    /* When a half-life is tested by how well it predicts a row's item, this many rows just before that row are not
+     * used. They often belong to the same visit, which a served list of popular items would not know of yet. */
     FORECAST_LAG = 64,
     FEWEST_JUDGES = 100, /* the fewest rows by which trends are judged */
-    FEWEST_TICKS = 4096  /* distinct times that show a clock, if the times are no dates */
+    FEWEST_TICKS = 4096  /* times that are not dates need this many values to count as a clock */
 };
 
 /* Each row adds this weight, so that old rows still order the items that have no newer ones. */
@@ -54,7 +54,7 @@ struct fading {
 
 /* A catalogue's counts and latest positive rows, without a user's repeats of an item and without crawlers. */
 struct popularity {
-    struct latest_rows latest; /* the arena owns its entries */
+    struct latest_rows latest; /* the latest positive rows; their memory is in the arena */
     double n_rows;             /* the number of rows in `latest` */
     size_t n_items;
     double *counts; /* [n_items] each item's positive rows; while judging a forecast, only the older ones */
@@ -71,8 +71,8 @@ static double rows_before(const struct latest_rows *l, size_t end)
     return rows;
 }
 
-/* Returns the index of the first entry that is older than the newest n_rows rows. Entries of one time are never
- * separated. */
+/* Returns the index of the first entry of `l` after those that hold the newest n_rows rows. If entries with equal
+ * times would be separated there, it returns the index after all of them. */
 static size_t entry_after(const struct latest_rows *l, double n_rows)
 {
     size_t i = 0;
@@ -142,7 +142,7 @@ static void restart(struct fading *f, double half_life)
     for (size_t i = 0; i < f->n_items; i++) f->weights[i] = 0;
 }
 
-/* Gives the number of rows at the time of entry end - 1, and the first entry of that time. */
+/* Finds the entries [*first, end) that have the same time as entry end - 1, and returns how many rows they hold. */
 static double rows_of_time(const struct latest_rows *l, size_t end, size_t *first)
 {
     double rows = 0;
@@ -181,15 +181,15 @@ static void take_until(struct fading *f, double n_rows)
 }
 
 struct forecast {
-    double score; /* higher is better */
+    double score; /* how well the half-life predicts newer rows; higher is better */
     double half_life, smoothing;
 };
-/* Weighs the older rows into p->fading, which is empty at first, and scores those weights as a forecast of the newer
- * rows. */
+/* Tests one half-life of popularity. It adds the older rows to the items' decaying weights in p->fading, which is
+ * empty at first, and scores how well these weights predict the items of the newer rows. */
 typedef struct forecast judge_fn(struct popularity *p);
 
-/* Tries half-lives of popularity from `shortest` to `longest` rows, and leaves in p->fading the weights of all rows
- * under the best one. Of those with equal scores, the longest is taken. */
+/* Finds the half-life of popularity that `judge` scores highest, doubling it from `shortest` to `longest` rows. In a
+ * tie the longer one wins. Afterwards p->fading has the items' weights from all rows, decayed with that half-life. */
 static struct forecast weigh_by_best(struct popularity *p, judge_fn *judge, unsigned shortest, double longest)
 {
     struct forecast best = {.score = -INFINITY, .half_life = shortest};
@@ -296,7 +296,7 @@ static struct forecast judge_trends(struct popularity *p)
     return best;
 }
 
-/* The time in which the newest so many rows came. */
+/* Returns the length of the time span that the newest n_rows rows cover. */
 static double time_of_rows(const struct latest_rows *l, double n_rows)
 {
     size_t end = entry_after(l, n_rows);

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* With data.one_pass, a row's number has two parts. So many low bits count the rows within one byte range of the
- * files, and the higher bits are the index of that range. */
+/* With data.one_pass, a row's number has two parts. Its low ROW_BITS_IN_RANGE bits are the row's index within its
+ * byte range of the files, and the higher bits are the index of that range. */
 enum { ROW_BITS_IN_RANGE = 40 };
 
 /* Hides the labels of some tasks in some rows. Those tasks have learnt the rows already, while others still train on
@@ -19,8 +19,8 @@ enum { MOST_MASKED_TASKS = 63 };
 
 struct row_overrides {
     uint64_t *excluded; /* NULL, or a bit for each parsed row that is never selected */
-    /* The validation split numbers the rows from `row` on as `number`, `number` + 1, and so on
-     * (data.valid.fraction). */
+    /* data.valid.fraction picks the validation rows by their numbers. For that purpose, this entry gives the rows
+     * from `row` on the numbers `number`, `number` + 1, and so on. */
     struct split_start {
         uint64_t row, number;
     } * starts; /* [n_starts] renumberings for the validation split, sorted by row */
@@ -29,15 +29,16 @@ struct row_overrides {
      * the rows are not parsed in advance. For rows without a time, `ranges` decides. */
     struct excluded_times {
         double first, last;
-    } * times; /* [n_times] ascending and disjoint */
+    } * times; /* [n_times] the excluded time spans, ascending and disjoint */
     size_t n_times;
     bool *ranges;    /* for each range of the files: its rows without a time are excluded; NULL: none are */
     bool is_unsplit; /* no row goes to validation */
     uint64_t hash;   /* a hash of the members above */
-    /* NULL, or a bit for each parsed row that is a test row too, and so is never selected (learnt/tested_rows.h). */
+    /* `tested` is NULL, or has a bit for each parsed row, which is set if the row is also among the test rows
+     * (learnt/tested_rows.h). Such a row is left out of this data set. */
     uint64_t *tested, tested_hash;
-    /* NULL, or the erased ids, whose rows from before the erasure are never selected (erased_rows.h). They are
-     * borrowed. */
+    /* The ids that `mtps forget` has erased, or NULL; borrowed. The rows that they had before the erasure are left
+     * out of the data set (erased_rows.h). */
     const struct erased_ids *erased;
     bool spares_unsettled;
 };

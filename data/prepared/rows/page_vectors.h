@@ -1,6 +1,7 @@
-/* A dense feature may take its vector from a side table, so many rows of a page have the same one.
- * Its columns then share one list of codes, and value i of each belongs to distinct vector i. So
- * the rows are compared, checked and copied once for each vector, not once for each number. */
+/* Stores the vectors of a dense feature that come from a side table, where many rows of a page have the same vector.
+ * A page has one dictionary-coded column for each element of the vector. These columns share one list of codes: a
+ * row with code i has the i-th distinct vector. So a row's vector is compared, checked and copied as a whole, and
+ * not number by number. */
 #ifndef MTPS_DATA_PREPARED_ROWS_PAGE_VECTORS_H
 #define MTPS_DATA_PREPARED_ROWS_PAGE_VECTORS_H
 
@@ -10,9 +11,9 @@
 bool page_vectors_apply(const struct feature_plan *p);
 
 struct page_vectors {
-    const void *distinct; /* [n_distinct, width] floats */
+    const void *distinct; /* [n_distinct, width] the distinct vectors, as floats */
     size_t n_distinct, width;
-    const uint16_t *codes; /* [n_rows] */
+    const uint16_t *codes; /* [n_rows] the index of each row's vector in `distinct` */
     size_t n_rows;
 };
 

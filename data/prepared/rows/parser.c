@@ -24,7 +24,7 @@ enum { WHY_BYTES = 256 };
 struct feature_group {
     size_t *features, n;
     _Atomic(const void *) *known; /* [n_known] the packed feature values of each row of the side table, or NULL */
-    size_t n_known;               /* the side table's rows, plus one entry for log rows that have no match */
+    size_t n_known;               /* the side table's number of rows, plus 1 for log rows without a match */
 };
 
 struct parsers {
@@ -34,11 +34,11 @@ struct parsers {
     const struct list_cfg **missing;
     bool *absent; /* [n_names] only training needs the column, and the source's files lack it */
     size_t n_names;
-    size_t *kept_field; /* [n_kept] index into names */
+    size_t *kept_field; /* [n_kept] for each column kept as raw text, its index in `names` */
     struct raw *raw;
     struct bad_rows side_bad;
     double most_bad;                   /* bad rows allowed in one range */
-    struct feature_group main, *sides; /* [n_joins] */
+    struct feature_group main, *sides; /* the features of the log's own row; [n_joins] those of each side table */
     struct runs runs;
     pthread_mutex_t lock; /* guards the two fields below */
     struct arena arena;
@@ -53,10 +53,10 @@ struct parser {
         *deferred;                /* [n_features] set if the feature is computed later, for a block of rows at once */
     struct feature_input *inputs; /* of all features that are computed for a block of rows at once */
     size_t n_inputs;
-    bool *is_deferred;        /* [n_features] */
-    bool *is_put_off;         /* [EXPR_BLOCK_ROWS][n_features] */
+    bool *is_deferred;        /* [n_features] whether `deferred` is set for the feature */
+    bool *is_put_off;         /* [EXPR_BLOCK_ROWS][n_features] whether the row's value is deferred */
     struct expr_block *block; /* NULL if no feature is computed for a block of rows at once */
-    size_t n_deferred_rows;   /* the page's last rows, whose block of expressions is not evaluated yet */
+    size_t n_deferred_rows;   /* how many of the page's last rows still lack their deferred features */
     struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] a reader for each list feature that is a history without times */
@@ -132,8 +132,8 @@ static enum status group_features(struct parsers *all, struct error *err)
     return ST_OK;
 }
 
-/* Tells the reader how each column is used. Kept columns are stored as text. All others are only read by features
- * and labels. */
+/* Tells the file reader in which form each column is needed. A column whose raw text the pages keep is needed as
+ * text. For any other, that depends on the features and labels that read it. */
 static enum status set_uses(struct parsers *all, struct error *err)
 {
     enum column_use *uses;
@@ -327,7 +327,8 @@ static enum status compute_feature(struct parser *p, size_t f, const struct raw_
     return parser_set_feature(&p->writer, f, fields, p->scratch, &p->list, err);
 }
 
-/* Packs the value that compute_feature() has just given. */
+/* Appends to `out` the value of feature f that compute_feature() has just computed for the current row: its numbers,
+ * its list of keys, or its single key. */
 static void pack_feature(const struct parser *p, size_t f, struct buffer *out)
 {
     const struct layout *l = p->all->layout;
@@ -365,8 +366,9 @@ static bool unpack_feature(struct parser *p, size_t f, struct unpacker *u)
     return page_set_list(&p->writer, plan->at, keys, weights, first);
 }
 
-/* Stores the packed features of a side table's row for later rows. Side rows beyond data.join_memory are computed
- * every time. */
+/* Caches the feature values of one row of a side table in *known, for later log rows that join the same row. Once
+ * the cache has reached data.join_memory, nothing more is added, so the other rows' features are computed every
+ * time. */
 static enum status remember(struct parsers *all, _Atomic(const void *) *known, const struct buffer *values,
                             struct error *err)
 {
@@ -479,8 +481,8 @@ static enum status set_main(struct parser *p, const struct raw_row *row, struct 
     return ST_OK;
 }
 
-/* Sets the features of an unquoted ASCII line of CSV or TSV, several neighbouring ones at a time (runs.h). It has no
- * side tables, so the runs have all features. */
+/* The fast path for a line of CSV or TSV that is ASCII without quotes: sets all features of the row, parsing runs of
+ * neighbouring features together (runs.h). It is used only without side tables, so those runs cover every feature. */
 static enum status set_plain(struct parser *p, const struct plain_row *row, struct error *err)
 {
     const struct runs *runs = &p->all->runs;
@@ -642,8 +644,8 @@ static enum status set_up(struct parser *p, const char *path, const struct raw_r
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
     TRY(raw_take_range(p->raw, path, range, err));
     p->starts_file = !range->begin;
-    /* feature_notes.c checks all of a column's first values for being misread, and later ones only in part. A range
-     * from the middle of a file has no first values, so it starts as if many had been seen. */
+    /* To find misread values, feature_notes.c checks all of a column's first values, and then only a sample.
+     * Checking them all is needed only at the start of a file, so a later byte range begins with the sampling. */
     if (p->starts_file || !p->scratch->notes) return ST_OK;
     for (size_t c = 0; c < l->schema->plan->n_columns; c++) p->scratch->notes[c].seen = UINT16_MAX;
     return ST_OK;
@@ -769,7 +771,8 @@ enum status parser_report(struct parser *p, struct buffer *out, struct report_su
     TRY(collect(p, err));
     expr_watch_flush(p->scratch->expr);
     expr_watch_flush(expr_block_scratch(p->block));
-    /* Only the report of a file's first range has the bad rows of the side tables. */
+    /* The side tables' bad rows are not repeated for every byte range: only the report for the start of a file has
+     * them. */
     parse_report_pack(r, p->starts_file ? &p->all->side_bad : &none, out);
     *summary = r->summary;
     r->summary.rows = r->summary.skipped = 0;

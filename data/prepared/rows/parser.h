@@ -17,11 +17,13 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
 enum status parsers_open_followed(const struct layout *l, const struct source_cfg *source,
                                   const struct raw_followed *followed, const struct bad_rows *limit,
                                   struct parsers **out, struct error *err) MUST_USE;
-/* Collective. Computes data.counters (raw_count()), which must precede the parsing if there are any. */
+/* Collective. Computes the counters' values for the rows of the byte ranges in `assignment` (see raw_count()). If
+ * the configuration has counters, call it before any row is parsed. */
 enum status parsers_count(struct parsers *all, const struct raw_assignment *assignment, bool *cut,
                           struct error *err) MUST_USE;
-/* Continues with the files of another source of the same columns, and keeps the side tables.
- * No parser may be open. After a failure, none may be opened before the next call. */
+/* Makes later parsers read the files of another source, which must have the same columns. The side tables stay
+ * loaded. No parser may be open during the call. If it fails, no parser may be opened until it has been called
+ * again. */
 enum status parsers_switch(struct parsers *all, const struct source_cfg *source, struct error *err) MUST_USE;
 void parsers_close(struct parsers *all);
 

@@ -23,9 +23,9 @@ struct parse_report {
     struct report_summary summary;
     struct bad_rows bad;
     bool has_side_rows;         /* `bad` includes the bad rows of the side tables */
-    uint64_t *filled;           /* [n_features] rows with a value */
+    uint64_t *filled;           /* [n_features] how many rows have a value for each feature */
     uint64_t *joined;           /* [n_joins] rows with a match in the side table */
-    uint64_t *longest;          /* [M] the most items on one row */
+    uint64_t *longest;          /* [M] for each list feature, the most items in any row */
     struct key_set ignored;     /* hashes of the names that no feature reads */
     struct feature_note *notes; /* [the schema's columns] */
     char hex_note[FEATURE_HEX_NOTE];
@@ -43,9 +43,9 @@ void parse_report_count(struct parse_report *r, const struct page *p);
 void parse_report_pack(const struct parse_report *r, const struct bad_rows *side, struct buffer *out);
 /* The bad rows within a packed report, or NULL if it has none. */
 struct bad_rows *parse_report_bad_rows(struct buffer *packed, bool of_side_tables);
-/* Adds the packed report of the following rows, whose range starts at first_line of its
- * file (0: not known). ST_DATA when that exceeds a limit of total->bad that does not depend
- * on later rows. */
+/* Adds to `total` the packed parse report of the next rows. Their byte range starts at line first_line of its file,
+ * or 0 if that is unknown. Returns ST_DATA if the bad rows now exceed their limit, whatever the remaining rows are
+ * like. */
 enum status parse_report_add(struct parse_report *total, struct text packed, uint64_t first_line,
                              struct error *err) MUST_USE;
 

@@ -1,7 +1,9 @@
-/* Orders the blocks of rows for an epoch. Each *piece*, a block or a part of one, gets a position ("time") between 0
- * and 1, and the pieces are sorted by it. The k parts of a block lie 1/k apart. All blocks with k parts divide each
- * such interval among themselves, in proportion to their rows. So the blocks of each k supply rows at a constant
- * rate throughout the epoch. */
+/* Orders the blocks of rows for an epoch. A block may be split into k parts. Each *piece*, a whole block or such a
+ * part, gets a position ("time") between 0 and 1, and the pieces are sorted by it.
+ *
+ * The k parts of a block are 1/k apart. Within each interval of 1/k, the parts of all blocks with the same k are
+ * spread out in proportion to their numbers of rows. So each such class of blocks supplies rows at a constant rate
+ * throughout the epoch. */
 #include "data/prepared/stream/mixing.h"
 
 #include <math.h>
@@ -12,11 +14,12 @@
 #include "common/base/rng.h"
 #include "common/config/lists.h"
 
-/* No block, or part of one, may change the rate of a label in a shuffle window by more than one part in so many. */
+/* A block of rows is split into parts until no single part changes the rate of a label in a shuffle window by more
+ * than 1 / LABEL_PRECISION of that rate. */
 enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
-    uint64_t kind; /* a bit for each task whose rarer class is far more frequent here than in the log */
+    uint64_t kind; /* a bit for each task whose rarer class is unusually frequent in this block */
     uint64_t turn; /* the block's sort key among the blocks with equally many parts */
     uint32_t block;
     uint16_t log2_parts;
@@ -52,7 +55,7 @@ static double cells_of_row(const struct dataset *d)
     return (double)(cells + (dataset_rows(d) < dataset_rows_all(d) ? OF_FILTER : 0));
 }
 
-/* What a row costs to train on, in units of one dense parameter. */
+/* Estimates the time to train on one row. The unit is the time that one dense parameter adds to it. */
 static double work_of_row(const struct dataset *d, size_t n_params)
 {
     enum { OF_ROW = 2500, OF_ID = 200 };
@@ -65,8 +68,9 @@ uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, si
 {
     enum {
         MOST_SWEEPS = 32,
-        /* One more sweep through the log is allowed for every so many dense parameters per id in a row. Training
-         * that many parameters takes over 30 times as long as reading one id. */
+        /* The number of sweeps through the log is at most the cost of training a row (in dense parameters) divided
+         * by WORK_PER_CELL times the cost of reading it (in ids). Training 400 parameters takes over 30 times as
+         * long as reading one id, so reading stays cheap. */
         WORK_PER_CELL = 400,
         /* A log with more values than this, about 1 GB, is read only once per epoch, since each further sweep might
          * have to read it from the disk. */
@@ -102,9 +106,9 @@ static void split_by_label(struct mixer *m, size_t task, const struct step_shape
     for (size_t b = 0; b < d->n_blocks; b++) total += positives[b];
     const double rate = (double)total / (double)dataset_rows(d);
     const double rare = fmin(rate, 1 - rate);
-    /* The expected rows of the rarer class in a shuffle window. A window counts as at least one block of rows here.
-     * Otherwise a tiny window would split blocks into so many parts that reading took many times as long as
-     * training. */
+    /* How many rows of the rarer class a shuffle window is expected to have. A window smaller than a block of rows
+     * is counted as a whole block. Otherwise blocks would be split into so many parts that reading took many times
+     * as long as training. */
     const double in_window = rare * fmax((double)window_rows(cut), BLOCK_ROWS);
     for (size_t b = 0; rare > 0 && b < d->n_blocks; b++) {
         const double n = (double)block_rows(d, b), excess = positives[b] - rate * n;

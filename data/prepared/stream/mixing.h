@@ -22,13 +22,14 @@ static inline uint64_t mixing_window_steps(const struct step_shape *cut)
     return steps ? steps : 1;
 }
 
-/* Returns how many times an epoch goes through the log, taking a part of each block of rows each time. It is as many
- * as keep the reading cheap compared with training a model of n_params dense parameters. It is 0 if rows are not
- * shuffled in windows, or if one window holds the whole epoch. */
+/* Returns the number of *sweeps* in an epoch. Each sweep reads the whole log, and trains on another part of each
+ * block of rows. More sweeps mix the rows better, so it returns as many as keep reading cheap compared with training
+ * a model of n_params dense parameters. It returns 0 if rows are not shuffled in windows, or if one window holds the
+ * whole epoch. */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params);
 
-/* Orders the blocks of rows, or their parts, for each epoch, and keeps its memory from one epoch to the next. A
- * zeroed one with `d` and `seed` is ready. */
+/* The state for ordering a data set's blocks of rows anew for each epoch. Its memory is reused between epochs. To
+ * create one, zero it and set `d` and `seed`. */
 struct mixer {
     const struct dataset *d;
     uint64_t seed;

@@ -1,6 +1,8 @@
-/* All lanes change their shuffle windows at the same step, so those of a worker share one store of rows. One thread
- * loads it, with as many helpers as there are computing threads: those wait for each other at every barrier, so a
- * short load on all cores delays them less than a long one on a few. */
+/* Loads and shuffles the windows of training rows in the background. All lanes move on to their next window at the
+ * same step, so the lanes of a worker share one store of rows.
+ *
+ * The loading thread uses as many helper threads as training does. The training threads wait for each other at every
+ * barrier, so it delays them less to disturb all cores briefly than a few cores for long. */
 #include "data/prepared/stream/windows.h"
 
 #include <assert.h>
@@ -36,7 +38,7 @@ struct windows {
     size_t lane_rows, n_lanes, n_threads;
     struct window window[2];
     const struct window *in_use; /* the window that the caller reads; NULL before its first batch */
-    /* The members from `loader` to `indexes` belong to the reading thread. */
+    /* Only the background thread that loads the shuffle windows uses the members from `loader` to `indexes`. */
     struct loader *loader;
     struct mixer mixer;
     struct block_order order;
@@ -46,7 +48,7 @@ struct windows {
     struct background reader;
     pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
-    uint64_t n_read, n_done; /* shuffle windows that were read, and used up; at most two are in between */
+    uint64_t n_read, n_done; /* counts of the windows loaded and used up; they differ by at most 2 */
     bool stop;
     enum status status;
     struct error err;
@@ -78,8 +80,9 @@ static uint64_t n_windows(const struct epoch_part *p)
     return (steps_left(p) + most - 1) / most;
 }
 
-/* The steps of a shuffle window, counted from p->first_step. If the epoch sweeps the log (mixing.h), the windows are
- * equally long, because a short last one would end the training on a poor sample. */
+/* Returns the steps that train on the shuffle window with this number, counted from p->first_step. If the epoch
+ * reads the log in sweeps (mixing.h), its steps are divided evenly among the windows. Otherwise the last window
+ * could be small, and training would end on an unrepresentative sample. */
 static struct range window_steps(const struct epoch_part *p, uint64_t number)
 {
     const uint64_t most = mixing_window_steps(&p->cut);
@@ -127,7 +130,8 @@ static struct epoch_part part_of(const struct windows *s, uint64_t step)
 
 /* ---- the rest of an epoch that began in another shape ---- */
 
-/* Removes from the epoch's order the first n rows of a window, as it was shuffled. */
+/* Removes from the epoch's order of rows those that were already trained on in a partly used shuffle window. These
+ * are its first n rows after shuffling, so the shuffle is repeated with the generator `r`. */
 static enum status remove_shuffled(struct windows *s, struct range window, const struct rng *r, size_t n,
                                    struct error *err)
 {
@@ -162,9 +166,9 @@ static enum status remove_part(struct windows *s, const struct epoch_part *p, st
         const struct range whole = {window_positions(p, lane, 0).first, last.first};
         const struct rng r = window_rng(s, p, lane, number);
         if (begun) TRY(remove_shuffled(s, last, &r, begun, err));
-        /* `whole` is the range of the shuffle windows that the lane has finished. If the epoch sweeps the log
-         * (mixing.h), the finished windows of all lanes form one range before lane 0's current window, so it is
-         * removed only once, for lane 0. */
+        /* Removes `whole`, the rows of the shuffle windows that the lane has finished. If the epoch reads the log in
+         * sweeps (mixing.h), the lanes' windows are interleaved, and lane 0's range covers the finished windows of
+         * all lanes. Only that one is then removed. */
         if (!p->cut.sweeps || !lane) TRY(block_order_remove(&s->order, whole, NULL, &s->arena, err));
     }
     return ST_OK;

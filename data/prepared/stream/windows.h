@@ -1,10 +1,9 @@
-/* The shuffled order of prepared rows:
+/* Gives the prepared rows in their shuffled training order.
  *
- *   epoch     a sequence of all selected rows, in pieces of blocks of 4,096 accepted rows
- *             (mixing.h)
- *   windows   the rows of some consecutive steps are the next stretch of it, and each lane has an
- *             equal part of that stretch
- *   window    such a part: at most window_rows rows in whole batches, and shuffled (shuffle.h)
+ * An epoch is a sequence of all selected rows, made of blocks of 4,096 accepted rows or of parts of them (mixing.h).
+ * The next stretch of that sequence supplies the rows of some consecutive steps, and each lane gets an equal part of
+ * it. Such a part is a *shuffle window*. It has at most window_rows rows, in whole batches, and is shuffled in memory
+ * (shuffle.h).
  *
  * If the batch settings have `sweeps` 0, each lane instead has a contiguous part of the whole sequence,
  * and cuts it into windows. That gives the same order if one window holds the whole epoch. Runs that

@@ -94,7 +94,8 @@ static bool needs_conversion(enum input_kind kind)
     return kind != PLAIN_TEXT && kind != PARQUET;
 }
 
-/* Returns the source to convert from: for one that raw_items_source() derived, the original. */
+/* Returns the settings of the files as they are on disk. That is `source` itself, unless raw_items_source() has
+ * derived it for reading exploded lists. */
 static const struct source_cfg *origin_of(const struct source_cfg *source)
 {
     return source->items.rows ? source->items.rows : source;

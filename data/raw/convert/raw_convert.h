@@ -40,7 +40,8 @@ enum status raw_convert_check(const struct raw_form *form, const char *file, str
  * conversion. It includes raw_convert_check(). */
 enum status raw_convert_find(const struct raw_form *form, const char *file, const struct raw_converted **out,
                              struct error *err) MUST_USE;
-/* Gives the path from which the file's text is read, after converting it if need be. */
+/* Gives the path to open in order to read `file`. If the file needs converting, as by data.command, this converts it
+ * and gives the path of the result. */
 enum status raw_convert_path(const struct raw_form *form, const char *file, const char **path,
                              struct error *err) MUST_USE;
 /* Whether data.cache has the file's text, so that reading the file runs no command. */

@@ -74,14 +74,14 @@ struct items_writer {
     const char **names;       /* [n] input columns: the exploded list, the lists of items.in, then the others */
     size_t n, n_lists;
     struct raw_reader *reader;
-    struct ids *in;  /* [n_lists] the ids of each list; the first is not used */
+    struct ids *in;  /* [n_lists] the ids in each list column of the current row; in[0] is unused */
     char *unescaped; /* scratch in which values_next() unescapes a list's item */
     size_t unescaped_capacity;
-    struct buffer row_tail, out; /* cells repeated for each item; pending output */
+    struct buffer row_tail, out; /* the cells that all items of a row repeat; output not yet sent */
     raw_sink *sink;
     void *arg;
     /* The search of raw_items_origin() for the origin of one output line. */
-    uint64_t lines_left; /* lines of the output up to the wanted one */
+    uint64_t lines_left; /* output lines still to come until the one that is searched for */
     uint64_t origin;     /* the input line that gave the wanted output line; 0 until it is reached */
 };
 
@@ -107,9 +107,9 @@ static bool is_replaced(const struct items_writer *w, const char *name)
     return replaced;
 }
 
-/* Whether the output omits a column of `items.in`, which says whether the item is in another list, such as `liked`.
- * It does if the column has that list's name and the file lacks the list, as unlabelled rows to score do. A reader
- * that needs the column then reports it like any other missing label. */
+/* Whether an output column of `items.in` is left out. Such a column says whether the item is in another list, such
+ * as `liked`. It is left out if it is named after that list and the file lacks the list, as unlabelled rows for
+ * scoring do. A reader that needs the column then reports it like any other missing label. */
 static bool is_absent(const struct items_writer *w, size_t indicator)
 {
     const char *list = w->items->in.value[indicator];

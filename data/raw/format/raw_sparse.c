@@ -25,7 +25,7 @@ enum { NO_FRAGMENT = UINT32_MAX, WEIGHT_BYTES = 32 };
 struct syntax {
     char plain;    /* separates the unnamed values, such as the label, at the start of a line */
     char items;    /* between items */
-    char name;     /* between an item's column and the rest */
+    char name;     /* separates an item's column name from its id or value */
     char weight;   /* between an id and its weight; '\0': the rest is one value */
     bool all;      /* all the unnamed values at the start of a line are required */
     bool comments; /* an item that begins with # starts a comment */
@@ -54,7 +54,7 @@ struct raw_sparse {
     size_t n_plain;
     struct fragment *fragments; /* the fragments of the current row */
     size_t n_fragments, capacity;
-    struct chain *chains; /* [names] */
+    struct chain *chains; /* for each column, its fragments in the current line */
     char *joined;         /* text buffer for columns whose items are scattered over the line */
     size_t joined_capacity;
     char *scaled; /* text buffer for items whose weights a vw namespace has scaled */
@@ -259,7 +259,8 @@ static enum status read_head(struct raw_sparse *s, struct text head, struct erro
     return ST_OK;
 }
 
-/* Multiplies the weight of each item by the weight of its namespace. */
+/* Rewrites the items of a Vowpal Wabbit namespace that has a weight, `factor`, so that each item's own weight is
+ * multiplied by it. For example, "a b:3" with the factor 2 becomes "a:2 b:6". */
 static enum status scale(struct raw_sparse *s, struct text *items, struct text factor)
 {
     struct value v;

@@ -44,7 +44,8 @@ enum status source_guard_check(const struct source_guard *guard, const char *pat
 /* Checks an open file without looking up its path, which is only for the message. */
 enum status source_guard_check_open(const struct source_guard *guard, int fd, const char *path,
                                     struct error *err) MUST_USE;
-/* Sets the error of a failed check, for callers that detect a change in another way. */
+/* Sets and returns the error that says that the file changed while it was read. It is for callers that notice the
+ * change without source_guard_check(). */
 enum status source_guard_error(const char *path, struct error *err);
 
 #endif

@@ -50,7 +50,7 @@ struct extent {
 
 struct object_reader {
     struct object *object;
-    uint64_t run_begin, run_end; /* the object's byte range that the latest sequential reads have covered */
+    uint64_t run_begin, run_end; /* the bytes read in order since the last seek; they decide the prefetching */
     uint64_t limit;
 };
 
@@ -286,8 +286,9 @@ static struct extent *add_extent(struct object *o, uint64_t begin, uint64_t end,
     return *at = e;
 }
 
-/* Queues the uncached parts of the bytes [begin, end) for prefetching. It stops at a part that begins at or after
- * `urgent`. Such a part is not needed yet, and a later call fetches it with more bytes in one request. */
+/* Queues the uncached gaps in the bytes [begin, end) for prefetching. A gap that begins at or after the offset
+ * `urgent` is not needed yet, so it is left for a later call, which can fetch it together with more bytes in one
+ * request. */
 static void queue_missing(struct object *o, uint64_t begin, uint64_t urgent, uint64_t end,
                           const struct object_reader *owner)
 {

@@ -36,7 +36,7 @@ struct target {
     const char *address;
     bool is_guess, is_folder;
     size_t pages;
-    double weight, due; /* how often to make the request, and when next; each use adds 1 / weight */
+    double weight, due; /* the request with the least `due` is made next, which adds 1 / weight to it */
 };
 
 struct prefix_plan {
@@ -45,7 +45,7 @@ struct prefix_plan {
     size_t n_objects;
     uint64_t n_steps;
     double full_at, medium_at; /* when the prefix was last listed in full; when a medium-sized folder is next due */
-    size_t turn;               /* the last listed of the folders that are unlikely to get new objects */
+    size_t turn;               /* the index of the last listed folder, as quiet folders are listed in turn */
 
     struct arena arena; /* holds the addresses until `places` is rebuilt */
     struct place *places;
@@ -120,7 +120,8 @@ static void add_place(struct prefix_plan *p, const struct object_node *node, con
     }
 }
 
-/* Whether folder a has a newer object than b. Of folders with equally new objects the later one counts as newer. */
+/* Whether the newest object in folder a is newer than that in folder b. In a tie, the folder that comes later in the
+ * array counts as newer. */
 static bool is_newer(const struct place *a, const struct place *b)
 {
     return a->newest != b->newest ? a->newest > b->newest : a > b;

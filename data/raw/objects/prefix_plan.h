@@ -24,7 +24,8 @@ struct prefix_plan;
 struct prefix_plan *prefix_plan_create(const char *prefix, double now);
 void prefix_plan_destroy(struct prefix_plan *p);
 
-/* Chooses the next request. `changed` says whether the last one has found something. */
+/* Chooses the next request to the object store in the search for new objects. `changed` says whether the previous
+ * request found any. */
 void prefix_plan_next(struct prefix_plan *p, bool changed, double now, struct prefix_step *out);
 
 #endif

@@ -64,7 +64,7 @@ static enum status shape(struct shaping *s)
 
 /* Where to find one field's embedding vector for an example. */
 struct fm_vector {
-    bool made; /* the op computes the vector in its own memory; else it lies in the input x */
+    bool made; /* the vector is computed from numbers or levels; else it is in the input x */
     size_t at;
 };
 
@@ -72,12 +72,12 @@ struct fm_vector {
 struct fm_numbers {
     size_t col;
     struct op_matrix v; /* the matrix V, [the field's width, d] */
-    size_t at;          /* where the field's vector lies in the op's memory */
+    size_t at;          /* the offset of the field's computed vector in the output OUT_MADE */
 };
 
 struct fm_spec {
-    size_t n, d, K, ld;              /* fields; floats of a vector; tasks; floats of a vector with padding */
-    const struct fm_vector *vectors; /* [n] */
+    size_t n, d, K, ld;              /* n fields with vectors of d floats, padded to ld; K tasks */
+    const struct fm_vector *vectors; /* [n] where each field's vector lies */
     const struct fm_numbers *numbers;
     size_t n_numbers;
     size_t h, ld_h; /* the weights from pair terms to logits, [d, ld_h]; NET_NONE: all 1 */
@@ -87,7 +87,9 @@ struct fm_spec {
 enum { OUT_Z, OUT_SUMS, OUT_MADE }; /* logits; sums s and pair terms p; vectors of numeric and one-hot fields */
 enum { TILE = 8 };                  /* floats that are summed in a register */
 
-/* Computes one row's sums s_j and pair terms p_j. A field's vector begins at base[made] + at. */
+/* Computes for one row, over the fields' vectors v_i, the sums s_j = sum_i v_ij and the pair terms p_j = (s_j^2 -
+ * sum_i v_ij^2) / 2. base[0] is the row's input, and base[1] has the vectors that were computed for its numeric and
+ * one-hot fields. */
 VECTOR_CLONES
 static void sum_all(const struct fm_spec *f, const float *const base[2], float *restrict s, float *restrict p)
 {

@@ -13,9 +13,12 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op ---- */
 
-/* The outputs of the op. Input k is the conditional logit of task k, and the op's spec lists the funnel's tasks as a
- * struct sizes_cfg. OUT_Z has the joint logits. OUT_SLOPES keeps their derivatives for the backward pass: first each
- * step's by its own input (slope), and then each step's by the joint logit of the step before (carry). */
+/* The outputs of the op that turns a funnel's conditional logits into joint ones. Its input k is the conditional
+ * logit of task k, and its spec lists the funnel's tasks as a struct sizes_cfg.
+ *
+ * OUT_Z has the joint logits. OUT_SLOPES keeps two arrays for the backward pass, each with an entry for every task
+ * of the funnel. The first has the derivative of the task's joint logit by its conditional logit (slope), and the
+ * second that by the previous task's joint logit (carry). */
 enum { OUT_Z, OUT_SLOPES, N_OUT };
 
 static void forward(const struct op_run *r)
@@ -87,8 +90,9 @@ static enum status plan(struct plan *p, const struct block *b)
     struct plan_value *in = plan_take(p, K, sizeof *in);
     if (in == NULL) return plan_status(p);
     for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);
-    /* The term from a task's own embeddings is added to its conditional logit, before the probabilities are
-     * multiplied. Added to the joint logit, it could make a purchase likelier than the click that it requires. */
+    /* If a task has embeddings of its own, their term is added to its conditional logit, before the funnel's
+     * probabilities are multiplied. If it were added to the joint logit, a purchase could become likelier than the
+     * click that it requires. */
     for (const size_t *k = steps->v; k < steps->v + steps->n; k++) in[*k] = plan_add_own_term(p, *k, in[*k]);
     const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
     return plan_give_columns(p, b, plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT, false}));

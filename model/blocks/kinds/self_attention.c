@@ -88,8 +88,8 @@ static void backward(const struct op_run *r)
     }
 }
 
-/* Estimates the cost of summing the gradients of the first n position embeddings. Most lists are short, so later
- * positions occur in fewer examples, and cost less. */
+/* Estimates the time to sum the gradients of the first n position embeddings, in order to divide that work among
+ * threads. It grows only with sqrt(n), because most lists are short, so that few examples have the later positions. */
 static uint64_t cost_of_positions(const void *n_rows, size_t n)
 {
     return (*(const size_t *)n_rows + 1) * (uint64_t)(64 * __builtin_sqrt((double)n));

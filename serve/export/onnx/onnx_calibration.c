@@ -67,8 +67,9 @@ static const char *map_index(struct onnx_graph *g)
     return binary(g, "Gather", onnx_ints(g->o, n + 1, maps), place);
 }
 
-/* Adds the calibration's shift to the logit z. Linear interpolation weighs each knot by 1 - its distance from z, or
- * by 0. */
+/* Adds ONNX nodes that calibrate the logit z, by adding a shift to it. The calibration map has a shift for each
+ * whole logit (a knot), and interpolates linearly between them. The graph computes that as a weighted sum over all
+ * knots, with the weights max(0, 1 - |z - knot|). */
 static const char *shifted(struct onnx_graph *g, size_t task, const char *map, const char *z)
 {
     const struct calibration *c = g->m->calibration;

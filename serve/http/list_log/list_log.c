@@ -112,8 +112,8 @@ static void write_hex(uint64_t v, char out[16])
     for (int i = 15; i >= 0; i--, v >>= 4) out[i] = "0123456789abcdef"[v & 15];
 }
 
-/* Hashes a count: hash_mix() gives distinct numbers for distinct counts. The dash keeps readers from taking an id
- * for a number. */
+/* The id is the server's random id, a dash, and a hash of the number of ids made so far. hash_mix() is one-to-one,
+ * so no id repeats. The dash keeps programs that read the log from parsing an id as a number. */
 void list_log_make_id(struct list_log *log, char id[LIST_LOG_ID_BYTES])
 {
     const uint64_t count = atomic_fetch_add_explicit(&log->n_ids, 1, memory_order_relaxed);

@@ -38,7 +38,8 @@ void list_log_make_id(struct list_log *log, char id[LIST_LOG_ID_BYTES]);
 /* Queues the answer to a request to rank or to recommend. */
 void list_log_add(struct list_log *log, const struct models_item *model, const struct served *version,
                   const struct ask *a);
-/* Makes the writer begin now, and does not wait for it. NULL is fine. */
+/* Wakes the background thread to write the queued lists to files now, and returns without waiting for that. `log`
+ * may be NULL. */
 void list_log_flush(struct list_log *log);
 
 /* Appends the log's series in Prometheus' text format. */

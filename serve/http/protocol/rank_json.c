@@ -89,8 +89,9 @@ static enum ask_status read_item(struct ask *a, struct jsonin *r, size_t *input,
     return ASK_BAD;
 }
 
-/* Finds the input to which candidates belong that are given as bare ids; SIZE_MAX if it is unknown and the
- * candidates need none. */
+/* Finds which model input the candidates are values of, if they are given as bare ids such as [17, 5]. It is the
+ * input that the request's "item" names, or else the only one that "user" does not give, apart from the time. If
+ * that is ambiguous but the candidates are whole rows, *input is SIZE_MAX. */
 static enum ask_status find_item(struct ask *a, struct members *m, size_t *input, struct error *err)
 {
     char left[256] = "";
@@ -123,7 +124,8 @@ static bool any_row_has(const struct ask *a, size_t input)
     return false;
 }
 
-/* Leaves in a->values only the inputs that some candidate has. */
+/* Compacts the candidates' values in a->values by dropping the inputs that no candidate has, and points the request
+ * at the result. */
 static enum ask_status pack_candidates(struct ask *a, struct error *err)
 {
     size_t n = 0, *inputs = pad_take(a->pad, ask_width(a) + 1, sizeof *inputs);
@@ -137,8 +139,8 @@ static enum ask_status pack_candidates(struct ask *a, struct error *err)
     return ASK_OK;
 }
 
-/* Counts the user's lists towards the request's limit once for each candidate, if the model encodes them again for
- * each. */
+/* Counts the user's lists, such as histories, towards the limit on a request's size once for each candidate. That
+ * applies only if the model may encode these lists again for each candidate, as attention does. */
 static enum ask_status count_lists(struct ask *a, struct error *err)
 {
     if (!encoded_lists_may_read_item(a->names->model)) return ASK_OK;

@@ -12,7 +12,7 @@
 
 #define WHAT "retrieve.candidates"
 
-enum { QUEUED_ITEM_STEPS = 20 }; /* work counted against a request's limit for each item that a counter offers */
+enum { QUEUED_ITEM_STEPS = 20 }; /* the cost of examining one item, towards a request's work limit (meter.h) */
 
 /* ---- the items in demand ---- */
 
@@ -28,17 +28,18 @@ static int largest_first(const void *a, const void *b)
     return (x->rank > y->rank) - (x->rank < y->rank);
 }
 
-/* The memory for ordering items by a counter. A scorer's parser is not used, since it holds the time and the events
- * of some request. */
+/* The working memory for sorting all items by the value of a counter, such as their recent clicks. The counter is
+ * read directly, and not through a scorer's parser, which would still hold the time and the events of its last
+ * request. */
 struct ordering {
     struct item_index *items;
     struct counter_reading *reading;
     struct counter_walk walk;
     struct state_finder finder;
-    struct raw_field *fields;   /* [n_reader_columns] the counter's inputs; all hold `id`, as only that is read */
+    struct raw_field *fields;   /* [n_reader_columns] the counter's input fields, all set to the item's id */
     struct text id;             /* the id of the current item */
-    struct valued_item *valued; /* [items->n] */
-    bool *was_queued;           /* the previous version's candidates; other trained items are skipped; or NULL */
+    struct valued_item *valued; /* [items->n] the items with their counter values, for sorting */
+    bool *was_queued;           /* NULL, or the previous version's candidates; other trained items are skipped */
     size_t n_valued;
     struct arena arena;
 };
@@ -128,8 +129,9 @@ void counted_close(struct counted_items *c)
     mem_free(c->taken);
 }
 
-/* Takes the first `wanted` items that the request allows from the list that one counter offers. An item counts for
- * this list even if another has given it, so the order of the counters does not matter. */
+/* Appends to c->chosen the first `wanted` items of `queue`, one counter's list of candidates, that the request
+ * allows. An item counts towards `wanted` even if another counter has given it already, so the result does not
+ * depend on the order of the counters. */
 static enum status take_first(struct counted_items *c, const struct item_numbers *queue, size_t wanted,
                               struct item_rules *rules, struct error *err)
 {

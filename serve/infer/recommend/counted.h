@@ -32,8 +32,9 @@ struct counted_items {
 };
 void counted_close(struct counted_items *c);
 
-/* Fills c->chosen with the candidates from the counters in retrieve.candidates. Call it after user_read_lists(). It
- * takes only items that `rules` allow, and does not exclude them there afterwards. */
+/* Fills c->chosen with the candidate items that the counters in retrieve.candidates give, such as the user's history
+ * or the most clicked items. Only items that `rules` allow are chosen, and they are not added to the exclusions in
+ * `rules`. Call it after user_read_lists(). */
 enum status counted_choose(struct counted_items *c, const struct asking_user *user, struct item_rules *rules,
                            struct error *err) MUST_USE;
 

@@ -92,8 +92,8 @@ uint32_t items_find(const struct item_index *items, struct text id)
 
 /* ---- which items there are ---- */
 
-/* Finds a key's row in one of the item's tables. Of a dated table, the latest row counts, as it does for a request
- * without a time. */
+/* Returns the row with this key in one of the side tables that describe items, or NO_ROW. If the table has rows for
+ * several dates, it returns the latest, as for a request without a time. */
 static uint32_t find_row(const struct item_index *items, size_t table, const struct text *key)
 {
     const struct mtps_model *m = items->model;
@@ -222,8 +222,9 @@ static void renew_rows(struct item_index *items, const struct item_index *earlie
     }
 }
 
-/* Lists the model's items. `earlier` has those of a previous version to whose side tables this one only adds keys,
- * or is NULL. */
+/* Lists the items that the model can recommend, with their rows in each side table. `earlier` is NULL, or has the
+ * items of a previous version, which are reused. The model must differ from that version only by added keys in its
+ * side tables. */
 static enum status list_items(struct item_index *items, const struct item_index *earlier, struct error *err)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
@@ -259,10 +260,11 @@ static const char *extended_id(const struct mtps_model *m)
     return id && id->kind == NODE_SCALAR ? id->text : m->bundle->id;
 }
 
-/* Whether the model only adds side table keys to the version `earlier`, so that its items can be reused. The
- * bundle's header says so, but cannot be trusted, so the sizes are compared too. It is false if an item of the
- * catalogue was missing from the earlier side table. That item might return now, which would shift the numbers of
- * all later ones. */
+/* Whether the model `m` differs from the version `earlier` only by added keys in its side tables, so that the
+ * earlier items can be reused. The bundle's header claims that, but is untrusted, so the sizes are compared too.
+ *
+ * It is false if `earlier` left out an item of the catalogue because the side table lacked it. That item might be
+ * back now, which would shift the indices of all later items. */
 static bool extends(const struct mtps_model *m, const struct item_index *earlier)
 {
     if (!earlier || !earlier->inputs || m->tables.projected_width) return false;

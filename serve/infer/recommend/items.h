@@ -1,16 +1,16 @@
 /* The items that an open model can recommend, with their vectors.
  *
- * A bundle stores no vectors. They are computed here from its catalogue, its side tables and
- * its own weights. So they always fit the user's side, an item that is new in a side table
- * has one, and publishing a version does not write them all again.
+ * A bundle stores no item vectors. They are computed here from its catalogue, its side tables and its weights. So
+ * they always match the user tower's weights, an item that is new in a side table gets a vector, and publishing a
+ * version need not write them all again.
  *
- * Items keep the order of the catalogue. With `catalogue: table`, those that have left the
- * table are left out, and its new ones come last, in the order of a bundle's keys.
+ * Items keep the order of the catalogue. With `catalogue: table`, items that are no longer in the side table are
+ * left out. The table's new items come last, sorted as a bundle sorts its keys.
  *
- * A version that only adds keys to the side tables of an earlier one *extends* it. Only the items
- * that a new key may concern are then read again. If no trained item has changed, both share their vectors.
+ * A version that only adds keys to the side tables of an earlier one *extends* it. Only the items that a new key may
+ * affect are then read again. If no trained item has changed, both versions share those items' vectors.
  *
- * They are made once for a model. Then any number of threads may read them. */
+ * The items are built once for each model. Afterwards any number of threads may read them. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_ITEMS_H
 #define MTPS_SERVE_INFER_RECOMMEND_ITEMS_H
 
@@ -47,11 +47,11 @@ struct item_index {
     struct item_numbers *demand; /* [n_demand] for each counter in retrieve.candidates, the items sorted by its value */
     size_t n_demand;
     /* Hashes by which the next version of the model tells which item vectors it can reuse (item_vectors.h). */
-    uint64_t network, *inputs; /* of the item tower's weights; [n] of each item's inputs, or NULL */
+    uint64_t network, *inputs; /* a hash of the item tower's weights; [n] one of each item's inputs, or NULL */
     bool *lacks_row;           /* [n] the item has no entry in some table of vectors; only with `inputs` */
     size_t n_kept;             /* the number of vectors that were reused from the previous version */
     const struct scan_index *index;
-    struct item_store *own, *shared; /* this version's vectors; a previous version's for the trained items, or NULL */
+    struct item_store *own, *shared; /* the vectors made for this version; those reused from an earlier one, or NULL */
     struct arena arena;
 };
 
@@ -98,9 +98,11 @@ struct items_ahead {
     uint32_t near, middle, far;
 };
 void items_prefetch(const struct item_index *items, struct items_ahead next, size_t column);
-/* The value that a request would send for one of the catalogue's own columns. */
+/* Returns an item's value in column `cell` of the catalogue, in the form of a request's input. These columns are
+ * stored in the catalogue itself, and not in a side table. */
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
-/* Puts the item's values of the catalogue's own columns into a request's row, which includes the optional inputs. */
+/* Fills in the inputs of a request's row that the catalogue itself stores for this item, as opposed to those from
+ * side tables. `row` must have room for all inputs, including the optional ones. */
 void items_put_inputs(const struct item_index *items, size_t item, struct mtps_value *row);
 /* Prefixes an error's message with the id of the item that caused it. */
 void items_blame(const struct item_index *items, size_t item, struct error *err);

@@ -11,7 +11,7 @@ enum {
     MARK_BITS = GROUP * DIGIT_BITS,
     FRAME = 1 + GROUP, /* characters of a page token's format letter and checksum */
     MAX_TOKEN = FRAME + GROUP * MTPS_MAX_SHOWN,
-    MARK_STEPS = 300 /* metered work of reading a shown item from the token, and skipping it in a search */
+    MARK_STEPS = 300 /* the cost of each item in a page token, towards a request's work limit (meter.h) */
 };
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";

@@ -12,7 +12,9 @@
 #include "common/base/containers/sets.h"
 #include "serve/infer/meter.h"
 
-/* The paging state of one request. A zeroed struct is ready. Keys are those of item_index.keys. */
+/* The state of one request for a page of recommendations: the items that earlier pages have shown, and the token for
+ * the next page. Items are identified by the hashes of their ids (item_index.keys). A zeroed struct is ready for
+ * use. */
 struct pages {
     size_t n_earlier;    /* the items of the earlier pages */
     struct buffer token; /* the next page's token, complete after pages_finish() */
@@ -27,7 +29,8 @@ void pages_close(struct pages *p);
 enum status pages_begin(struct pages *p, const char *after, struct meter *meter, struct error *err) MUST_USE;
 /* Whether an earlier page has shown this item. */
 bool pages_have(const struct pages *p, uint64_t key);
-/* Adds an item of this page to the token. */
+/* Records in the next page's token that the item with this hash is shown on the current page, so that later pages
+ * leave it out. */
 void pages_add(struct pages *p, uint64_t key);
 enum status pages_finish(struct pages *p, struct error *err) MUST_USE;
 

@@ -4,9 +4,10 @@
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/hot/plan/rates.h"
 
-/* Whether this table or tensor lets the old tasks begin with the checkpoint's scores, which makes freezing them
- * worthwhile. It does if it is loaded unchanged. The new weights of an added feature do too, since they have no
- * effect at first. But all tasks will train those, so they qualify only if the new rows would harm no old task. */
+/* Whether this table or tensor starts with values that leave the old tasks' scores as they were in the checkpoint.
+ * Only then is freezing those tasks worthwhile. That is true if it is loaded unchanged. It is also true for the new
+ * weights of an added feature, which have no effect at first. But training will change those for all tasks, so they
+ * qualify only if the new rows would harm no old task. */
 static bool is_as_loaded(const struct hot_plan *p, const struct hot_target *t, const struct hot_freeze *freeze)
 {
     if (t->action == HOT_LOADED) return !t->resized;

@@ -447,8 +447,8 @@ static enum status check_rows(struct side_watch *w, const struct schema *schema,
     return ST_OK;
 }
 
-/* Checks `made`, the new version of a side table that has only gained files. It first reads all files together,
- * since usually all are valid. Only if that fails are the new files tried one at a time. */
+/* Checks `made`, the new version of a side table that has only gained files. Usually all files are valid, so it
+ * reads them together once. If one turns out to be bad, or is known to be, it tries the new files one at a time. */
 static enum status check_gained(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                 const struct side_version *current, struct side_version *made, char *hash,
                                 struct error *err)
