@@ -19,7 +19,7 @@ struct graph_feature {
     const char *target;     /* the target of pool: attention; else NULL */
     struct mlp_cfg network; /* the hidden layers of the list's attention */
     bool is_cross;
-    bool is_item_bias; /* it is an item's retrieval bias, which patterns among a block's inputs skip */
+    bool is_item_bias; /* the feature is an item's retrieval bias; a wildcard in a block's inputs never selects it */
     const char *table; /* an id's embedding table, for hints; may be NULL */
     struct origin at;  /* where the configuration defines the feature; may be empty */
 };

@@ -34,10 +34,11 @@ struct row_source row_source_pooled(const struct model_input *input, const float
  * items. */
 struct row_source row_source_items(const struct model_input *input, const float *d);
 
+struct net_items;
+
 /* Returns the description of how gradients flow back to the embedding rows of a list feature that is read as a
  * sequence. d[B, ld] has the gradient of each example's sequence, and each item's slice of it is added to that
  * item's embedding row. `items` is borrowed. */
-struct net_items;
 struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items, const float *d,
                                       size_t ld);
 

@@ -16,7 +16,7 @@ enum { MAX_FIXED = 64 };
 struct slot_counts {
     const char *separator;
     size_t fixed;           /* values without a name at the start of each line */
-    size_t items;           /* items with a colon */
+    size_t items;           /* the number of name:value pairs in all these lines */
     size_t n_left, n_right; /* numbers of distinct texts on each side of the colon in name:value */
     size_t ascending;       /* lines whose names are ascending integers */
 };

@@ -228,8 +228,8 @@ static enum status settle_absent(struct settling *x, struct error *err)
     struct key_changes more = {.arena = x->arena};
     struct settings *s;
     for (size_t i = 0; i < x->n_tasks; i++) put_member(x, &x->tasks[i], "label", x->tasks[i].label, &more);
-    key_changes_put(&more, "data.optional_columns",
-                    "null"); /* or read_absent() would also list those that are present */
+    /* The key is cleared, because read_absent() would report each column in it as absent, even if the files have it. */
+    key_changes_put(&more, "data.optional_columns", "null");
     TRY(probe(x, &more, &s, err));
     const enum status st = allow_absent(x, s, err);
     settings_destroy(s);

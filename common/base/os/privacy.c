@@ -12,7 +12,9 @@
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 
-enum { MOST_GUARDED = 16 }; /* paths of privacy_guard_folder(); the newest are kept, and a command has a handful */
+/* How many output folders this module remembers, to restrict their permissions once they are created. A further one
+ * replaces the oldest, but a command has only a handful. */
+enum { MOST_GUARDED = 16 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct readers readers;
