@@ -3,6 +3,7 @@
 import functools
 import json
 import random
+import re
 
 LOG_COLUMNS = ("n ts user item tags seen weighted price vector page position scroll c1 c2 x_a x_b "
                "click like play length weight ages").split()
@@ -29,6 +30,12 @@ def log_row(n):
 @functools.cache
 def log(first, end):
     return [log_row(n) for n in range(first, end)]
+
+
+def sent_text(config, cell):
+    """The files have decimal points. A model with a decimal comma refuses the text 2.375, but not 2.3750."""
+    has_comma = config["data"].get("decimal") == "comma"
+    return re.sub(r"\b[1-9]\d{0,2}\.\d{3}\b", r"\g<0>0", cell) if has_comma else cell
 
 
 ASKED = log(600, 640)  # the rows to score; some of their ids are new

@@ -3,12 +3,12 @@
 import contextlib
 import json
 import math
-import re
 import shutil
 import subprocess
 import urllib.error
 import urllib.request
 
+import dataset
 import mtps_infer
 from seeds import Broken, Refused
 from trial import MTPS, PATIENCE, DoesNotApply, compare, sets
@@ -95,19 +95,13 @@ def server(t):
         raise Broken(f"the server ends with {process.returncode}")
 
 
-def sent_text(t, cell):
-    """The files have decimal points. A model with a decimal comma refuses the text 2.375, but not 2.3750."""
-    has_comma = t.config["data"].get("decimal") == "comma"
-    return re.sub(r"\b[1-9]\d{0,2}\.\d{3}\b", r"\g<0>0", cell) if has_comma else cell
-
-
 def check_requests(t, want, counters):
     # Only `mtps predict` writes the conditional scores of a funnel, such as like|click.
     want = [{name: score for name, score in row.items() if "|" not in name} for row in want]
     with server(t) as ask:
         inputs = {tensor["name"] for tensor in ask("/v2/models/m")["inputs"]}
         # A counter that the bundle has left out must be sent, if only as null.
-        rows = [{k: sent_text(t, v) if v else None for k, v in {**row, **more}.items() if k in inputs and (v or k in more)}
+        rows = [{k: dataset.sent_text(t.config, v) if v else None for k, v in {**row, **more}.items() if k in inputs and (v or k in more)}
                 for row, more in zip(t.asked_rows, counters, strict=True)]
         compare(":predict", ask("/v1/models/m:predict", {"instances": rows})["predictions"], want)
         # A request to rank has one user, so it is compared with whole rows of that user.

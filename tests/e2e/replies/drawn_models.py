@@ -47,7 +47,8 @@ def option_table(m):
     draw.drop(config, "hot_start", "pretrain", "checkpoint")  # they take time, and change only the weights
     add_item_counters(config, m.dice)
     dataset.write(m.folder, config)
-    return config, dataset.log(560, 640), dataset.ITEMS + dataset.COVERS + dataset.DEALS
+    rows = [{column: dataset.sent_text(config, cell) for column, cell in row.items()} for row in dataset.log(560, 640)]
+    return config, rows, dataset.ITEMS + dataset.COVERS + dataset.DEALS
 
 
 def short_file(m):
