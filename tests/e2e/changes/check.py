@@ -193,8 +193,21 @@ def check_old_tasks(d, folder, done):
     return f", worst old task {min(gains):+.4f}" if gains else ""
 
 
+def hot_start(d, folder):
+    """A changed model is refused if most of its rows are learnt, and about half of a grown file's are. The user then
+    follows the hint."""
+    try:
+        return folder.train("new", d.new, "earlier")
+    except Broken as reason:
+        is_changed = any(c.relearns or c.outcome != CARRIED for c in d.changes)
+        if not is_changed or "would be learnt a second time" not in str(reason):
+            raise
+    d.new["hot_start"]["relearn"] = True
+    return folder.train("new", d.new, "earlier")
+
+
 def check_hot_start(d, folder):
-    done = folder.train("new", d.new, "earlier")
+    done = hot_start(d, folder)
     figures = check_model(d, folder, "new", done, folder.train("cold", d.new))
     check_retired_item(d, folder)
     check_plan(d, folder)

@@ -35,7 +35,7 @@ def log(first, end):
 def sent_text(config, cell):
     """The files have decimal points. A model with a decimal comma refuses the text 2.375, but not 2.3750."""
     has_comma = config["data"].get("decimal") == "comma"
-    return re.sub(r"\b[1-9]\d{0,2}\.\d{3}\b", r"\g<0>0", cell) if has_comma else cell
+    return re.sub(r"\b[1-9]\d{0,2}\.\d{3}\b", r"\g<0>0", cell) if has_comma and isinstance(cell, str) else cell
 
 
 ASKED = log(600, 640)  # the rows to score; some of their ids are new
