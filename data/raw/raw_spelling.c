@@ -36,6 +36,12 @@ struct evidence {
     bool has_proof_beside_open, has_thousands;
 };
 
+/* What the examined rows show in one column. */
+struct column_evidence {
+    bool forms[N_FORMS];
+    size_t n_grouped_ids, n_word_ids; /* ids such as 4.804, and ids that are no numbers */
+};
+
 struct raw_spelling {
     const struct raw_kind_spec *spec;
     const struct raw_wanted *want;
@@ -96,14 +102,16 @@ static bool ungroups_ids(const struct values_cfg *configured)
     return configured->decimal != DECIMAL_COMMA && !configured->matches_spelling;
 }
 
-static void add_id(struct text t, struct evidence *e)
+static void add_id(struct text t, struct column_evidence *column, struct evidence *e)
 {
     char buf[VALUES_ID];
     const struct text id = comma_id(t, buf);
     if (id.s != t.s) *(cell_has_any(id, ".") ? &e->has_fraction_as_id : &e->has_whole_as_id) = true;
     if (spelling_ungrouped_id(t, '.', buf).s == buf)
-        e->has_grouped_id = true;
-    else if (cell_has_any(t, ".") && !cell_has_any(t, ",") && spelling_of_number(t) != FORM_OTHER)
+        column->n_grouped_ids++;
+    else if (spelling_of_number(t) == FORM_OTHER)
+        column->n_word_ids += t.n > 0;
+    else if (cell_has_any(t, ".") && !cell_has_any(t, ","))
         e->has_dotted_code = true;
 }
 
@@ -146,9 +154,9 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
 
 /* ---- probes ---- */
 
-/* Adds the forms of one row's numbers or dates to `e`. `forms` is [want->n][N_FORMS]. */
-static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row, bool *forms,
-                         struct evidence *e)
+/* Adds the forms of one row's numbers or dates to `e`, and to columns[want->n]. */
+static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row,
+                         struct column_evidence *columns, struct evidence *e)
 {
     for (size_t i = 0; i < want->n; i++) {
         const struct column_kind *kind = &want->kinds[i];
@@ -160,17 +168,21 @@ static void add_evidence(const struct raw_wanted *want, enum aspect aspect, cons
         struct cell_parts parts = cell_parts_of(kind, cell_of(row, i));
         for (struct text t; cell_parts_next(&parts, &t);) {
             const enum number_form form = column_kind_has_numbers(kind) ? spelling_of_number(t) : FORM_OTHER;
-            e->forms[form] = forms[i * N_FORMS + form] = true;
-            if (has_ids(kind)) add_id(t, e);
+            e->forms[form] = columns[i].forms[form] = true;
+            if (has_ids(kind)) add_id(t, &columns[i], e);
         }
     }
 }
 
-static void add_column(const bool forms[N_FORMS], struct evidence *e)
+static void add_column(const struct column_evidence *column, struct evidence *e)
 {
+    const bool *forms = column->forms;
     const bool has_proof = forms[FORM_POINT] || forms[FORM_COMMA];
     e->has_proof_beside_open |= forms[FORM_POINT_OPEN] && has_proof;
     e->has_thousands |= forms[FORM_POINT_OPEN] && forms[FORM_SMALL] && !has_proof;
+    e->has_grouped_id |= column->n_grouped_ids > 0;
+    /* A spreadsheet groups the digits of numbers, but not those of a code in a column of text. */
+    e->has_dotted_code |= column->n_grouped_ids && column->n_word_ids > column->n_grouped_ids;
 }
 
 /* Whether the examined rows have a value whose meaning depends on the decimal sign. */
@@ -216,8 +228,8 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
     const struct raw_range whole = {.end = UINT64_MAX};
     struct raw_row row = {0};
     void *rows = NULL;
-    bool *forms = mem_zeroed(spec->want->n, N_FORMS * sizeof *forms);
-    if (!forms) return mem_error(err, "columns", spec->want->n);
+    struct column_evidence *columns = mem_zeroed(spec->want->n, sizeof *columns);
+    if (!columns) return mem_error(err, "columns", spec->want->n);
     enum status st = kind->create(spec, &rows, err);
     if (st == ST_OK) st = kind->take(rows, spec->files[0], &whole, err);
     for (uint64_t n = 0; st == ST_OK && n < rows_to_probe(spec->want->source, aspect, out); n++) {
@@ -227,12 +239,12 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
          * decimal sign only in a file whose cells are separated by semicolons. */
         const bool skips = aspect == DECIMALS && is_usual(spec->want->source) && lacks_signs(&row) &&
                            !is_separated_by(spec->form, rows, ";");
-        if (!skips) add_evidence(spec->want, aspect, &row, forms, out);
+        if (!skips) add_evidence(spec->want, aspect, &row, columns, out);
     }
-    for (size_t i = 0; i < spec->want->n; i++) add_column(&forms[i * N_FORMS], out);
+    for (size_t i = 0; i < spec->want->n; i++) add_column(&columns[i], out);
     out->has_semicolons = st == ST_OK && is_separated_by(spec->form, rows, ";");
     if (rows) kind->destroy(rows);
-    mem_free(forms);
+    mem_free(columns);
     return st;
 }
 
@@ -411,7 +423,8 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
     if (aspect == DATES || !is_usual(s->want->source) || !is_separated_by(s->spec->form, s->rows, ","))
         TRY(find_evidence(s, aspect, row, &e, err));
     s->has_dotted_codes |= e.has_dotted_code;
-    const char *doubt = aspect == DECIMALS ? find_sign(s, &e, &s->of_file.decimal) : NULL;
+    const bool seeks_sign = aspect == DECIMALS && s->want->source->named.decimal == DECIMAL_OPEN;
+    const char *doubt = seeks_sign ? find_sign(s, &e, &s->of_file.decimal) : NULL;
     if (doubt && !s->configured->matches_spelling) return refuse(s, row->file, doubt, err);
     if (aspect == DATES && e.orders[DATES_DAY_FIRST] != e.orders[DATES_MONTH_FIRST])
         s->of_file.dates = e.orders[DATES_DAY_FIRST] ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
@@ -579,6 +592,9 @@ static enum status plan(struct raw_spelling *s, struct error *err)
         if (s->want->kinds[i].time) s->times[s->n_times++] = i;
     const enum date_order dates = s->configured->dates;
     s->first_stage[DECIMALS] = first_stage(named->decimal, s->configured->decimal, may_have_other_sign(s));
+    /* Even if the command line states the comma, only the file can show whether its id 1.100 is a code or 1100. */
+    if (named->decimal == DECIMAL_COMMA && is_table(s->spec->form) && ungroups_ids(s->configured))
+        s->first_stage[DECIMALS] = UNSEEN;
     const bool may_have_other_order = named->given || (dates && !s->configured->matches_spelling);
     s->first_stage[DATES] = s->n_times ? first_stage(named->dates, dates, may_have_other_order) : AS_CONFIGURED;
     return ST_OK;

@@ -220,6 +220,10 @@ same "  which train the same model" "$(digest halves)" "$(digest grouped-ids)"
 rated '1.100|1.10|2.5' | tee sheet.csv | tr , . >rated.csv
 train versions "${of_rated[@]}"
 scores "versions such as 1.100 beside decimal commas" versions rated.csv sheet.csv
+scores "  also if the command states the comma" versions rated.csv sheet.csv --set data.decimal=comma
+rated '1.250|Bonn|Rom' | tee sheet.csv | tr , . >rated.csv
+train codes "${of_rated[@]}"
+scores "the code 1.250 among words" codes rated.csv sheet.csv
 like_its_test articles '1.100|2.200'
 echo '{"id": "1.100", "price": 0.5}' >article.jsonl
 sed -n 1,2p copy.csv >article.csv
