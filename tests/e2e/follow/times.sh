@@ -212,7 +212,7 @@ both 0 1
 log_of rows 2
 go_on "an event log that stalls" --set data.joins.0.events.timeout=0
 log_of rows 3
-go_on "  and a new configuration" --set data.joins.0.events.timeout=0 --set hot_start.mode=all --set 'tasks.third={label: "row % 3 == 0"}'
+go_on "  and a new configuration" --set data.joins.0.events.timeout=0 --set hot_start.mode=all --set 'tasks.third={label: "user % 3 == 0"}'
 same "  waits for no further file to learn its columns" "4, 0" "$(records changed/run pass | wc -l), $(records changed/run wait | grep -c '"path": *""')"
 
 begin growing

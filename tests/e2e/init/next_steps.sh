@@ -199,7 +199,7 @@ sed -E '2~3s/,[0-9.]+(,[^,]*)$/,11.0.1\1/' apps.csv >patched.csv
 draft=(init --quick --data apps.csv --label click -o "my apps.yaml" --force)
 step "${draft[@]}"
 ids=$(offered 'as a number, so .*; \(--ids .*\) makes')
-same "a numeric version gets a warning" "--ids 'appVersion'" "$ids"
+same "a numeric version gets a warning" "--ids appVersion" "$ids"
 next="$(offered 'next: \(.*\)') --fresh --set data.train.files=patched.csv --set train.epochs=1"
 expect_error 65 'appVersion.*not a number' "  because a patch release fails" sh -c "$next"
 check "  with the remedy" grep -q '^hint: .*kind: id.*--ids' "$err"

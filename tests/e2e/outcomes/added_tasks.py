@@ -90,6 +90,8 @@ def by_option(task, keys, run):
 def by_yaml(task, keys, run):
     config = {"include": "old.yaml", "data": {"train": {"files": "new.csv"}}, "tasks": {task: {}}}
     config["hot_start"] = {"from": "old", "mode": "all"}
+    if FORM == "draft" and HAS_LISTS:  # This draft has several epochs and no early stopping, so --add-task sets the key.
+        config["tables"] = {"default": {"evict": {"each_epoch": True}}}
     for key, value in keys.items():
         *sections, last = key.split(".")
         place = config
