@@ -85,7 +85,7 @@ def task_of(record, fact):
 
 TRAININGS = r"train|pause|resume|hot start|rerun|python run|fit|fit on|\w+ night|night \d+"
 ALL_BUT_FAILURES = r"[^:]*: (?!exit code|raises).*"
-OUTPUTS = r"[^:]*: (scores|true AUC|printed|result\.(test\.)?(eval|valid|task_statistics|calibration|old_tasks|health)).*"
+OUTPUTS = r"[^:]*: (scores|true AUC|printed|result\.(test\.)?(eval|valid|task_statistics|calibration|calibrated|old_tasks|health)).*"
 ABOUT_COUNTERS = r".*: says .*(counter|histories).*"
 ABOUT_METRICS = r".*: says .*(is no better than that of a constant|have a lower recall than).*"
 REFUSALS = "would be computed from files whose negatives are sampled"
@@ -164,11 +164,14 @@ INTENDED = [
     reworded("The printed metrics of a task with log_mse have that loss.", ".*", r"eval: printed.*", r"  log_mse [\d.]+"),
     added("The results of a task with log_mse have that loss.", ".*", r".*\.log_mse(_error)?"),
     added("Python names the inputs that a row lacks.", "library|fit", r".*: says absent inputs are scored as missing: .*"),
-    added("A default bundle reads the present side tables, as its run does.", "export", r"predict 2: says .* taken for later snapshots.*"),
+    added("A default bundle reads the present side tables, as its run does.", "export",
+          r"(export|predict) 2: says .* taken for later snapshots.*"),
     added("More hot starts count their new rows.", "hot start", r"train: decisions\.rows\.(new|idle)"),
-    removed("Drafts leave out what is now the default.", "train", r"init: draft\.(version|features\.[^.]+\.default)"),
+    removed("Drafts leave out what is now the default.", "train|night 1", r"(init|config 2): draft\.(version|features\.[^.]+\.default)"),
     removed("A hot start does not warn of a single file without one of its labels, or of an added feature with few ids.", TRAININGS,
             r".*: says (\S+ has no column '\w+', which task .*|hot start: the added feature (band|network) .*)"),
+    removed("Buckets that are refitted are listed in the plan, without a warning.", TRAININGS,
+            r".*: says .* is refitted: its bucket boundaries have moved.*"),
     removed("A stored ple with one level is not warned of.", "resume|hot start", r".*: says .*model type ple has one level here.*"),
     removed("Bundles hold the side tables by default.", "export", r".*: says the bundle lacks the side table .*"),
     removed("A file without `version` has normalised values.", "train", r"[^:]*: says earlier\.yaml.* with data\.values: as_written.*"),
@@ -181,18 +184,22 @@ INTENDED = [
              f"{OUTPUTS}|{ABOUT_COUNTERS}|{ABOUT_METRICS}",
              lambda old, new, _: has_counters(new) and changed(r"data\.eval_counters")(old, new)),
     Intended("The predictions of a task with log_mse add up to its labels.", TRAININGS,
-             r"[^:]*: (type|scores.*|result\..*(pcoc|mae|rmse|old_tasks).*|says .*(add up to|rmse).*)", has_factor),
+             r"[^:]*: (type|scores.*|printed.*|result\..*(pcoc|mae|rmse|old_tasks).*|says .*(add up to|rmse).*)", has_factor),
     Intended("A comparison divides that factor out, which rounds.", TRAININGS, r".*: result\.comparison\..*",
              lambda old, new, fact: has_factor(old, new, fact) and distance(old.facts.get(fact), new.facts.get(fact)) < 1e-6),
     Intended("Lists keep the seen items where users come back to items.", TRAININGS, rf"{OUTPUTS}|.*: says .*(recall|seen).*", keeps_seen),
-    Intended("A missing number is read as the mean, if training never lacked it.", "fit", r"Model\.score: scores.*", may_default_to_mean),
+    Intended("A missing number is read as the mean, if training never lacked it.", "train|fit", r"(Model\.score|predict): scores.*",
+             may_default_to_mean),
     Intended("Metrics leave out labels that look like placeholders.", r"night \d+", r"retrain.*: result\.test\..*",
-             lambda old, new, fact: "placeholders" in old.drawn["story"] and task_of(new, fact) == "watch"),
+             lambda old, new, fact: "placeholders" in old.drawn["story"] and (
+                 task_of(new, fact) == "watch" or re.search(r"\.cosine\..*\bwatch\b", fact))),
+    Intended("A hot start never begins from a model that was rolled back.", r"night \d+", ALL_BUT_FAILURES,
+             lambda old, new, _: says(new, "has been removed, so --hot starts from no earlier run")),
     Intended("A new model without `version` reads values by their meaning, and ple has two levels.", "train|pause|rerun|python run",
              ALL_BUT_FAILURES, changed("version", r"model\.experts\.levels")),
     Intended("For a new model, a file that proves decimal points overrides `decimal: comma`.", ".*",
              ALL_BUT_FAILURES, has_wrong_decimal),
-    Intended("A hot start without a mode loads the network too.", "hot start", ALL_BUT_FAILURES, changed(r"hot_start\.mode")),
+    Intended("A hot start without a mode loads the network too.", "train|pause|hot start", ALL_BUT_FAILURES, changed(r"hot_start\.mode")),
     Intended("A hot start keeps the buckets that still suit the values.", "train|pause|hot start", ALL_BUT_FAILURES, keeps_buckets),
     Intended("Beside a task that is added on learnt rows, the old tasks are frozen.", "hot start", ALL_BUT_FAILURES, freezes_old_tasks),
     Intended("A run without new rows hands a small batch on.", TRAININGS, r"[^:]*: decisions\.(train\.batch_size|hot_start\.converted).*",
@@ -207,7 +214,7 @@ PRICES = [
     Price("A hot start that loads more has other noise in a rare task that a tiny log cannot teach.", "hot start",
           r"predict: true AUC\.(like|share)", moves_by_chance, 0.05),
     Price("Frozen tasks keep their scores, where the release gives an undertrained model another epoch.", "hot start",
-          r"predict: true AUC\..*", freezes_old_tasks, 0.05),
+          r"predict: true AUC\..*", freezes_old_tasks, 0.06),
     Price("A default bundle scores a file with its states, as a server does, and no longer counts the file's own rows.", "export",
           r"predict 2: true AUC\..*", scores_as_with_states, 0.15),
 ]

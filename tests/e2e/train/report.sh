@@ -157,7 +157,7 @@ browse "file://$work/page.html" --window-size=1200,900
 page_verdicts 1200
 
 expect_exit 0 "a hot start" "$MTPS" train named.yaml --set hot_start.from=runs/one --set hot_start.mode=sparse \
-    --set train.max_steps=2 --set 'tasks.added={label: like}' --run-dir runs/hot
+    --set hot_start.relearn=true --set train.max_steps=2 --set 'tasks.added={label: like}' --run-dir runs/hot
 change=$(awk '$5 == "click" && $6 == "auc" && NF == 9 { print $7, $8, $9 }' "$err")
 browse "file://$work/runs/hot/report.html"
 check "is named with its source and what it loaded" grep -qE \
