@@ -75,7 +75,7 @@ struct loaded_catalogue {
     struct user_list *lists; /* [n_lists] the user's histories of items */
     size_t n_lists;
     bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
-    /* Set for bundles of releases before 0.6.0, which drew a known user's exploration items with a random seed that
+    /* Set for the oldest bundles, which drew a known user's exploration items with a random seed that
      * does not depend on the user's id. */
     bool draws_ignore_id;
 
