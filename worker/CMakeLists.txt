@@ -16,7 +16,7 @@ mtps_library(worker
     eval/block_rows.c eval/column_groups.c
     eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
     eval/item_content.c eval/item_rate.c eval/new_items_ranked.c eval/new_items_recall.c eval/shown_rows.c
-    eval/recall_warnings.c eval/row_cache.c eval/scorer.c eval/slices.c eval/top_items.c eval/unseen_ids.c
+    eval/recall_warnings.c eval/row_cache.c eval/scorer.c eval/slices.c eval/source_scores.c eval/top_items.c eval/unseen_ids.c
     follow/contest.c follow/early_tables.c follow/expiry.c follow/follow.c follow/held_vectors.c
     follow/log_state.c follow/orders.c
     follow/pass_items.c follow/requests.c follow/retention.c follow/stage.c follow/start.c follow/verdicts.c
@@ -29,11 +29,13 @@ mtps_library(worker
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
     hot/plan/hot_plan_pad.c hot/plan/hot_plan_scale.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_idle.c hot/plan/hot_plan_sampled.c hot/plan/hot_source.c
     hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c hot/plan/hot_plan_funnel.c
-    hot/plan/hot_plan_freeze.c hot/plan/rates.c
+    hot/plan/hot_intact.c hot/plan/hot_plan_freeze.c hot/plan/rates.c
     judge/arrival.c judge/evidence.c judge/judge.c judge/sample.c
     report/data_file.c report/decisions_file.c report/old_tasks.c
-    learnt/added_features.c learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/learners.c learnt/new_rows.c
-    learnt/repeated_rows.c
+    learnt/added_features.c learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/new_rows.c
+    learnt/apply_uses.c learnt/comparison.c learnt/hidden_rows.c learnt/label_checks.c learnt/label_rule.c
+    learnt/one_pass_rows.c learnt/row_report.c learnt/source_reading.c learnt/source_record.c learnt/source_tasks.c
+    learnt/start_facts.c learnt/task_rows.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/report_repeats.c report/result_table.c report/statistics.c report/tensorboard.c report/wait_times.c

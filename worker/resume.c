@@ -205,9 +205,8 @@ static enum status keep_hot_start(const struct settings *then, struct settings *
     char *diff;
     size_t n;
     TRY(settings_diff_part(then, now, DIFF_HOT_START, &diff, &n, err));
-    /* Also compares whether hot_start.relearn is given at all. The general comparison of settings, whose differences
-     * n counts, treats an absent key like `relearn: false`, but a hot start behaves differently with the two. */
-    const bool differs = n || wanted->has_relearn != had->has_relearn;
+    /* With data.one_pass, an absent hot_start.relearn differs from `false`, which the comparison above ignores. */
+    const bool differs = n || (now->data.one_pass && wanted->has_relearn != had->has_relearn);
     /* A resume ignores a changed `hot_start`, and warns of that. There is no warning if the section is merely left
      * out. */
     if (differs && wanted->given && !now->split_by) warn_of_hot_start(had, wanted, diff, n);
@@ -326,10 +325,9 @@ static enum status resume(const struct resume_spec *spec, struct train_state *st
 
 /* ---- hot starts ---- */
 
-/* Handles the failure `st` to read the checkpoint that a hot start loads. If that checkpoint is damaged, the hot
- * start is planned again from another checkpoint of the same source run. Otherwise `st` is returned. A followed job
- * that hot-starts from its own checkpoint (from_journal) never falls back, since its journal fixes that checkpoint. */
-static enum status fall_back_if_damaged(const struct resume_spec *spec, enum status st, struct error *err)
+/* A followed job that hot-starts from its own checkpoint (from_journal) never falls back, since its journal fixes that
+ * checkpoint. */
+enum status resume_replace_damaged_source(const struct resume_spec *spec, enum status st, struct error *err)
 {
     struct hot_start *hot = spec->hot;
     if (spec->from_journal || !hot->path) return st;
@@ -352,14 +350,14 @@ enum status resume_report_hot(const struct resume_spec *spec, struct error *err)
 {
     if (!spec->hot->plan) return ST_OK;
     enum status st = hot_report_start(spec->hot, spec->session, spec->crew->net, err);
-    return st == ST_OK ? st : fall_back_if_damaged(spec, st, err);
+    return st == ST_OK ? st : resume_replace_damaged_source(spec, st, err);
 }
 
 static enum status load_hot(const struct resume_spec *spec, struct train_state *start, struct error *err)
 {
     enum status st = hot_start_load(spec->hot, spec->session, spec->client, start, err);
     if (st == ST_OK) return st;
-    TRY(fall_back_if_damaged(spec, st, err));
+    TRY(resume_replace_damaged_source(spec, st, err));
     return hot_start_load(spec->hot, spec->session, spec->client, start, err);
 }
 

@@ -56,4 +56,8 @@ enum status resume_report_hot(const struct resume_spec *spec, struct error *err)
  * counters that training starts from. */
 enum status resume_load(const struct resume_spec *spec, struct train_state *start, struct error *err) MUST_USE;
 
+/* Leader. Handles the failure `st` to read the checkpoint that a hot start loads. If that checkpoint is damaged, the
+ * hot start is planned again from another checkpoint of the same source run. Otherwise `st` is returned. */
+enum status resume_replace_damaged_source(const struct resume_spec *spec, enum status st, struct error *err) MUST_USE;
+
 #endif

@@ -19,6 +19,7 @@
 #include "worker/report/old_tasks.h"
 #include "worker/report/statistics.h"
 #include "worker/learnt/held_out.h"
+#include "worker/learnt/task_rows.h"
 #include "worker/loop.h"
 #include "worker/pause.h"
 #include "worker/resume_changes.h"
@@ -292,6 +293,7 @@ static json_t *result_json(const struct train_run *r, uint64_t scored, struct st
     if (doc && r->spec->publisher)
         json_object_set_new(doc, "version", json_integer((json_int_t)publisher_newest(r->spec->publisher)));
     if (doc) json_object_set_new(doc, "data", data_file_json(r->spec->session));
+    if (doc) task_rows_add_json(r->settings, doc);
     if (doc) held_out_add_json(r->spec->session, doc);
     if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
     if (doc && r->spec->session->eval && !r->spec->skips_eval) {

@@ -222,6 +222,11 @@ static void say_doubts(struct wording *w)
                               "which may explain their differences.");
     if (c->on[0] == ON_TRAIN && w->text.n)
         buffer_puts(&w->text, " Training rows favour the variant that overfits most.");
+    bool some_trained = !compare_count(c, RUN_DONE);
+    for (size_t i = 0; i < c->n_runs; i++) some_trained |= c->runs[i].steps > 0;
+    if (!some_trained)
+        buffer_puts(&w->text,
+                    " No variant took a step. A hot start needs new rows for that, or hot_start.relearn: true.");
     size_t missing = c->n_runs - compare_count(c, RUN_DONE) - compare_count(c, RUN_DROPPED);
     if (missing) buffer_printf(&w->text, " The results lack %zu of the %zu runs.", missing, c->n_runs);
 }

@@ -25,6 +25,7 @@
 #include "data/raw/listing/left_out.h"
 #include "worker/counters/inherit.h"
 #include "worker/learnt/held_out.h"
+#include "worker/learnt/task_rows.h"
 #include "worker/report/report.h"
 
 void decide_close(struct run_start *start)
@@ -376,7 +377,8 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
     if (st == ST_DATA && start->run)
         decisions_put(j->settings, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "%s", err->text);
     TRY(st);
-    st = j->is_server ? ST_OK : start_model(j, start, err);
+    st = j->is_server || start->ckpt ? ST_OK : task_rows_count(j->session, err);
+    if (st == ST_OK && !j->is_server) st = start_model(j, start, err);
     if (st == ST_OK && j->leader && !start->run)
         st = model_limits_check(j->session->model, j->session->schema, j->session->tables, err);
     if (j->leader) decide_record(j->session, st == ST_OK ? start->hot.plan : NULL, start->ckpt);

@@ -33,7 +33,7 @@
 #include "data/raw/convert/foreign_command.h"
 #include "data/raw/listing/private_logs.h"
 #include "worker/learnt/held_out.h"
-#include "worker/learnt/learners.h"
+#include "worker/learnt/label_checks.h"
 #include "worker/publish/server_files.h"
 #include "worker/session/kernels.h"
 #include "worker/session/shape_history.h"
@@ -537,8 +537,9 @@ static enum status make_ends(struct job *j, const char *plan, struct error *err)
 
 enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err)
 {
-    enum status st = j->is_server ? ST_OK : session_model(j->session, ckpt, err);
-    if (st == ST_OK && !j->is_server && !ckpt && j->session->hot) st = learners_check_first_pass(j->session, err);
+    enum status st = j->is_server ? ST_OK : held_out_check_start(j->session, err);
+    if (st == ST_OK && !j->is_server) st = session_model(j->session, ckpt, err);
+    if (st == ST_OK && !j->is_server && !ckpt && j->session->hot) st = label_checks_first_pass(j->session, err);
     if (st == ST_OK && j->leader) held_out_warn(j->session);
     return st == ST_PEER ? st : job_agree(j, st, "building the model", err);
 }

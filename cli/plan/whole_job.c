@@ -15,6 +15,7 @@
 #include "common/store/ckpt/ckpt_attach.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/rows/layout.h"
+#include "worker/eval/source_scores.h"
 
 /* The assumed time of evaluating retrieval on one row, as a share of the time of training on one. It is not
  * measured. */
@@ -70,6 +71,8 @@ static struct planned_training training_of(const struct session *s)
                                  .valid_rows = s->valid ? dataset_rows(s->valid) : 0,
                                  .test_rows = s->eval ? dataset_rows(s->eval) : 0};
     if (t.epoch_steps) t.rows = (double)dataset_expected_rows(s->train) * (double)t.steps / (double)t.epoch_steps;
+    t.taught_rows = source_scores_n_rows(s);
+    t.score_bytes = source_scores_bytes(s);
     return t;
 }
 
@@ -217,7 +220,8 @@ static double traffic_of(const struct whole_job *w, const struct settings *s, co
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         if (!all[i].training->steps) continue;
         const double n = times_due(&all[i].settings->checkpoint.every, all[i].training, all[i].seconds);
-        bytes += (double)bytes_of_checkpoints(w, s, e, (uint64_t)n);
+        bytes +=
+            (double)bytes_of_checkpoints(w, s, e, (uint64_t)n) + (1 + hosts) * (double)all[i].training->score_bytes;
     }
     return bytes;
 }
@@ -234,6 +238,7 @@ static void estimate_times(struct whole_job *w, const struct settings *s, const 
     w->prepare_s = w->serial_s + pooled_s;
     w->pretrain_s = w->pretrain.rows * row_s;
     w->holdout_s = w->holdout.rows * row_s;
+    w->teach_s = w->scoring_row_s * (double)(w->own.taught_rows + w->holdout.taught_rows);
     w->train_s = w->own.rows * row_s;
     const double retrieval_s = s->n_tasks > s->n_ranking_tasks ? RETRIEVAL_COST * row_s : 0;
     w->evaluate_s = (w->scoring_row_s + retrieval_s) *
@@ -250,6 +255,7 @@ void whole_job_estimate(struct whole_job *w, const struct settings *s, const str
     w->traffic = (uint64_t)traffic_of(w, s, e, (double)hosts, host.memory);
     w->disk_s = (double)w->traffic / host.disk_speed;
     add_checkpoints(w, s, e, most_checkpoints(s, &w->own, w->train_s));
+    w->run_bytes += w->own.score_bytes + w->holdout.score_bytes;
     /* Adds the checkpoints of data.holdout's first training. Once it has finished, it keeps only its two newest ones
      * and its best one. */
     if (w->holdout.steps)
@@ -262,7 +268,7 @@ void whole_job_estimate(struct whole_job *w, const struct settings *s, const str
 
 static double total_s(const struct whole_job *w)
 {
-    return w->prepare_s + w->pretrain_s + w->holdout_s + w->train_s + w->evaluate_s + w->disk_s;
+    return w->prepare_s + w->pretrain_s + w->holdout_s + w->teach_s + w->train_s + w->evaluate_s + w->disk_s;
 }
 
 /* Returns the most bytes on the disk at a time. The temporary files are gone before the first checkpoint is written. */
@@ -288,6 +294,7 @@ void whole_job_print(const struct whole_job *w)
     if (w->was_cached) puts("                  (preparing it again may need more memory than this plan shows)");
     if (w->pretrain.steps) print_phase("pretraining", w->pretrain_s, "");
     if (w->holdout.steps) print_phase("first training", w->holdout_s, " for data.holdout");
+    if (w->own.taught_rows) print_phase("scoring", w->teach_s, " with the hot start's source");
     print_phase("training", w->train_s, "");
     print_phase("evaluating", w->evaluate_s, w->lacks_tests ? ", without the files that only training reads" : "");
     snprintf(remark, sizeof remark, " for %s", estimate_size_text(w->traffic, a));
@@ -303,12 +310,12 @@ void whole_job_print(const struct whole_job *w)
 
 json_t *whole_job_json(const struct whole_job *w)
 {
-    return json_pack("{s:f, s:f, s:I, s:f, s:f, s:f, s:f, s:f, s:f, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-                     "serial_s", w->serial_s, "disk_s", w->disk_s, "traffic_bytes", (json_int_t)w->traffic, "total_s",
-                     total_s(w), "prepare_s", w->prepare_s, "pretrain_s", w->pretrain_s, "holdout_s", w->holdout_s,
-                     "train_s", w->train_s, "evaluate_s", w->evaluate_s, "was_cached", w->was_cached, "holdout_steps",
-                     (json_int_t)w->holdout.steps, "host_memory", (json_int_t)w->host_memory, "checkpoints",
-                     (json_int_t)w->n_checkpoints, "run_bytes", (json_int_t)w->run_bytes, "cache_bytes",
-                     (json_int_t)w->cache_bytes, "temporary_bytes", (json_int_t)w->temporary_bytes, "disk_bytes",
-                     (json_int_t)peak_disk(w));
+    return json_pack("{s:f, s:f, s:f, s:I, s:f, s:f, s:f, s:f, s:f, s:f, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+                     "teach_s", w->teach_s, "serial_s", w->serial_s, "disk_s", w->disk_s, "traffic_bytes",
+                     (json_int_t)w->traffic, "total_s", total_s(w), "prepare_s", w->prepare_s, "pretrain_s",
+                     w->pretrain_s, "holdout_s", w->holdout_s, "train_s", w->train_s, "evaluate_s", w->evaluate_s,
+                     "was_cached", w->was_cached, "holdout_steps", (json_int_t)w->holdout.steps, "host_memory",
+                     (json_int_t)w->host_memory, "checkpoints", (json_int_t)w->n_checkpoints, "run_bytes",
+                     (json_int_t)w->run_bytes, "cache_bytes", (json_int_t)w->cache_bytes, "temporary_bytes",
+                     (json_int_t)w->temporary_bytes, "disk_bytes", (json_int_t)peak_disk(w));
 }

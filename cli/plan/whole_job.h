@@ -16,6 +16,8 @@ struct planned_training {
     uint64_t steps, epoch_steps;
     double rows;                    /* the rows of all the training's steps */
     uint64_t valid_rows, test_rows; /* the rows that one evaluation scores */
+    uint64_t taught_rows;           /* the rows that a hot start's source scores */
+    uint64_t score_bytes;           /* the file of those scores, which the checkpoints share */
 };
 
 struct whole_job {
@@ -37,7 +39,7 @@ struct whole_job {
     double scoring_row_s;
 
     /* whole_job_estimate() sets this and the following members. */
-    double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;
+    double prepare_s, pretrain_s, holdout_s, teach_s, train_s, evaluate_s;
     double serial_s; /* the part of prepare_s that more cores do not shorten */
     double disk_s;
     uint64_t traffic;                  /* the whole job's bytes to and from the shared disk */

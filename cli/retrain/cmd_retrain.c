@@ -15,6 +15,7 @@
 #include "common/config/check/stop_rule.h"
 #include "common/config/decisions.h"
 #include "common/store/run_dir.h"
+#include "worker/learnt/label_checks.h"
 #include "worker/session/signals.h"
 
 #define REISSUED "%s is published again without its erased ids and unlisted items, as version %llu"
@@ -89,8 +90,11 @@ static struct scratch_facts scratch_facts_of(const struct retraining *r)
 static enum status review_rows(void *retraining, struct job *j, bool *is_skipped, struct error *err)
 {
     const struct retraining *r = retraining;
-    const enum status st = j->leader ? from_scratch_is_due(j->session, r->promotion.scratch, is_skipped, err) : ST_OK;
-    TRY(job_agree(j, st, "looking for learnt rows", err));
+    const char *served = j->leader && *r->runs.source && !r->is_from_scratch ? r->runs.source : NULL;
+    enum status st =
+        j->is_server || j->settings->hot_start.from ? ST_OK : label_checks_new_tasks(j->session, served, err);
+    if (st == ST_OK && j->leader) st = from_scratch_is_due(j->session, r->promotion.scratch, is_skipped, err);
+    TRY(st == ST_PEER ? st : job_agree(j, st, "looking for learnt rows", err));
     return job_tell_flag(j, is_skipped, err);
 }
 

@@ -9,6 +9,7 @@
 #include "data/prepared/learnt/record.h"
 #include "worker/counters/counted_files.h"
 #include "worker/hot/plan/hot_changes.h"
+#include "worker/learnt/source_tasks.h"
 
 /* The share of the learnt rows that may be missing from the files before a training from scratch is ruled out. It is
  * not 0, because a row whose first label was corrected looks like one that is gone. */
@@ -186,8 +187,14 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
 static enum status find_repeats(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");
-    const bool needs_all = s->learnt->change != CHANGE_NONE && s->learnt->change != CHANGE_OTHER;
+    const struct learnt *l = s->learnt;
+    const bool needs_all = l->change != CHANGE_NONE;
     const uint64_t n_skipped = decided && !needs_all ? decided->count : 0;
+    /* The learnt rows are no repeats for an added task, and the old tasks skip them or learn their scores. */
+    if (source_tasks_added(s) && !needs_all && !s->spec.settings->hot_start.relearn && l->plan.skips) {
+        f->repeats_some = f->repeats_most = false;
+        return ST_OK;
+    }
     struct found_rows rows = {0};
     if (f->is_refused || dataset_rows(s->train) > n_skipped) TRY(find_rows(s, !needs_all, &rows, err));
     f->repeats_some = rows.n_found > MOST_MISSING * rows.n_learnt;
@@ -225,7 +232,8 @@ static enum status find_verdict(const struct session *s, struct scratch_facts f,
 {
     const struct settings *settings = s->spec.settings;
     *out = false;
-    if (!s->learnt || s->learnt->plan.is_idle || settings->data.one_pass) return ST_OK;
+    if (!s->learnt || settings->data.one_pass) return ST_OK;
+    if (s->learnt->plan.is_idle && s->learnt->change == CHANGE_NONE) return ST_OK;
     f.files = counted_files_decision(&settings->data, s->spec.carried);
     f.repeats_most = f.holds_rows = true;
     if (f.is_refused || from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(find_repeats(s, &f, err));

@@ -137,7 +137,9 @@ static void start_from_served(struct retrain_config *c, const char *served, stru
     bool has_own_source = !c->lacks_source && (s->hot_start.from || s->pretrain.given);
     add_text(&c->arena, args, "hot_start.from", served);
     if (has_own_source || !config_given(s, "hot_start.mode")) args->sets[args->n_sets++] = "hot_start.mode=all";
-    if (!config_given(s, "hot_start.relearn")) args->sets[args->n_sets++] = "hot_start.relearn=false";
+    /* Otherwise a run with data.one_pass would learn all rows again if none is new. */
+    if (s->data.one_pass && !config_given(s, "hot_start.relearn"))
+        args->sets[args->n_sets++] = "hot_start.relearn=false";
 }
 
 enum status retrain_config_of_run(struct retrain_config *c, const char *run_dir, const char *served,

@@ -3,6 +3,16 @@
 #include <fnmatch.h>
 #include <string.h>
 
+bool task_is_always_present(const struct task_cfg *t)
+{
+    return t->present.text && !strcmp(t->present.text, "true");
+}
+
+const char *task_condition(const struct task_cfg *t)
+{
+    return task_is_always_present(t) ? NULL : t->present.text;
+}
+
 bool rename_has_entry(const struct hot_start_cfg *h, const char *key, const char *value)
 {
     for (size_t i = 0; i < h->rename.n; i++)

@@ -10,6 +10,11 @@
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
+/* `present: true` selects the same rows as no `present` at all, and only declares that the task's labels are right. The
+ * second function returns a task's `present`, or NULL if it is that or missing. */
+bool task_is_always_present(const struct task_cfg *t);
+const char *task_condition(const struct task_cfg *t);
+
 /* Whether hot_start.rename has the entry {key: value}. Callers ignore an entry that the checkpoint's configuration
  * has too, because an earlier hot start has applied it already. */
 bool rename_has_entry(const struct hot_start_cfg *h, const char *key, const char *value);

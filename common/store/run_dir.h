@@ -20,6 +20,7 @@
 #define RUN_MODEL "model.json"                 /* the blocks of the model */
 #define RUN_HOT_START "hot_start.json"         /* what a hot start has loaded */
 #define RUN_HOT_BEFORE "hot_start_before.json" /* the metrics of a hot start's source model */
+#define RUN_HOT_SCORES "hot_start_scores.bin"  /* the source model's scores, while the run learns them */
 
 /* ---- what it has learnt ---- */
 

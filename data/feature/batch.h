@@ -57,6 +57,9 @@ struct batch {
     const uint64_t *row;   /* [B] number of the row among all rows of the prepared file */
     uint64_t step;         /* of training: the step that the rows are for */
     const struct batch_pool *pool; /* of training with a retrieval task; else NULL */
+    /* [B] A bit for each task whose label is a score of a hot start's source. Only a loss_expression needs that, so
+     * it is NULL without one. */
+    const uint64_t *taught;
 };
 
 /* The M negatives of a step, as rows of the catalogue. All lanes have the same ones.

@@ -184,7 +184,7 @@ const char *schema_other_label(const struct schema *a, size_t i, const struct sc
 const char *schema_other_examples(const struct schema *a, size_t i, const struct schema *b, size_t j)
 {
     const struct task_cfg *x = &a->settings->tasks[i], *y = &b->settings->tasks[j];
-    if (!schema_same_expression(x->present.text, y->present.text)) return "present";
+    if (!schema_same_expression(task_condition(x), task_condition(y))) return "present";
     return schema_same_expression(x->row_weight.text, y->row_weight.text) ? NULL : "row_weight";
 }
 

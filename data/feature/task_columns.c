@@ -61,7 +61,7 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column)
 
 bool task_columns_expects_absent(const struct settings *s, const char *column)
 {
-    if (!s || !s->hot_start.from || s->hot_start.mode < HOT_SPARSE_SHARED) return false;
+    if (!s || !s->hot_start.from || s->hot_start.mode == HOT_COLD) return false;
     const struct list_cfg *optional = &s->data.optional_columns;
     bool is_label = false;
     for (size_t k = 0; k < s->n_tasks; k++) is_label |= task_columns_label_reads(&s->tasks[k], column);

@@ -27,7 +27,7 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column);
 #define TASK_COLUMNS_WHOLE_RUN 1000000000000ULL
 
 /* Whether the files may lack this column of a label without a warning. Three conditions must hold. The run is a hot
- * start that loads the network. The column is in data.optional_columns, where --from puts the old tasks' labels. And
+ * start that loads weights. The column is in data.optional_columns, where --from puts the old tasks' labels. And
  * either that key was set on the command line, or the loaded weights are frozen for the whole run. `s` may be NULL. */
 bool task_columns_expects_absent(const struct settings *s, const char *column);
 /* Whether a file may lack the column without a warning. In a hot start, the older files lack the label of an added

@@ -11,7 +11,7 @@ mtps_library(prepared
     cache/cache_file.c cache/catalog.c cache/contents.c cache/digest.c cache/inputs.c cache/prepare.c cache/segment.c
     cache/rehearsal.c cache/shared_vectors.c cache/stored_warnings.c
     read/block_order.c read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
-    read/loader.c read/newest.c read/scan.c
+    read/label_uses.c read/loader.c read/newest.c read/scan.c
     read/select.c read/selected_rows.c read/store.c read/survey.c read/times.c
     fit/carried.c fit/dependence.c fit/fit_compute.c fit/funnel_gaps.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
     fit/trained_model.c

@@ -9,6 +9,7 @@
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/rows/parser.h"
+#include "data/prepared/read/label_uses.h"
 
 enum status dataset_check_stop(const struct dataset_spec *spec, struct error *err)
 {
@@ -141,7 +142,7 @@ void dataset_close(struct dataset *d)
     mem_free(d->overrides.starts);
     mem_free(d->overrides.times);
     mem_free(d->overrides.ranges);
-    for (const struct label_mask *m = d->masks; m->rows; m++) mem_free(m->rows);
+    label_uses_destroy(d->uses);
     mem_free(d);
 }
 

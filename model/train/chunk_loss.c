@@ -29,6 +29,8 @@ static struct loss_rows task_rows(const struct loss_block *k, size_t task)
                               .weight = k->b->weights + at,
                               .duration = k->b->durations ? k->b->durations + at : NULL,
                               .label_scale = m->tasks[task].label_scale,
+                              .taught = k->b->taught ? k->b->taught + k->first + k->row : NULL,
+                              .task_bit = task < 64 ? UINT64_C(1) << task : 0,
                               .ld = m->n_tasks};
 }
 
@@ -59,7 +61,8 @@ void chunk_losses(const struct model *m, const struct batch *b, size_t first, co
             loss[task] = 0;
             float *dz = head_of(&k, c->grad, task);
             if (t->formula != NULL)
-                loss_formula_forward_backward(t->formula, t->loss, &rows, scale[task], factor[task], &loss[task], dz);
+                loss_formula_forward_backward(t->formula, t->loss, t->loss_parameter, &rows, scale[task], factor[task],
+                                              &loss[task], dz);
             else
                 loss_forward_backward(t->loss, t->loss_parameter, &rows, scale[task], factor[task], &loss[task], dz);
         }

@@ -70,7 +70,7 @@ void loss_forward_backward(enum loss_kind kind, double parameter,
     }
 }
 
-void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind kind,
+void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind kind, double parameter,
                                    const struct loss_rows *rows, double scale, double task_weight,
                                    double *sum, float *dz)
 {
@@ -78,10 +78,11 @@ void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind 
         double y = (double)rows->label[r * rows->ld], d = 0;
         double w = (double)rows->weight[r * rows->ld] * scale;
         if (!isnan(y)) {
-            if (loss_has_duration(kind))
+            const bool is_taught = rows->taught && rows->taught[r] & rows->task_bit;
+            if (is_taught || loss_has_duration(kind))
                 y = target_of_label(kind, y, rows->duration ? (double)rows->duration[r * rows->ld] : 0);
             double z = label_scale_apply(rows->label_scale, rows->z[r * rows->ldz]);
-            *sum += w * loss_formula_value(f, kind, z, y, &d);
+            *sum += w * (is_taught ? loss_value(kind, parameter, z, y, &d) : loss_formula_value(f, kind, z, y, &d));
             d *= w * task_weight * label_scale_slope(rows->label_scale);
         }
         dz[r * rows->ldz] = tiny_flush((float)d);

@@ -20,6 +20,8 @@ struct loss_rows {
     size_t ld;
     const float *duration; /* stride ld; NULL when the loss is not completion */
     struct label_scale label_scale; /* gives z the unit of the labels */
+    const uint64_t *taught; /* [n] or NULL; a row with the bit `task_bit` has a model's score as its label */
+    uint64_t task_bit;
 };
 
 /* Adds weight * loss * scale to *sum, row after row, and writes
@@ -28,9 +30,10 @@ void loss_forward_backward(enum loss_kind kind, double parameter,
                            const struct loss_rows *rows, double scale, double task_weight,
                            double *sum, float *dz);
 
-/* The same for a loss that is written as a formula (loss_formula.h). */
+/* The same for a loss that is written as a formula (loss_formula.h). A taught row has the plain loss, which is least
+ * where the output gives the taught score. A formula need not be. */
 struct loss_formula;
-void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind kind,
+void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind kind, double parameter,
                                    const struct loss_rows *rows, double scale, double task_weight,
                                    double *sum, float *dz);
 

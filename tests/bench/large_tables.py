@@ -231,6 +231,7 @@ def train(config: str, run: str, *keys: str) -> list[object]:
     return [
         MTPS,
         "train",
+        "-v",
         "-c",
         config,
         "--run-dir",

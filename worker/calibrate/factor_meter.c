@@ -5,6 +5,8 @@
 #include "common/base/cpu_account.h"
 #include "common/math/fmath.h"
 #include "data/feature/ranking/ranking.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/read/label_uses.h"
 #include "worker/calibrate/amount_tally.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
@@ -62,6 +64,7 @@ static enum status choose_tasks(struct meter *m, uint64_t step, bool *has_any, s
     TRY(ranking_create(s->spec.settings, NULL, 0, &ranking, err));
     for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
         m->is_due[k] = session_measures_factor(s, k) && !is_frozen(s, k, step) &&
+                       !label_uses_mislead(s->train->uses, k) &&
                        (s->factors->exists[k] || !is_read_by_score(ranking, k));
         *has_any |= m->is_due[k];
     }

@@ -24,7 +24,7 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h)
 static bool skips_learnt_rows(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;
-    return old_files_stay_learnt(h) && h->has_relearn && !h->relearn && !s->data.one_pass && s->publish.with_counters;
+    return old_files_stay_learnt(h) && !h->relearn && !s->data.one_pass && s->publish.with_counters;
 }
 
 /* Returns flags that say where an expression's columns come from, such as side tables or event logs. It returns all

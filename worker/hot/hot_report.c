@@ -12,6 +12,7 @@
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_source.h"
 #include "worker/hot/plan/rates.h"
+#include "worker/learnt/task_rows.h"
 
 /* What each epoch does to a loaded table with evict.each_epoch, or NULL. */
 static const char *epoch_note(const struct hot_plan *p, const struct hot_target *t)
@@ -163,6 +164,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
     if (doc && h->ckpt) hot_source_describe(h->ckpt, doc);
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
+    if (doc) task_rows_add_json(p->settings, doc);
     if (doc && p->advice) json_object_set_new(doc, "advice", json_string(p->advice));
     if (doc) json_object_set_new(doc, "own_embeddings", own_json(p, coverage));
     if (doc && coverage) json_object_set_new(doc, "coverage", coverage_json(coverage));
@@ -272,6 +274,7 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
     char line[HOT_NAME];
     for (size_t k = 0; k < p->settings->n_tasks; k++)
         if (own_line(p, coverage, k, line)) fprintf(f, "%s\n", line);
+    for (size_t k = 0; k < p->settings->n_tasks && task_rows_line(p->settings, k, line); k++) fprintf(f, "%s\n", line);
     if (p->advice) fprintf(f, "%s\n", p->advice);
     if (coverage) put_coverage(f, coverage);
     bool written = fclose(f) == 0;
@@ -336,7 +339,7 @@ static void log_lowest_coverage(const struct hot_plan *p, const struct hot_cover
                  lowest->name, 100 * found_share(lowest));
 }
 
-static void log_summary(const struct hot_start *h, const struct hot_coverage *coverage, const char *run_dir)
+static void log_summary(const struct hot_start *h, const struct hot_coverage *coverage)
 {
     const struct hot_plan *p = h->plan;
     struct buffer tasks = {0};
@@ -351,9 +354,10 @@ static void log_summary(const struct hot_start *h, const struct hot_coverage *co
     char line[HOT_NAME];
     for (size_t k = 0; k < p->settings->n_tasks; k++)
         if (p->new_task[k] && own_line(p, coverage, k, line)) log_line(LOG_BRIEF, "hot", "%s", line);
+    for (size_t k = 0; k < p->settings->n_tasks && task_rows_line(p->settings, k, line); k++)
+        log_line(LOG_BRIEF, "hot", "%s", line);
     if (p->advice) log_line(LOG_BRIEF, "hot", "%s", p->advice);
     if (coverage) log_lowest_coverage(p, coverage);
-    log_line(LOG_BRIEF, "hot", "the whole plan is in %s/logs, and `mtps hotstart plan` prints it", run_dir);
 }
 
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
@@ -365,7 +369,7 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     for (char *line; (line = strsep(&rest, "\n")) && *line;)
         log_line(LOG_DETAIL, "hot", "%s", line);
     mem_free(text);
-    if (!h->plan->settings->split_by) log_summary(h, coverage, run_dir); /* the run itself follows */
+    if (!h->plan->settings->split_by) log_summary(h, coverage); /* the run itself follows */
     log_notes(h->plan->notes, h->plan->n_notes);
     log_notes(h->state.v, h->state.n);
     write_file(h, coverage, run_dir);

@@ -499,8 +499,7 @@ enum status hot_start_load(const struct hot_start *h, const struct session *s,
     if (st == ST_OK && s->rates) st = rates_put(s->rates, client, err);
     dense_close(&d);
     if (st != ST_OK) return st;
-    log_line(s->spec.settings->split_by ? LOG_DETAIL : LOG_INFO, "train",
-             "hot start from %s: %zu tables and tensors loaded", h->path,
+    log_line(LOG_DETAIL, "train", "hot start from %s: %zu tables and tensors loaded", h->path,
              h->plan->n_loaded);
     return ST_OK;
 }

@@ -1,6 +1,7 @@
 #include "worker/learnt/added_features.h"
 
 #include "common/base/log.h"
+#include "common/config/same_meaning.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/learnt/min_hashes.h"
 #include "worker/hot/plan/hot_changes.h"
@@ -14,17 +15,29 @@ static bool is_trained_id(const struct schema *s, size_t feature)
            !s->tables[s->features[feature].table]->vectors.text;
 }
 
-enum status added_features_need_old_rows(const struct session *s, uint64_t n_rows, uint64_t n_learnt, bool *out,
-                                         struct error *err)
+static bool is_added(const struct schema *s, const struct settings *then, size_t feature)
 {
-    struct settings *then = NULL;
-    enum status st = settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, err);
-    st = team_agree(s->team, st, err);
+    const char *name = s->features[feature].name;
+    const char *renamed = rename_old_name(&s->settings->hot_start, &then->hot_start, "feature/", name);
+    return !renamed && !rename_old_biases(s->settings, then, name) && !hot_has_feature(then, name);
+}
+
+bool added_features_exist(const struct session *s, const struct settings *then)
+{
+    for (size_t i = 0; i < s->schema->n_features; i++)
+        if (is_added(s->schema, then, i)) return true;
+    return false;
+}
+
+enum status added_features_need_old_rows(const struct session *s, const struct settings *then, uint64_t n_rows,
+                                         uint64_t n_learnt, bool *out, struct error *err)
+{
+    enum status st = ST_OK;
     *out = false;
     for (size_t i = 0; st == ST_OK && !*out && i < s->schema->n_features; i++) {
         const char *name = s->schema->features[i].name;
         struct min_hashes ids = {0};
-        if (!is_trained_id(s->schema, i) || hot_has_feature(then, name)) continue;
+        if (!is_trained_id(s->schema, i) || !is_added(s->schema, then, i)) continue;
         st = min_hashes_of_feature(s->train, i, &ids, err);
         const double n_ids = min_hashes_distinct(&ids);
         *out = n_ids >= MANY_IDS && ENOUGH_ROWS * n_ids > (double)(n_rows - n_learnt) && 2 * n_ids < (double)n_rows;
@@ -32,6 +45,5 @@ enum status added_features_need_old_rows(const struct session *s, uint64_t n_row
             log_line(LOG_INFO, "hot", "hot start: the added feature %s has about %.0f ids, so all rows are learnt",
                      name, n_ids);
     }
-    settings_destroy(then);
     return st;
 }

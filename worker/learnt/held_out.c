@@ -9,6 +9,7 @@
 
 #include "common/base/log.h"
 #include "common/config/same_meaning.h"
+#include "data/prepared/dataset_impl.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/passes.h"
@@ -16,6 +17,7 @@
 #include "worker/erase/old_rows.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/learnt/new_rows.h"
+#include "worker/learnt/source_record.h"
 #include "worker/state/part_functions.h"
 
 struct finding {
@@ -27,7 +29,7 @@ struct finding {
 
 struct held_out {
     struct finding train, valid, eval;
-    struct repeated_rows repeats; /* the rows that are learnt again; kept until they are reported */
+    struct row_notes notes;
 };
 
 static bool leads(const struct session *s)
@@ -165,14 +167,18 @@ static void tell(const struct session *s, struct finding *f)
 void held_out_warn(const struct session *s)
 {
     if (!s->held_out) return;
-    repeated_rows_warn(s->spec.settings, s->held_out->repeats);
-    s->held_out->repeats = (struct repeated_rows){0};
+    row_notes_warn(&s->held_out->notes);
     if (s->learnt) {
         if (!s->spec.settings->split_by) twin_files_warn(s->learnt->twins);
         s->learnt->twins.n = 0;
     }
     tell(s, &s->held_out->valid);
     tell(s, &s->held_out->eval);
+}
+
+enum status held_out_check_start(const struct session *s, struct error *err)
+{
+    return s->held_out ? row_notes_check(s->spec.settings, &s->held_out->notes, err) : ST_OK;
 }
 
 enum status held_out_check(struct session *s, struct error *err)
@@ -206,18 +212,13 @@ enum status held_out_count_train(struct session *s, struct error *err)
     return ST_OK;
 }
 
-static bool loads_weights(const struct settings *s)
-{
-    return s->hot_start.mode != HOT_COLD || s->hot_start.include.n;
-}
-
 enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out, struct error *err)
 {
     struct learnt *record;
     struct learnt_overlap overlap = {0};
     TRY(session_open_eval(s, err));
     enum status st = learnt_create(&record, err);
-    if (st == ST_OK && leads(s) && loads_weights(s->spec.settings)) st = read_record(hot, record, err);
+    if (st == ST_OK && leads(s) && source_record_loads_weights(s->spec.settings)) st = read_record(hot, record, err);
     st = team_agree(s->team, st, err);
     if (st == ST_OK) st = overlap_find(record, s->eval, false, &overlap, err);
     /* Validation rows are checked too if data.valid.where selects them. In a growing log they usually come just
@@ -347,7 +348,7 @@ static enum status begin_own_rows(struct session *s, struct ckpt *resumed, struc
     TRY(resumed ? tested_rows_restore(sets, resumed, err) : tested_rows_leave_out(sets, err));
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
-    TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, &s->held_out->repeats, err));
+    TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, &s->held_out->notes, err));
     take_plan(s, start.plan);
     if (s->is_idle) return ST_OK;
     TRY(old_rows_skip(s, start.is_undecided ? NULL : resumed, err));
@@ -371,12 +372,12 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
 static enum status hand_on(struct session *s, struct ckpt *from, struct error *err)
 {
     struct learnt *l = s->learnt;
-    if (!loads_weights(s->spec.settings)) {
+    if (!source_record_loads_weights(s->spec.settings)) {
         l->n_files = 0;
         for (size_t i = 0; i < l->n_samples; i++) l->samples[i].head.is_partial = true;
     }
     if (!s->continues_job) TRY(learnt_hand_on_samples(l, err));
-    TRY(new_rows_plan(s, from, err));
+    TRY(source_record_hand_on(s, from, err));
     const size_t n_present = session_follows(s) ? 0 : learnt_count_present(s->train);
     return learnt_hand_on_files(l, n_present, err);
 }
@@ -385,12 +386,24 @@ enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct er
 {
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
-    bool inherits = loads_weights(s->spec.settings) || s->continues_job;
+    bool inherits = source_record_loads_weights(s->spec.settings) || s->continues_job;
     enum status st = begin(s, inherits ? from : NULL, err);
     if (st == ST_OK && leads(s)) st = hand_on(s, from, err);
     TRY(team_agree(s->team, st, err));
     TRY(begin_own_rows(s, NULL, err));
     return check_open_rows(s, err);
+}
+
+/* Adds the file with the source's scores to the checkpoint's attachments, if the run learns them. */
+static enum status attach_scores(const struct dataset *train, struct state_arrays *out, struct error *err)
+{
+    if (!train || !label_uses_n_taught(train->uses)) return ST_OK;
+    struct ckpt_attachment *all = arena_take(&out->arena, out->n_attached + 1, sizeof *all);
+    TRY(arena_status(&out->arena, "the files of the checkpoint", err));
+    if (out->n_attached) memcpy(all, out->attached, out->n_attached * sizeof *all);
+    all[out->n_attached++] = train->uses->scores;
+    out->attached = all;
+    return ST_OK;
 }
 
 enum status store_learnt(const struct run_parts *state, struct state_arrays *out, struct error *err)
@@ -420,7 +433,7 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
         session_follows(state->session) &&
         (learnt->n_samples == learnt->n_earlier_samples || isnan(learnt->samples[learnt->n_earlier_samples].head.last));
     if (learnt_times(learnt, times) || (awaits_pass && !isnan(times[1]))) state_arrays_copy(out, &range, 1);
-    return st;
+    return st == ST_OK ? attach_scores(state->session->train, out, err) : st;
 }
 
 static void describe_renamed_tasks(const struct session *s, const struct settings *then, struct state_notes *out)
@@ -443,7 +456,7 @@ void describe_learnt(const struct run_parts *state, struct state_notes *out)
     struct hot_note note = note_loaded(arena_printf(out->arena, "%zu file%s%s", n, n == 1 ? "" : "s",
                                                     s->learnt->is_incomplete ? "; older ones are unknown" : ""));
     if (!ckpt_find_state(s->hot, LEARNT_ARRAY)) note = note_restarted("the checkpoint does not list them", false);
-    if (!loads_weights(s->spec.settings)) note = note_restarted("mode cold", false);
+    if (!source_record_loads_weights(s->spec.settings)) note = note_restarted("mode cold", false);
     state_note(out, "learnt files", note);
     describe_renamed_tasks(s, state->plan->then, out);
 }

@@ -25,6 +25,10 @@ enum status held_out_count_train(struct session *s, struct error *err) MUST_USE;
  * rows that data.valid.where selects. A hot start from it could then not be measured fairly. */
 enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out, struct error *err) MUST_USE;
 
+/* ST_DATA if a new hot start cannot tell its learnt rows from the new ones. Like the warnings below, this waits until
+ * the model is made. */
+enum status held_out_check_start(const struct session *s, struct error *err) MUST_USE;
+
 /* ---- at the leader ---- */
 
 /* Logs the warnings from the start of a new run, about test rows that the model has learnt and about copied files.

@@ -1,23 +1,19 @@
-/* Chooses the rows of a hot start that continues an unchanged model. It trains only on the periods (days or files)
- * that have new rows or labels (data/prepared/learnt/slots.h). Otherwise a daily run on a growing folder would learn
- * the first day again and again, and overfit. */
+/* Chooses the rows of a run, and what each task of a hot start learns from them (label_rule.h). Checkpoints record
+ * which periods (days or files) the earlier runs had learnt, and what the rule has decided. So a resume chooses the
+ * same without the source. */
 #ifndef MTPS_WORKER_LEARNT_NEW_ROWS_H
 #define MTPS_WORKER_LEARNT_NEW_ROWS_H
 
 #include "data/prepared/learnt/record.h"
-#include "worker/learnt/repeated_rows.h"
+#include "worker/learnt/row_report.h"
 #include "worker/session/session.h"
 
-/* At the leader: prepares the session's record of learnt rows for a hot start from the checkpoint `from`, which is
- * NULL without a hot start. Of the periods (days or files) that the checkpoint has learnt, it keeps those that still
- * count as learnt for the session's model. It notes in s->learnt->plan whether the run may skip them. */
-enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err) MUST_USE;
-/* Collective. Restricts s->train to the rows that a hot start should learn, and records their periods (days or
- * files) as learnt. A resume selects the same rows again.
+/* Collective. Restricts s->train to the rows that the run should learn, gives it the uses of their labels, and records
+ * their periods as learnt. ST_DATA if the rule refuses the rows.
  *
- * `plan` is input and output: it first says whether rows that were learnt before may be skipped, and afterwards
- * whether they are. At the leader, *repeats gets the number of rows that are learnt a second time. */
-enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct repeated_rows *repeats,
+ * `plan` is input and output. In a new run, plan->skips first says whether the run keeps its source's whole model, and
+ * afterwards whether any learnt row is set apart. */
+enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct row_notes *notes,
                             struct error *err) MUST_USE;
 /* Whether the checkpoint's run is a hot start that gives an unchanged model only new rows. train.continued_epochs
  * applies to such a run. */

@@ -95,7 +95,7 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struc
     struct fit_source tasks = {hot_past_task, &past};
     TRY(fit_compute(s->train, session_lane_rows(settings), from ? &tasks : NULL, &s->fit, err));
     TRY(assemble_settle_units(settings, s->tables->graph, s->fit, err));
-    if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.untaught);
+    if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.explained);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
     if (from) TRY(hot_changes_make(s->schema, s->fit, from, &s->changes, err));
     TRY(check_features(s, err));

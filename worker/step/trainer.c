@@ -11,6 +11,7 @@
 #include "common/base/partition.h"
 #include "common/net/step_profile.h"
 #include "data/feature/task_boost.h"
+#include "data/prepared/read/label_uses.h"
 #include "data/prepared/dataset_impl.h"
 #include "model/train/waves.h"
 #include "model/train/work.h"
@@ -505,7 +506,7 @@ static double labelled_rows(const struct trainer *t, const struct batch *b, size
     const bool is_even = presence == 1 && !settings->tasks[task].row_weight.text;
     const bool is_ranking = task < settings->n_ranking_tasks;
     /* The statistics know neither the later passes nor the labels that a hot start skips. */
-    const bool may_differ = session_follows(s) ? is_ranking : s->train->masks[0].rows != NULL;
+    const bool may_differ = session_follows(s) ? is_ranking : s->train->uses && s->train->uses->changed;
     if ((is_even || !is_ranking) && !may_differ) return (double)b->n_rows;
     double weight = 0;
     for (size_t at = task; at < b->n_rows * b->n_tasks; at += b->n_tasks)

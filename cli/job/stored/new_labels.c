@@ -11,7 +11,6 @@
 #include "cli/job/vectors/vector_start.h"
 #include "common/base/log.h"
 #include "common/base/text/shell_quote.h"
-#include "common/config/check/hot_words.h"
 #include "common/config/check/stop_rule.h"
 #include "common/config/config.h"
 #include "common/config/load/open_keys.h"
@@ -20,8 +19,6 @@
 #include "common/config/shape.h"
 #include "common/config/tree/flow.h"
 #include "data/feature/task_columns.h"
-
-#define ONLY_NEW "hot_start.new_task.only_new"
 
 struct added_task {
     const char *name, *label;
@@ -162,14 +159,12 @@ static enum status find_absent(struct settling *x, const struct settings *s, str
     struct name_list tasks = {0};
     TRY(read_absent(x, s, &absent, err));
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
-        const size_t n_before = tasks.n;
         if (added_named(x, t->name)) continue;
         for (size_t i = 0; i < absent->n; i++) {
             if (!task_columns_label_reads(t, absent->items[i]->text)) continue;
             TRY(push(x->arena, columns, absent->items[i]->text, err));
             TRY(push(x->arena, &tasks, t->name, err));
         }
-        x->found.keeps_some |= tasks.n == n_before;
     }
     x->found.unlabelled = (struct list_cfg){.v = tasks.v, .n = tasks.n};
     return ST_OK;
@@ -178,18 +173,6 @@ static enum status find_absent(struct settling *x, const struct settings *s, str
 static enum status check_absent(const struct settling *x, const struct settings *s, const char *column,
                                 struct error *err)
 {
-    const char *task = x->found.unlabelled.v[0];
-    const bool lacks_network = s->hot_start.mode < HOT_SPARSE_SHARED;
-    if (sees_typed_first(x->spec) && (lacks_network || hot_words_leave_tables(s))) {
-        error_set(err, ST_DATA,
-                  "%s: the rows have no column '%s', so task %s cannot learn the "
-                  "weights that are not loaded",
-                  x->spec->caller, column, task);
-        return error_hint(err, ST_DATA,
-                          "add the old labels to the rows, use --load all, or drop the "
-                          "task with --set %s",
-                          shell_wordf("tasks.%s=null", task).text);
-    }
     if (!s->calibration.given) return ST_OK;
     error_set(err, ST_DATA,
               "%s: the rows have no column '%s', so the old tasks would lose their "
@@ -213,13 +196,6 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
     for (size_t i = 0; i < optional->n; i++) TRY(push(x->arena, &columns, optional->v[i], err));
     qsort((void *)columns.v, columns.n, sizeof *columns.v, by_text);
     key_changes_put_texts(&x->keys, "data.optional_columns", columns.v, columns.n);
-    /* The new rows lack the labels of some old task. If tasks are added, the loaded weights are therefore frozen,
-     * since training the shared layers would spoil that old task. Logistic regression (lr) is not frozen: its tasks
-     * share no weights, and a new task's weights are stored in the old tables, which must stay trainable. */
-    x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && !preset_lacks_embeddings(&s->model);
-    if (x->found.is_frozen) key_changes_put(&x->keys, ONLY_NEW, arena_printf(x->arena, "%llu", TASK_COLUMNS_WHOLE_RUN));
-    const char *typed = key_changes_typed_scalar(x->arena, x->spec->typed, ONLY_NEW);
-    if (typed) x->found.is_frozen = strtod(typed, NULL) >= (double)TASK_COLUMNS_WHOLE_RUN;
     return ST_OK;
 }
 
@@ -390,12 +366,9 @@ void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels
     struct buffer names = {0};
     for (size_t i = 0; i < found->unlabelled.n; i++)
         buffer_printf(&names, "%s%s", i ? ", " : "", found->unlabelled.v[i]);
-    /* If the rows lack the labels of all old tasks, the user probably means to freeze the old weights, and gets only
-     * a note. If they lack just some, that may be a mistake, and gets a warning. */
-    const bool is_meant = found->is_frozen && !found->keeps_some;
-    if (names.n && !(is_meant && spec->typed->verbosity < 0))
-        log_line(is_meant ? LOG_INFO : LOG_WARN, "hot", "the rows have no labels of %s, so %s", names.text,
-                 found->is_frozen ? "all old weights are frozen" : "only the other tasks learn them");
+    /* Rows that bring an added task often lack the old labels. */
+    if (names.n && !spec->next->n_tasks)
+        log_line(LOG_WARN, "hot", "the rows have no labels of %s, so only the other tasks learn them", names.text);
     buffer_close(&names);
     if (found->restarts_tables && spec->typed->verbosity >= 0)
         log_line(LOG_INFO, "hot",

@@ -23,13 +23,11 @@ struct new_labels_spec {
  * changes that new_labels_settle() gets. */
 struct new_labels {
     struct list_cfg unlabelled; /* old tasks that the rows have no labels of */
-    bool keeps_some;            /* some old task still has labels in the new rows */
-    bool is_frozen;             /* the loaded weights are frozen, and only newly added ones are trained */
     bool restarts_tables;       /* the embeddings are reset to the old model's values before each epoch */
 };
 
 /* Decides the tasks' settings for `mtps train --from`, and appends them to `keys`, which already name the old model
- * and the rows. ST_DATA if absent labels would ruin the old tasks. */
+ * and the rows. ST_DATA if absent labels would cost the old tasks their calibration. */
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,
                               struct error *err) MUST_USE;
 /* Logs what becomes of the old tasks without labels, and whether the embeddings restart in each epoch. */

@@ -101,9 +101,7 @@ static enum status print_answer(const struct answer *a, struct error *err)
         buffer_puts(&out, i ? ", " : "");
         flow_put_string(&out, a->found.unlabelled.v[i]);
     }
-    buffer_printf(&out,
-                  "], \"keeps_some\": %s, \"frozen\": %s, \"unpublished\": ", a->found.keeps_some ? "true" : "false",
-                  a->found.is_frozen ? "true" : "false");
+    buffer_puts(&out, "], \"unpublished\": ");
     flow_put_string(&out, a->unpublished ? a->unpublished : "");
     TRY(buffer_take(&out, &text, err));
     printf("%s}\n", text);

@@ -12,6 +12,8 @@
 #include "worker/ckpt/needed_rows.h"
 #include "worker/ckpt/saver.h"
 #include "worker/eval/evaluator.h"
+#include "worker/eval/source_scores.h"
+#include "worker/learnt/source_reading.h"
 #include "worker/report/old_tasks.h"
 #include "worker/state/part_functions.h"
 #include "worker/vectors/fill.h"
@@ -20,8 +22,10 @@ struct measuring {
     struct job job;            /* a copy of the run's job, with the same ranks and the old model's settings */
     const struct session *run; /* the new run's session; NULL at a server */
     struct ckpt *ckpt;
-    bool is_on_eval;       /* the model is measured on data.eval, not on data.valid */
-    struct error obstacle; /* why there are no figures; else its text is empty */
+    /* The rows to score: data.eval or data.valid for their metrics, or as SESSION_INPUT those that the run is taught. */
+    enum session_use rows;
+    enum status outcome;   /* why the model has not scored them, or ST_OK */
+    struct error obstacle; /* the message of that */
 };
 
 /* ---- the rows ---- */
@@ -45,36 +49,6 @@ static bool has_rows(const struct settings *s)
     return !d->one_pass && can_be_read_again(&d->train);
 }
 
-/* Returns the new run's data source `now`, with the settings by which the old model reads values. */
-static struct source_cfg as_read_by(const struct source_cfg *then, struct source_cfg now)
-{
-    now.values = then->values;
-    now.features = then->features;
-    now.n_features = then->n_features;
-    now.settings = then->settings;
-    return now;
-}
-
-static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_cfg *then)
-{
-    then->cache = now->cache;
-    then->one_pass = false;
-    if (!then->group.text) then->group = now->group; /* with the new data.group, the old model gets a GAUC too */
-    then->eval = as_read_by(&then->eval, now->eval);
-    if (!is_on_eval) {
-        then->holdout = now->holdout; /* lets the cached rows be reused: their key depends on data.holdout */
-        then->valid = now->valid;
-        then->valid.source = as_read_by(&then->train, now->valid.source);
-        then->train = as_read_by(&then->train, now->train);
-    }
-    /* Points the old model's joins at the new run's event logs and side tables, since only those have the labels and
-     * the items of the new rows. */
-    if (now->n_joins != then->n_joins) return;
-    for (size_t i = 0; i < now->n_joins; i++)
-        if (!strcmp(now->joins[i].key.text, then->joins[i].key.text))
-            then->joins[i].source.files = now->joins[i].source.files;
-}
-
 /* Makes the old model's counters continue from the states in its checkpoint, since the test rows come after the rows
  * that it was trained on. The states are loaded as for a hot start with unchanged settings, so that the prepared
  * rows are the same as that hot start's, and the cache can serve both. */
@@ -93,11 +67,11 @@ static enum status read_settings(struct measuring *m, const char *path, const st
     TRY(ckpt_open_to_load(path, &m->ckpt, err));
     TRY(scoring_settings_from(&(struct common_args){0}, ckpt_meta(m->ckpt)->config, path, lists_of_ckpt(m->ckpt),
                               &m->job.settings, err));
-    take_rows(&now->data, m->is_on_eval, &m->job.settings->data);
+    source_reading_redirect(&now->data, m->rows != SESSION_EVAL, &m->job.settings->data);
     m->job.settings->follow.enabled = false;
     if (m->job.is_server) return ST_OK;
     TRY(trained_model_attach_features(m->job.settings, m->ckpt, err));
-    return m->is_on_eval ? stand_in_attach(m->job.settings, m->ckpt, err) : continue_counters(m, err);
+    return m->rows == SESSION_EVAL ? stand_in_attach(m->job.settings, m->ckpt, err) : continue_counters(m, err);
 }
 
 static enum status prepare(struct measuring *m, const char *path, const struct settings *now, struct error *err)
@@ -105,9 +79,14 @@ static enum status prepare(struct measuring *m, const char *path, const struct s
     struct job *j = &m->job;
     TRY(job_agree(j, read_settings(m, path, now, err), "opening the old model", err));
     const struct session_spec data = {
-        .settings = j->settings, .net = j->net, .uses = m->is_on_eval ? SESSION_EVAL : SESSION_VALID};
+        .settings = j->settings, .net = j->net, .uses = m->rows, .input = &j->settings->data.train};
     TRY(job_data(j, &data, err));
-    TRY(scoring_check_rows(j, path, NULL, err));
+    if (m->rows != SESSION_INPUT) {
+        TRY(scoring_check_rows(j, path, NULL, err));
+    } else {
+        const enum status st = j->is_server ? ST_OK : source_scores_select(m->run, j->session->eval, err);
+        TRY(st == ST_PEER ? st : job_agree(j, st, "choosing the rows to score", err));
+    }
     return job_make_model(j, m->ckpt, err);
 }
 
@@ -134,16 +113,18 @@ static enum status score(struct measuring *m, struct error *err)
 {
     struct job *j = &m->job;
     const struct scorer_spec scorer = {.session = j->session,
-                                       .data = m->is_on_eval ? j->session->eval : j->session->valid,
+                                       .data = m->rows == SESSION_VALID ? j->session->valid : j->session->eval,
                                        .client = j->client,
                                        .crew = &j->crew,
                                        .threads = j->threads,
-                                       .uncalibrated = !m->is_on_eval};
+                                       .uncalibrated = m->rows != SESSION_EVAL};
     enum status st = j->leader ? load(m, scorer.data, err) : ST_OK;
     if (st != ST_OK && !saver_may_be_damage(st)) return st;
-    if (st != ST_OK) m->obstacle = *err; /* skips measuring; the hot start itself will report the damage */
+    if (st != ST_OK) m->obstacle = *err;
     TRY(crew_tell(&j->crew, &st, sizeof st, "the old model's tables", err));
+    m->outcome = st;
     if (st != ST_OK) return ST_OK;
+    if (m->rows == SESSION_INPUT) return source_scores_write(m->run, &scorer, err);
     TRY(session_share_calibration(j->session, err));
     struct metric_result *results = mem_zeroed(j->settings->n_scores, sizeof *results);
     if (!results) return mem_error(err, "results", sizeof *results);
@@ -160,6 +141,7 @@ static enum status measure(struct measuring *m, const char *path, const struct s
     if (st == ST_PEER || st == ST_STOPPED || st == ST_NOMEM) return st;
     if (st != ST_OK) {
         m->obstacle = *err;
+        m->outcome = st;
         return ST_OK;
     }
     st = job_serve(j, err);
@@ -177,27 +159,72 @@ static void close_measuring(struct measuring *m)
     ckpt_close(m->ckpt);
 }
 
+/* Collective. Loads the checkpoint at the leader's `path`, which may be NULL, and scores m->rows. */
+static enum status use_model(struct job *j, const char *path, struct measuring *m, struct error *err)
+{
+    assert(!j->serving && !j->server && !j->client);
+    char *told = j->leader && path ? mem_strdup(path) : NULL;
+    enum status st = job_tell(j, &told, err);
+    m->job = *j;
+    m->job.settings = NULL;
+    m->job.session = NULL;
+    m->run = j->session;
+    if (st == ST_OK && told) {
+        job_log_level(j, LOG_ERROR); /* the new run has already logged its warnings about these rows */
+        st = measure(m, told, j->settings, err);
+        job_log_level(j, (enum log_level)j->settings->log.level);
+    }
+    j->serving = m->job.serving; /* the servers still serve only after a failure, which ends all ranks */
+    if (!job_aborts(j, st)) close_measuring(m);
+    mem_free(told);
+    return st;
+}
+
+/* The hot start itself reports a damaged checkpoint. */
 enum status old_model_measure(struct job *j, const char *path, struct error *err)
 {
     const struct settings *s = j->settings;
-    assert(!j->serving && !j->server && !j->client);
     if (j->leader) old_tasks_forget(s->run_dir);
     if (!s->hot_start.from || !has_rows(s)) return ST_OK;
-    bool applies = j->leader && path && old_tasks_exist(j->session) && (s->data.eval.files.n || j->session->valid);
-    char *told = applies ? mem_strdup(path) : NULL;
-    enum status st = job_tell(j, &told, err);
-    struct measuring m = {*j, j->session, .is_on_eval = s->data.eval.files.n > 0};
-    m.job.settings = NULL;
-    m.job.session = NULL;
-    if (st == ST_OK && told) {
-        job_log_level(j, LOG_ERROR); /* the new run has already logged its warnings about these rows */
-        st = measure(&m, told, s, err);
-        job_log_level(j, (enum log_level)s->log.level);
-    }
-    if (j->leader && *m.obstacle.text)
+    const bool applies =
+        j->leader && path && old_tasks_exist(j->session) && (s->data.eval.files.n || j->session->valid);
+    struct measuring m = {.rows = s->data.eval.files.n ? SESSION_EVAL : SESSION_VALID};
+    const enum status st = use_model(j, applies ? path : NULL, &m, err);
+    if (j->leader && m.outcome != ST_OK)
         log_line(LOG_INFO, "hot", "the old model is not measured for comparison: %s", m.obstacle.text);
-    j->serving = m.job.serving; /* the servers still serve only after a failure, which ends all ranks */
-    if (!job_aborts(j, st)) close_measuring(&m);
-    mem_free(told);
     return st;
+}
+
+/* Scores the rows with the source. If that is damaged, it is tried once more with the checkpoint that replaces it. */
+static enum status teach(struct job *j, const struct resume_spec *origin, struct error *err)
+{
+    for (bool may_retry = true;; may_retry = false) {
+        struct measuring m = {.rows = SESSION_INPUT};
+        TRY(use_model(j, origin->hot->path, &m, err));
+        enum status st = j->leader ? m.outcome : ST_OK;
+        bool retries = st != ST_OK;
+        if (retries) *err = m.obstacle;
+        if (retries && may_retry) st = resume_replace_damaged_source(origin, st, err);
+        if (st != ST_OK) error_wrap(err, st, "hot start: the source cannot score the training rows");
+        if (st != ST_OK && !saver_may_be_damage(st))
+            error_hint(err, st, "list only new rows, or set hot_start.relearn: true, which needs no scores");
+        TRY(job_agree(j, st, "scoring with the source", err));
+        TRY(job_tell_flag(j, &retries, err));
+        if (!retries) return ST_OK;
+    }
+}
+
+enum status old_model_teach(struct job *j, const struct resume_spec *origin, struct error *err)
+{
+    struct ckpt *resumed = *origin->ckpt;
+    bool is_needed = j->leader && source_scores_are_needed(j->session), resumes = resumed != NULL;
+    TRY(job_tell_flag(j, &is_needed, err));
+    if (!is_needed) return ST_OK;
+    TRY(job_tell_flag(j, &resumes, err));
+    if (resumes)
+        TRY(job_agree(j, j->leader ? source_scores_restore(j->session, resumed, err) : ST_OK, "the source's scores",
+                      err));
+    else
+        TRY(teach(j, origin, err));
+    return job_agree(j, j->is_server ? ST_OK : source_scores_open(j->session, err), "the source's scores", err);
 }

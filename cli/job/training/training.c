@@ -21,6 +21,8 @@
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
 #include "worker/ckpt/saver.h"
+#include "worker/eval/source_scores.h"
+#include "worker/learnt/row_report.h"
 #include "worker/report/data_file.h"
 #include "worker/report/decisions_file.h"
 #include "worker/report/model_file.h"
@@ -279,6 +281,8 @@ static enum status work(const struct training_options *a, struct job *j, struct 
     struct resume_spec origin = job_resume_spec(j, &p->start.ckpt, &p->start.hot);
     origin.shares_damage = a->sequel.replaces_source && !p->start.ckpt;
     if (!a->is_trial) describe(j);
+    /* For a retraining, which has a review, a night without new rows is nothing unusual. */
+    if (j->leader && j->session->is_idle && !p->start.ckpt && !a->review && !a->is_earlier) row_report_idle(j->session);
     const enum status loaded = resume_load(&origin, &start, err);
     if (origin.shares_damage && saver_may_be_damage(loaded)) {
         p->loading = loaded;
@@ -315,6 +319,7 @@ static enum status work(const struct training_options *a, struct job *j, struct 
                             .pause_fd = j->net ? 0 : (int)a->pause_fd};
     json_t *result = NULL;
     enum status st = job_mirror_finish(p->mirror, run_train(&spec, &result, err), err);
+    if (j->leader && (st == ST_OK || st == ST_STOPPED)) source_scores_discard(j->settings->run_dir);
     if (st == ST_OK && result && !a->is_earlier && !a->sequel.run) training_result_print(result, a->json);
     json_decref(result);
     return st;
@@ -350,6 +355,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
     if (s->holdout) TRY(hold_out(a, j, p, err));
     const struct resume_spec origin = job_resume_spec(j, &start->ckpt, &start->hot);
     TRY(job_agree(j, j->leader ? resume_report_hot(&origin, err) : ST_OK, "planning the hot start", err));
+    TRY(old_model_teach(j, &origin, err));
     if (!start->resume) TRY(old_model_measure(j, start->hot.path, err));
     TRY(job_serve(j, err));
     return j->is_server ? ST_OK : work(a, j, p, err);

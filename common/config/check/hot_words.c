@@ -84,14 +84,3 @@ enum status hot_words_resolve(struct settings *s, struct error *err)
         return ST_OK;
     }
 }
-
-bool hot_words_leave_towers(const struct settings *s)
-{
-    const struct list_cfg *include = &s->hot_start.include;
-    return s->hot_start.mode == HOT_SPARSE && include->n == has_pattern(include, preset_experts_pattern(&s->model));
-}
-
-bool hot_words_leave_tables(const struct settings *s)
-{
-    return has_pattern(&s->hot_start.exclude, ALL_TABLES);
-}

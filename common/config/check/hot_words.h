@@ -17,9 +17,4 @@ const char *hot_words_plain(const char *word);
  * that reads the mode. */
 enum status hot_words_resolve(struct settings *s, struct error *err) MUST_USE;
 
-/* Whether the hot start is that of `--load embeddings` or `embeddings+experts`, which do not load the towers. */
-bool hot_words_leave_towers(const struct settings *s);
-/* Whether the hot start excludes all embedding tables, as `--load network` does. */
-bool hot_words_leave_tables(const struct settings *s);
-
 #endif

@@ -16,7 +16,8 @@ static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode
 
 /* If the checkpoint's configuration, `config`, cannot be parsed, *out is false. That is no error here, because the
  * hot start reports it later. */
-enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err)
+/* Whether the checkpoint's network can be loaded into this model, and still computes the same there. */
+static enum status network_fits(const struct settings *s, const char *config, bool *out, struct error *err)
 {
     struct settings *then = NULL;
     enum model_change change = CHANGE_OTHER;
@@ -67,7 +68,7 @@ enum status hot_mode_choose(struct settings *s, const char *config, struct error
 {
     bool fits = false;
     if (!hot_mode_is_open(s)) return ST_OK;
-    TRY(hot_mode_network_fits(s, config, &fits, err));
+    TRY(network_fits(s, config, &fits, err));
     return set_for_both_trainings(s, fits && !repeats_added_task(s, config) ? HOT_ALL : HOT_SPARSE, err);
 }
 

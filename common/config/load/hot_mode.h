@@ -14,8 +14,4 @@ enum status hot_mode_choose(struct settings *s, const char *config, struct error
  * NULL. */
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
-/* Whether the network of the checkpoint with the configuration `config` can be loaded into this model, and still
- * computes the same there. */
-enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err) MUST_USE;
-
 #endif

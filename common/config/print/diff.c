@@ -352,12 +352,21 @@ static bool only_extends_funnel(const struct settings *a, const struct settings 
     return x->n && x->n <= y->n;
 }
 
+/* Whether the key is a task's `present`, and holds a condition on neither side. */
+static bool is_no_condition(const char *key, const struct settings *a, const struct settings *b)
+{
+    const struct task_cfg *x = task_of_key(key, a), *y = task_of_key(key, b);
+    return x && y && !strcmp(key + strlen("tasks.") + strlen(x->name), ".present") && !task_condition(x) &&
+           !task_condition(y);
+}
+
 static void ignore_harmless(struct flat *f, const struct settings *a,
                             const struct settings *b)
 {
     for (struct flat_line *l = f->lines; l < f->lines + f->n; l++)
         if (!task_of_key(l->key, a) != !task_of_key(l->key, b) ||
             !strcmp(l->key, "data.one_pass") || !strcmp(l->key, "seed") ||
+            is_no_condition(l->key, a, b) ||
             (!strcmp(l->key, "model.funnel") && only_extends_funnel(a, b)))
             l->effect.shapes = 0;
 }

@@ -116,12 +116,10 @@ static const struct option hot_start_rows[] = {
     {"lr_scale", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, lr_scale),
      .help = "Learning rate multipliers (0 or more), as {PATTERN: FACTOR}. The last "
              "matching pattern applies."},
-    {"relearn", OPTION_BOOL, .def_text = "only if none is new", AT(hot_start_cfg, relearn),
+    {"relearn", OPTION_BOOL, .def_text = "false", AT(hot_start_cfg, relearn),
      FLAG(hot_start_cfg, has_relearn),
-     .needs = {NEED_KNOWN_ROWS},
-     .help = "Whether a loaded network trains on the examples that it has learnt. "
-             "With true, mtps also freezes nothing by itself. "
-             "With false and no new example, the run takes no step."},
+     .help = "Whether every task learns all its labels, including those that the source has learnt. "
+             "That may overfit. With true, mtps also freezes nothing by itself."},
     {"resize", OPTION_ENUM, .def = "error", .names = resizes, AT(hot_start_cfg, resize),
      .needs = {NEED_LOADED_PART},
      .help = "What a changed shape does. error: stop. pad: accept a larger shape; new "

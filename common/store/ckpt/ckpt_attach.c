@@ -22,21 +22,29 @@
 #include "common/store/ckpt/manifest.h"
 #include "common/store/ckpt/verified_files.h"
 
-#define PREFIX "counters-"
 #define SUFFIX ".bin"
 enum { ID_DIGITS = 16, COPIED_BYTES = 1 << 16, HASHED_BYTES = 1 << 20, NAME_BYTES = 64 };
 
-bool ckpt_attachment_id(const char *name, uint64_t *id)
+const char *ckpt_attachment_word(enum attachment_kind kind)
 {
-    if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) return false;
-    name += strlen(PREFIX);
-    *id = strtoull(name, NULL, 16);
-    return strspn(name, "0123456789abcdef") == ID_DIGITS && !strcmp(name + ID_DIGITS, SUFFIX);
+    return kind == ATTACHED_SCORES ? "scores" : "counters";
+}
+
+enum attachment_kind ckpt_attachment_of(const char *name, uint64_t *id)
+{
+    for (enum attachment_kind kind = 0; kind < ATTACHED_NOTHING; kind++) {
+        const size_t n = strlen(ckpt_attachment_word(kind));
+        if (strncmp(name, ckpt_attachment_word(kind), n) != 0 || name[n] != '-') continue;
+        const char *digits = name + n + 1;
+        *id = strtoull(digits, NULL, 16);
+        if (strspn(digits, "0123456789abcdef") == ID_DIGITS && !strcmp(digits + ID_DIGITS, SUFFIX)) return kind;
+    }
+    return ATTACHED_NOTHING;
 }
 
 static const char *name_of(const struct ckpt_attachment *a, char out[NAME_BYTES])
 {
-    snprintf(out, NAME_BYTES, PREFIX "%016" PRIx64 SUFFIX, a->id);
+    snprintf(out, NAME_BYTES, "%s-%016" PRIx64 SUFFIX, ckpt_attachment_word(a->kind), a->id);
     return out;
 }
 
@@ -95,7 +103,8 @@ static enum status copy_pieces(const struct copying *c, int from, int to, char *
     if (file_sum_value(&sum) == c->file->id) return ST_OK;
     TRY(file_sha256(c->path, hash, NULL, NULL, err));
     if (!strcmp(hash, c->file->sha256)) return ST_OK;
-    error_set(err, ST_IO, "%s: the states of counters were damaged while the job ran", c->path);
+    error_set(err, ST_IO, "%s: the %s were damaged while the job ran", c->path,
+              c->file->kind == ATTACHED_SCORES ? "source's scores" : "states of counters");
     return error_hint(err, ST_IO, "run the same command again");
 }
 
@@ -305,7 +314,7 @@ bool ckpt_find_sound_copy(const char *damaged, const char *sha256, char out[PATH
     size_t n;
     uint64_t id, step;
     bool is_found = false;
-    if (!slash || !ckpt_attachment_id(slash + 1, &id)) return false;
+    if (!slash || ckpt_attachment_of(slash + 1, &id) == ATTACHED_NOTHING) return false;
     const char *checkpoint = memrchr(damaged, '/', (size_t)(slash - damaged));
     snprintf(dir, sizeof dir, "%.*s", checkpoint ? (int)(checkpoint - damaged) : 1, checkpoint ? damaged : ".");
     if (file_list(dir, &names, &n, NULL) != ST_OK) return false;
@@ -317,16 +326,16 @@ bool ckpt_find_sound_copy(const char *damaged, const char *sha256, char out[PATH
     return is_found;
 }
 
-enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err)
+static enum status attach_stored(struct ckpt_save *s, struct ckpt *c, bool has_counters, struct error *err)
 {
     const struct manifest *m = ckpt_manifest(c);
     uint64_t bytes = 0;
-    TRY(ckpt_check_attached(c, err));
     for (size_t i = m->n_sparse + 2; i < m->n_files; i++) bytes += m->files[i].info.bytes;
     for (const struct manifest_file *f = m->files; f < m->files + m->n_files; f++) {
         struct ckpt_attachment a = {.bytes = f->info.bytes};
         char path[CKPT_PATH];
-        if (!ckpt_attachment_id(f->info.name, &a.id)) continue;
+        a.kind = ckpt_attachment_of(f->info.name, &a.id);
+        if (a.kind == ATTACHED_NOTHING || (a.kind == ATTACHED_COUNTERS && !has_counters)) continue;
         memcpy(a.sha256, f->info.sha256, sizeof a.sha256);
         TRY(manifest_path(ckpt_path(c), f->info.name, path, sizeof path, err));
         a.fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
@@ -336,4 +345,15 @@ enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *
         TRY(st);
     }
     return ST_OK;
+}
+
+enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err)
+{
+    TRY(ckpt_check_attached(c, err));
+    return attach_stored(s, c, true, err);
+}
+
+enum status ckpt_attach_scores_from(struct ckpt_save *s, struct ckpt *c, struct error *err)
+{
+    return attach_stored(s, c, false, err);
 }

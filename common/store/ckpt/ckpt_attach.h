@@ -1,5 +1,5 @@
-/* Puts the files with the states of counters into checkpoints. These files are complete before a save begins, and
- * are the same in all checkpoints of a run.
+/* Puts *attachments* into checkpoints: the files with the states of counters, and the one with the scores of a hot
+ * start's source. These files are complete before a save begins, and are the same in all checkpoints of a run.
  *
  * Large ones are therefore hard-linked where possible. Two consecutive checkpoints never link to the same file, so
  * one damaged file cannot spoil both of the newest two. That needs a second copy of each file, which is made in
@@ -15,20 +15,26 @@
 
 enum { CKPT_LINKED_BYTES = 16 << 20 }; /* counter files are hard-linked only from this total size on */
 
+enum attachment_kind { ATTACHED_COUNTERS, ATTACHED_SCORES, ATTACHED_NOTHING };
+
 struct ckpt_attachment {
+    enum attachment_kind kind;
     uint64_t id, bytes;
     char sha256[SHA256_HEX];
     int fd; /* the file, open for reading */
 };
 
-/* Whether this is the name of a file of counters' states, and gives its id. */
-bool ckpt_attachment_id(const char *name, uint64_t *id);
+/* Returns the kind of attachment that a file of this name is, and gives its id. */
+enum attachment_kind ckpt_attachment_of(const char *name, uint64_t *id);
+/* Returns the word that begins the names of such files, which is also their role in a manifest. */
+const char *ckpt_attachment_word(enum attachment_kind kind);
 /* Puts files of counters' states into the folder of the checkpoint that is being saved. A copy made in advance
  * (ckpt_spares.h) that is there already stays. The commit lists them in the manifest. */
 enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, size_t n, struct error *err) MUST_USE;
-/* Puts all files of counters' states of the checkpoint `c` into the checkpoint that is being saved, and verifies
- * them. */
+/* Puts all attachments of the checkpoint `c` into the checkpoint that is being saved, and verifies them. */
 enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err) MUST_USE;
+/* The same, but without the files of counters' states. */
+enum status ckpt_attach_scores_from(struct ckpt_save *s, struct ckpt *c, struct error *err) MUST_USE;
 /* Verifies the hashes of a checkpoint's files of counters' states, on several threads. */
 enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
 /* Like ckpt_newest_to_load(), but it also verifies the files of counters' states. A resumed run may not read those

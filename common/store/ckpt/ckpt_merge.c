@@ -129,7 +129,8 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
     TRY(ckpt_copy_dense(m->ckpt, save, &m->files[m->n_files], err));
     TRY(ckpt_state_write(m->temp, m->changes->state, m->changes->n_state, &m->files[m->n_files + 1], err));
     const struct ckpt_rewrite *c = m->changes;
-    TRY(c->attached ? ckpt_attach(save, c->attached, c->n_attached, err) : ckpt_attach_from(save, m->ckpt, err));
+    TRY(ckpt_attach(save, c->attached, c->n_attached, err));
+    TRY(c->attached ? ckpt_attach_scores_from(save, m->ckpt, err) : ckpt_attach_from(save, m->ckpt, err));
     return ckpt_commit(save, &meta, m->tables, m->n_tables, m->files, m->n_files + 2, NULL, NULL, path, err);
 }
 

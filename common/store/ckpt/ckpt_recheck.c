@@ -47,7 +47,7 @@ uint64_t ckpt_stamp(const char *path, bool with_bases)
     for (bool more = true; more && manifest_read_without_tensors(link, &m, NULL) == ST_OK;) {
         sum += stamp_of(link, MANIFEST_NAME) + stamp_of(link, CKPT_SKIPPED);
         for (const struct manifest_file *f = m.files; f < m.files + m.n_files; f++)
-            sum += f->role == ROLE_COUNTERS ? stamp_of_linked(link, f->info.name) : stamp_of(link, f->info.name);
+            sum += f->role == ROLE_ATTACHED ? stamp_of_linked(link, f->info.name) : stamp_of(link, f->info.name);
         more = with_bases && go_to_base(link, &m);
         manifest_close(&m);
     }
@@ -69,7 +69,7 @@ static enum status check_files(const char *folder, const struct manifest *m, str
     for (size_t i = 0; i < m->n_files; i++) {
         if (how.stop && atomic_load(how.stop)) return error_set(err, ST_STOPPED, "%s: the check was stopped", folder);
         struct manifest_file *f = &m->files[i];
-        TRY(how.skips_counters && f->role == ROLE_COUNTERS ? manifest_check_file(folder, f, false, err)
+        TRY(how.skips_counters && f->role == ROLE_ATTACHED ? manifest_check_file(folder, f, false, err)
                                                            : check_file(folder, f, how.depth, err));
     }
     if (!stamp_of(folder, CKPT_SKIPPED)) return ST_OK;

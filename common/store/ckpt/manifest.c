@@ -27,7 +27,13 @@ enum { MANIFEST_LIMIT = INT32_MAX, MAX_FILES = 100000 };
 #define TAIL_AFTER "\"\n}\n"
 enum { TAIL_BYTES = sizeof TAIL_BEFORE - 1 + SHA256_HEX - 1 + sizeof TAIL_AFTER - 1 };
 
-static const char *const role_names[ROLE_COUNT] = {"sparse", "dense", "state", "counters"};
+static const char *role_name(const char *file)
+{
+    static const char *const names[ROLE_COUNT] = {"sparse", "dense", "state"};
+    uint64_t id;
+    const enum file_role role = manifest_role(file);
+    return role == ROLE_ATTACHED ? ckpt_attachment_word(ckpt_attachment_of(file, &id)) : names[role];
+}
 
 void manifest_sparse_name(size_t index, size_t n_servers, char out[64])
 {
@@ -37,7 +43,7 @@ void manifest_sparse_name(size_t index, size_t n_servers, char out[64])
 enum file_role manifest_role(const char *name)
 {
     uint64_t id;
-    if (ckpt_attachment_id(name, &id)) return ROLE_COUNTERS;
+    if (ckpt_attachment_of(name, &id) != ATTACHED_NOTHING) return ROLE_ATTACHED;
     if (!strcmp(name, "dense.h5")) return ROLE_DENSE;
     if (!strcmp(name, "train_state.h5")) return ROLE_STATE;
     return strncmp(name, "sparse-", 7) ? ROLE_COUNT : ROLE_SPARSE;
@@ -107,7 +113,7 @@ static json_t *print_files(const struct manifest *m, bool *ok)
         digest_hex(&f->info.digest, hex);
         json_t *file =
             json_pack("{s:s, s:s, s:o, s:o, s:s, s:s}", "name", f->info.name, "role",
-                      role_names[f->role], "bytes", number(f->info.bytes), "rows",
+                      role_name(f->info.name), "bytes", number(f->info.bytes), "rows",
                       number(f->info.rows), "sha256", f->info.sha256, "digest", hex);
         if (f->role == ROLE_SPARSE) {
             json_t *rows = json_array();
@@ -137,6 +143,14 @@ static json_t *print_tensors(const struct manifest *m, bool *ok)
     return list;
 }
 
+static int version_of(const struct manifest *m)
+{
+    uint64_t id;
+    for (const struct manifest_file *f = m->files; f < m->files + m->n_files; f++)
+        if (ckpt_attachment_of(f->info.name, &id) == ATTACHED_SCORES) return MANIFEST_TAUGHT;
+    return MANIFEST_VERSION;
+}
+
 static json_t *print_all(const struct manifest *m, bool *ok)
 {
     const struct ckpt_meta *meta = &m->meta;
@@ -151,7 +165,7 @@ static json_t *print_all(const struct manifest *m, bool *ok)
                      "s:i, s:i, s:s, s:s, s:o, s:o, "
                      "s:o, s:o, s:s}",
                      "format", FORMAT_NAME, "version",
-                     MANIFEST_VERSION, "step",
+                     version_of(m), "step",
                      number(meta->step), "updates", number(meta->updates), "epoch",
                      meta->epoch, "seed", seed, "lanes", number(meta->lanes),
                      "batch_size", number(meta->batch_size), "attempt",
@@ -358,7 +372,7 @@ static enum status read_file(const struct reader *r, const json_t *o,
     TRY(get_digest(r, o, &f->info.digest));
     f->role = manifest_role(name);
     /* The expected names are compared in check_files(): no path can be smuggled in. */
-    if (f->role == ROLE_COUNT || strcmp(role, role_names[f->role]) ||
+    if (f->role == ROLE_COUNT || strcmp(role, role_name(name)) ||
         strlen(name) >= sizeof f->info.name || strlen(sha) != SHA256_HEX - 1)
         return bad(r, "an entry of \"files\" has an unknown name or role, or no SHA-256");
     memcpy(f->info.name, name, strlen(name) + 1);
@@ -367,12 +381,12 @@ static enum status read_file(const struct reader *r, const json_t *o,
     return f->role == ROLE_SPARSE ? read_file_rows(r, o, f) : ST_OK;
 }
 
-/* n sparse files in order, then one dense and one state file, and then those of counters. */
+/* n sparse files in order, then one dense and one state file, and then the attachments. */
 static enum status check_files(const struct reader *r)
 {
     struct manifest *m = r->m;
     static const char *const last[2] = {"dense.h5", "train_state.h5"};
-    while (m->n_sparse > 1 && m->files[m->n_sparse + 1].role == ROLE_COUNTERS) m->n_sparse--;
+    while (m->n_sparse > 1 && m->files[m->n_sparse + 1].role == ROLE_ATTACHED) m->n_sparse--;
     for (size_t i = 0; i < m->n_sparse + 2; i++) {
         char name[64];
         struct manifest_file *f = &m->files[i];
@@ -483,9 +497,9 @@ static enum status read_version(const struct reader *r, const json_t *root)
     const json_t *base = json_object_get(root, "base");
     uint64_t version = 0, step;
     TRY(get_number(r, root, "version", &version));
-    if (version < MANIFEST_FULL || version > MANIFEST_VERSION) {
+    if (version < MANIFEST_FULL || version > MANIFEST_TAUGHT) {
         error_set(r->err, ST_NOINPUT, "%s: version is %" PRIu64 ", but this version of mtps reads only %d to %d",
-                  r->path, version, MANIFEST_FULL, MANIFEST_VERSION);
+                  r->path, version, MANIFEST_FULL, MANIFEST_TAUGHT);
         return error_hint(r->err, ST_NOINPUT, "use the version of mtps that wrote this checkpoint");
     }
     r->m->version = version;
@@ -607,11 +621,11 @@ void manifest_close(struct manifest *m)
     m->arena = NULL;
 }
 
-/* Whether it is a file of counters that matches its id (ckpt_attach.h). */
+/* Whether it is an attachment that matches its id (ckpt_attach.h). */
 static bool has_its_checksum(const char *path, const struct manifest_file *f)
 {
     uint64_t id, sum;
-    if (!ckpt_attachment_id(f->info.name, &id)) return false;
+    if (ckpt_attachment_of(f->info.name, &id) == ATTACHED_NOTHING) return false;
     const int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return false;
     const bool has = file_sum_read(fd, path, &sum, NULL) == ST_OK && sum == id;

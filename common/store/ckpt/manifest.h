@@ -17,10 +17,11 @@ enum {
     MANIFEST_INDEXED = 3,     /* full or incremental; the sparse files have an index */
     MANIFEST_RESHAPED = 4,    /* the same with `shapes`, which a resume must not overlook */
     MANIFEST_VERSION = 7,     /* is written; from 5 on, `shapes` and the files of counters are optional */
+    MANIFEST_TAUGHT = 8,      /* is written with a file of scores, which a resume must not overlook */
     PARTITION_VERSION = 1
 };
 
-enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_COUNTERS, ROLE_COUNT };
+enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_ATTACHED, ROLE_COUNT };
 
 struct manifest_file {
     struct ckpt_file_info info;

@@ -77,7 +77,7 @@ bool mirror_file_is_under(const struct mirror_file *f, const char *prefix)
 
 bool mirror_file_has_counters(const struct mirror_file *f)
 {
-    return *mirror_file_checkpoint(f).text && manifest_role(strrchr(f->path, '/') + 1) == ROLE_COUNTERS;
+    return *mirror_file_checkpoint(f).text && manifest_role(strrchr(f->path, '/') + 1) == ROLE_ATTACHED;
 }
 
 bool mirror_file_is_piece(const struct mirror_file *f)

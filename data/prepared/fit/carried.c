@@ -219,7 +219,7 @@ static enum status open_files(struct carried *c, struct ckpt *ckpt, struct error
     for (size_t i = 0; i < ckpt_n_files(ckpt); i++) {
         const struct ckpt_file_info *info = ckpt_file(ckpt, i);
         struct state_file file = {.bytes = info->bytes, .fd = -1};
-        if (!ckpt_attachment_id(info->name, &file.id)) continue;
+        if (ckpt_attachment_of(info->name, &file.id) != ATTACHED_COUNTERS) continue;
         memcpy(file.sha256, info->sha256, sizeof file.sha256);
         snprintf(file.path, sizeof file.path, "%s/%s", ckpt_path(ckpt), info->name);
         TRY(state_files_add(&c->files, &file, err));

@@ -14,6 +14,8 @@
 #include "data/prepared/fit/funnel_gaps.h"
 #include "data/prepared/fit/repeats.h"
 #include "data/prepared/fit/summary.h"
+#include "data/prepared/fit/trial_fit.h"
+#include "data/prepared/read/label_uses.h"
 #include "data/raw/value_warnings.h"
 
 struct fitting {
@@ -23,7 +25,7 @@ struct fitting {
     struct fit *fit;
     struct summary_request request;
     struct best_levels *levels; /* [n_one_hot] */
-    bool needs_round;
+    bool needs_round, warns;
     struct arena arena;
 };
 
@@ -160,7 +162,8 @@ static enum status fit_task(struct fitting *g, size_t k, const struct label_summ
     const struct task_cfg *t = &g->schema->settings->tasks[k];
     const double *past = past_labels(g, k), weight = exact_sum_value(&l->weight);
     struct fit *f = g->fit;
-    bool absent = !(weight > 0);
+    const struct label_uses *uses = past && k < MOST_RULED_TASKS ? g->d->uses : NULL;
+    bool absent = !(weight > 0) || (uses && uses->misleading >> k & 1);
     /* A rare behaviour may first happen later. Its rows then weigh as those of the first retrieval task. */
     const size_t first = g->schema->settings->n_ranking_tasks;
     double of_first[2];
@@ -183,6 +186,10 @@ static enum status fit_task(struct fitting *g, size_t k, const struct label_summ
     f->funnel[k] = l->funnel;
     f->labels[k] = absent ? FIT_LABELS_ABSENT : equal ? FIT_LABELS_EQUAL : FIT_LABELS_GIVEN;
     f->presence[k] = absent ? past[0] : weight / (double)(comes_later ? l->n : dataset_rows(g->d));
+    if (uses && uses->scored_share[k] > 0)
+        f->presence[k] = uses->scored_share[k] + weight / (double)dataset_rows(g->d);
+    else if (uses && uses->diluted >> k & 1)
+        f->presence[k] = fmax(f->presence[k], past[0]);
     f->base[k] = absent || equal ? past[1] : mean;
     if (isfinite(target_logit(t->loss, f->base[k]))) return ST_OK;
     error_set(err, ST_DATA, "task %s: the mean training label is %g", t->name, f->base[k]);
@@ -205,7 +212,7 @@ static enum status hint_at_full_pass(const struct fitting *g, enum status st, st
 
 static void warn_of_weights(const struct fitting *g, size_t k, uint64_t n, float limit)
 {
-    if (!n || team_self(g->d->spec.team)) return;
+    if (!n || !g->warns) return;
     log_line(LOG_WARN, "data",
              "task %s: %llu training row%s an extreme row_weight, beyond %.9g and far from all others, so the "
              "task and its metrics leave %s out",
@@ -232,7 +239,7 @@ static void warn_of_far_labels(const struct fitting *g, size_t k, const struct l
     const float limit = g->fit->limits[k].label;
     const uint64_t n_kept = magnitudes_from(&l->labels, limit) - l->n_placeholders;
     const char *task = g->schema->settings->tasks[k].name;
-    if (team_self(g->d->spec.team)) return;
+    if (!g->warns) return;
     if (l->n_placeholders)
         log_line(LOG_WARN, "data",
                  "task %s: %llu training row%s an extreme label that looks like a placeholder, such as "
@@ -337,7 +344,7 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
     fit->overview = arena_own(fit->arena, s->overview, 1, overview_bytes(schema->settings->n_tasks));
     s->overview = NULL;
     if (!fit->overview) return no_memory(err);
-    if (*fit->overview->time_warning && !team_self(g->d->spec.team))
+    if (*fit->overview->time_warning && g->warns)
         value_warnings_give(NULL, fit->overview->time_warning);
     for (size_t q = 0; q < s->n_numbers; q++) {
         const struct number_summary *t = &s->numbers[q];
@@ -444,10 +451,9 @@ static enum status run(struct fitting *g, size_t lane_rows, struct error *err)
     return team_agree(team, fit_list_arrays(g->fit, err), err);
 }
 
-enum status fit_compute(struct dataset *train, size_t lane_rows, const struct fit_source *past,
-                        struct fit **out, struct error *err)
+static enum status compute(struct fitting g, size_t lane_rows, struct fit **out, struct error *err)
 {
-    struct fitting g = {.d = train, .schema = train->spec.schema, .past = past};
+    g.schema = g.d->spec.schema;
     enum status st = run(&g, lane_rows, err);
     for (size_t o = 0; g.levels && o < g.schema->n_one_hot; o++) mem_free(g.levels[o].v);
     arena_close(&g.arena);
@@ -456,6 +462,19 @@ enum status fit_compute(struct dataset *train, size_t lane_rows, const struct fi
     else
         fit_destroy(g.fit);
     return st;
+}
+
+enum status fit_compute(struct dataset *train, size_t lane_rows, const struct fit_source *past,
+                        struct fit **out, struct error *err)
+{
+    const struct fitting g = {.d = train, .past = past, .warns = !team_self(train->spec.team)};
+    return compute(g, lane_rows, out, err);
+}
+
+enum status fit_compute_on_trial(struct dataset *train, size_t lane_rows, const struct fit_source *past,
+                                 struct fit **out, struct error *err)
+{
+    return compute((struct fitting){.d = train, .past = past}, lane_rows, out, err);
 }
 
 enum status fit_set_lane_rows(struct dataset *train, size_t lane_rows, struct fit *fit,

@@ -238,7 +238,7 @@ static bool has_changed(const struct row_selection *j, const struct group *first
 /* Finds the time spans in [first, end) that have lost mainly negative rows since they were learnt, and sets their
  * `is_remnant` so that they are skipped. Such spans have no more positive labels than before, but a far higher rate
  * of them. For example, an export of the last 30 days drops a day's views, but keeps the likes that came a day late.
- * Learning only those likes would bias the model. */
+ * Learning only those likes would bias the model. With tally.trusts_parts, any span that has lost rows is skipped. */
 static void find_remnants(const struct row_selection *j, struct group *first, const struct group *end)
 {
     bool is_biased = false;
@@ -251,7 +251,8 @@ static void find_remnants(const struct row_selection *j, struct group *first, co
         }
         is_biased |= now.positive <= then.positive && share_of(now) > share_of(then) && differ_beyond_chance(now, then);
     }
-    for (struct group *g = first; is_biased && g < end; g++) g->is_remnant = selection_is_shortened(g);
+    for (struct group *g = first; g < end; g++)
+        g->is_remnant = selection_is_shortened(g) && (is_biased || (j->tally->trusts_parts && !g->sums[LISTED][0]));
 }
 
 static bool has_late_rows(const struct row_selection *j, const struct group *g)

@@ -158,45 +158,61 @@ double min_hashes_distinct(const struct min_hashes *m)
     return (double)m->n * (double)(UINT64_C(1) << HASH_BITS) / (double)limit_of(m);
 }
 
-/* Whether at least two thirds of the rows in the sketch `then` also occur in the sketch `now`. It is false if the
- * matches may be chance: if there are few of them, or if many rows of `now` have equal hashes. */
-static bool has_most_of(const struct min_hashes *now, const struct min_hashes *then)
+/* How two sketches overlap, among the hashes up to which both are complete. */
+struct meeting {
+    size_t n_then, n_now, n_found;
+    size_t n_alike_then, n_alike_now; /* the hashes that several rows have */
+};
+
+static struct meeting meet(const struct min_hashes *now, const struct min_hashes *then)
 {
-    enum { LEAST_FOUND = 40 };
     const uint64_t limit = smaller(limit_of(now), limit_of(then));
-    size_t n_then = 0, n_now = 0, n_found = 0, n_alike = 0;
-    while (n_then < then->n && then->v[n_then].hash <= limit) n_then++;
-    for (size_t old = 0; n_now < now->n && now->v[n_now].hash <= limit; n_now++) {
-        while (old < n_then && then->v[old].hash < now->v[n_now].hash) old++;
-        n_found += old < n_then && then->v[old].hash == now->v[n_now].hash;
-        n_alike += now->v[n_now].n_rows > 1;
+    struct meeting m = {0};
+    for (; m.n_then < then->n && then->v[m.n_then].hash <= limit; m.n_then++) {
+        m.n_found += has(now, then->v[m.n_then].hash, 0);
+        m.n_alike_then += then->v[m.n_then].n_rows > 1;
     }
-    return n_found >= LEAST_FOUND && 3 * n_found >= 2 * n_then && (double)n_alike <= LEARNT_MOST_CHANCE * (double)n_now;
+    for (; m.n_now < now->n && now->v[m.n_now].hash <= limit; m.n_now++) m.n_alike_now += now->v[m.n_now].n_rows > 1;
+    return m;
 }
 
-/* Whether many rows of an earlier log (sketch `then`) occur in the present one (`now`) with the same features but
- * another label. The two logs then have different examples of the same users and items. A later export of the same
- * log would look different: its dropped rows would be absent under any label. */
-static bool has_other_labels(const struct min_hashes *now, const struct min_hashes *then)
+/* What has become of the positive rows of an earlier log in the present one. */
+struct fates {
+    size_t n, n_gone; /* all, and those that do not occur with their label */
+    size_t n_changed; /* of those that are gone, the ones that occur with another label */
+};
+
+/* `recurring` sketches the present rows whose features occur in the earlier log's sketch, `then`. */
+static struct fates fates_of(const struct min_hashes *recurring, const struct min_hashes *then)
 {
-    /* Changed labels in up to 1 of 50 rows may be mere corrections, and do not indicate a different log. */
-    enum { CORRECTED_ONE_IN = 50 };
-    size_t n_then = 0, n_gone = 0, n_changed = 0;
-    for (; n_then < then->n && then->v[n_then].hash <= limit_of(now); n_then++) {
-        if (has(now, then->v[n_then].hash, 0)) continue;
-        n_gone++;
-        n_changed += has(now, then->v[n_then].hash, LABEL_MASK);
+    struct fates f = {0};
+    for (; f.n < then->n && then->v[f.n].hash <= limit_of(recurring); f.n++) {
+        const uint64_t hash = then->v[f.n].hash;
+        if (has(recurring, hash, 0)) continue;
+        f.n_gone++;
+        f.n_changed += has(recurring, hash, LABEL_MASK);
     }
-    return CORRECTED_ONE_IN * n_changed > n_then && 3 * n_changed > n_gone;
+    return f;
 }
 
+/* Matches may be chance if they are few, or if many rows of one log have equal hashes. Rows that come again with
+ * other labels are different examples of the same users and items: in a later export of one log, a dropped row would
+ * be absent under any label. */
 enum status min_hashes_repeat(const struct dataset *d, const struct min_hashes *now, const struct min_hashes *then,
-                              bool *out, struct error *err)
+                              bool has_negatives, bool *out, struct error *err)
 {
+    enum { LEAST_FOUND = 40, CORRECTED_ONE_IN = 50, CHANGED_ONE_IN = 10 };
+    const struct meeting m = meet(now, then);
+    const bool has_most = 3 * m.n_found >= 2 * m.n_then;
+    const bool is_part = (has_negatives ? 2 * m.n_found >= m.n_now : 20 * m.n_found >= 19 * m.n_now) &&
+                         (double)m.n_alike_then <= LEARNT_MOST_CHANCE * (double)m.n_then;
     struct min_hashes recurring = {0};
     *out = false;
-    if (!has_most_of(now, then)) return ST_OK;
+    if (m.n_found < LEAST_FOUND || (double)m.n_alike_now > LEARNT_MOST_CHANCE * (double)m.n_now) return ST_OK;
+    if (!has_most && !is_part) return ST_OK;
     TRY(take_rows(d, (struct hashing){.rows = LABELLED_ROWS, .among = then, .out = &recurring}, err));
-    *out = !has_other_labels(&recurring, then);
+    const struct fates f = fates_of(&recurring, then);
+    *out = has_most ? CORRECTED_ONE_IN * f.n_changed <= f.n || 3 * f.n_changed <= f.n_gone
+                    : CHANGED_ONE_IN * f.n_changed <= f.n - f.n_gone;
     return ST_OK;
 }

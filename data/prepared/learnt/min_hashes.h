@@ -29,10 +29,11 @@ enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *
 
 /* Estimates the number of distinct values. */
 double min_hashes_distinct(const struct min_hashes *m);
-/* Sets *out if most positive rows of an earlier log occur again in the data set `d`. `then` is the sketch (the
- * smallest row hashes) of the earlier log's positive rows, and `now` that of d's. A new log in which the same users
- * meet the same items again is no repeat, and is recognised by its partly different labels. Collective. */
+/* Sets *out if the data set `d` has most positive rows of an earlier log, or if most of its own are from that log.
+ * `then` is the sketch (the smallest row hashes) of the earlier log's positive rows, and `now` that of d's. A new log
+ * in which the same users meet the same items again is no repeat, and is recognised by its partly different labels.
+ * Unless it `has_negatives`, nearly all its rows must therefore be found. Collective. */
 enum status min_hashes_repeat(const struct dataset *d, const struct min_hashes *now, const struct min_hashes *then,
-                              bool *out, struct error *err) MUST_USE;
+                              bool has_negatives, bool *out, struct error *err) MUST_USE;
 
 #endif

@@ -238,8 +238,9 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
     pack_u64(out, PERIODS_FORMAT);
     slots_pack(&l->before, out);
     slots_pack(&l->after, out);
-    if (l->frozen_tasks || l->label_counts.n) pack_u64(out, l->frozen_tasks);
-    if (l->label_counts.n) pack_text(out, l->label_counts.text, l->label_counts.n);
+    pack_u64(out, l->frozen_tasks);
+    pack_text(out, l->label_counts.text, l->label_counts.n);
+    pack(out, &l->uses, sizeof l->uses);
 }
 
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
@@ -253,6 +254,8 @@ enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct e
     const struct text counts = u->left ? unpack_text(u) : (struct text){0};
     u->bad |= counts.n % sizeof(struct label_count) != 0;
     if (counts.n && !u->bad) pack(&l->label_counts, counts.s, counts.n);
+    const struct learnt_uses *uses = u->left ? unpack(u, 1, sizeof *uses) : NULL;
+    if (uses) l->uses = *uses;
     if (is_known && !u->bad) return packed_status(&l->label_counts, WHAT, err);
     return error_set(err, ST_NOINPUT, "the array '" LEARNT_PERIODS_ARRAY "' is damaged, or from a later release");
 }

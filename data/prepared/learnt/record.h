@@ -81,6 +81,15 @@ struct learnt_plan {
     uint64_t is_idle;    /* set if there are no new rows, so the run takes no step */
     uint64_t is_unsplit; /* no training rows go to validation */
 };
+/* What the rule of a hot start (worker/learnt/label_rule.h) has decided, with a learnt_task_bit() for each task. A
+ * resume applies it again. In a zeroed one, each task skips its learnt rows if the plan skips any, and learns the
+ * others. */
+struct learnt_uses {
+    uint64_t repeats, taught;      /* the task learns the labels of its learnt rows, or the source's scores */
+    uint64_t unusable, taught_new; /* it learns no label of its new rows; it learns their scores instead */
+    uint64_t lacks_new_labels;
+    uint64_t trusts_parts; /* nonzero: as in struct tally */
+};
 static inline uint64_t learnt_task_bit(size_t task)
 {
     return UINT64_C(1) << (task < 63 ? task : 63);
@@ -106,6 +115,7 @@ struct learnt {
      * It is also set for a stored record that does not tell these two cases apart. */
     bool may_lack_rows;
     struct learnt_plan plan;
+    struct learnt_uses uses;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
     /* The samples of the learnt rows' fingerprints. First come those of earlier runs, merged into one for each kind
      * of fingerprint, and then this run's own. */

@@ -20,9 +20,9 @@ struct group {
     const struct learnt_slot *slot; /* what earlier runs have learnt of this time span, file or chunk; or NULL */
     double period;                  /* identifies the day or file that is learnt again as a whole; or NaN */
     struct group *file;             /* only for a chunk of a file: the entry of that whole file */
-    bool is_fresh;   /* the rows are from a new period, and are not late additions to a learnt day or file */
-    bool is_spared;  /* only a few of these learnt rows have changed, so all are still skipped */
-    bool is_remnant; /* the files have since lost mainly negative rows here, so training on the rest would be biased */
+    bool is_fresh;            /* the rows are from a new period, and are not late additions to a learnt day or file */
+    bool is_spared;           /* only a few of these learnt rows have changed, so all are still skipped */
+    bool is_remnant;          /* the files have since lost rows here, and the rest is skipped */
     uint64_t corrected_tasks; /* a bit for each task whose few changed labels in these rows are ignored */
     uint64_t n_corrected;     /* about how many changed labels are ignored */
     uint8_t skipped;          /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */

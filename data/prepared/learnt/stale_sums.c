@@ -10,12 +10,10 @@ struct search {
     const struct tally *tally;
     const struct learnt_slots *record;
     size_t width;
-    bool replaces;
     /* Checksums and counts (enum slot_list) of the present data, for the one time span or file being examined.
      * `offered` covers all its rows that pass `where`. `listed` covers only those from files that an earlier run has
      * learnt. */
     uint64_t *offered, *listed;
-    uint64_t n_listed_rows;
     /* The checksums of the files without times: those that were learnt, and today's. */
     struct key_set recorded_files, present_files;
     size_t next_file;
@@ -30,10 +28,8 @@ static size_t sum_place(struct search *s, size_t i)
     const uint64_t place = tally_at(s->tally, i)->place;
     memset(s->offered, 0, length * sizeof *s->offered);
     memset(s->listed, 0, length * sizeof *s->listed);
-    s->n_listed_rows = 0;
     for (; i < tally_count(s->tally) && tally_at(s->tally, i)->place == place; i++) {
         const struct tally_entry *e = tally_at(s->tally, i);
-        if (e->kind & TALLY_LISTED && e->kind & TALLY_SELECTED) s->n_listed_rows += e->n_rows;
         for (size_t k = 0; k < length; k++) {
             if (e->kind & TALLY_OFFERED) s->offered[k] += e->sums[k];
             if (e->kind & TALLY_LISTED) s->listed[k] += e->sums[k];
@@ -65,8 +61,8 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     const uint64_t *old = find_old_rows(s, slot);
     if (s->offered[0] == recorded[0]) return;
     if (s->listed[0] && (s->listed[0] == recorded[0] || s->listed[0] == slot->sums[0])) return;
-    if (old) s->n_stale_rows += s->n_listed_rows;
-    for (size_t k = 0; s->replaces && k < s->width; k++) {
+    if (old) s->n_stale_rows += old[SLOT_LABELLED * s->width];
+    for (size_t k = 0; k < s->width; k++) {
         /* The sketch is a summary of the rows from which the number of changed rows is estimated. The recorded one
          * was made from the old features, and would show every row as changed, so it is replaced by the present one.
          * In this run, only the counts can reveal changes. */
@@ -152,15 +148,10 @@ static enum status visit_slots(struct search *s, struct error *err)
     return has_memory ? ST_OK : mem_error(err, WHAT, bytes);
 }
 
-enum status stale_sums_replace(const struct tally *t, struct learnt_slots *record, struct error *err)
+enum status stale_sums_replace(const struct tally *t, struct learnt_slots *record, uint64_t *n_stale, struct error *err)
 {
-    return visit_slots(&(struct search){t, record, .replaces = true}, err);
-}
-
-enum status stale_sums_count(const struct tally *t, uint64_t *out, struct error *err)
-{
-    struct search s = {.tally = t, .record = t->record};
+    struct search s = {.tally = t, .record = record};
     TRY(visit_slots(&s, err));
-    *out = s.n_stale_rows;
+    *n_stale = s.n_stale_rows;
     return ST_OK;
 }

@@ -12,10 +12,8 @@
 
 /* After a change of features, replaces the checksums of learnt rows in `record` by those that today's data have in
  * `t`. A task whose label counts have changed too keeps its old checksum, so that the mismatch later reveals the
- * changed labels. */
-enum status stale_sums_replace(const struct tally *t, struct learnt_slots *record, struct error *err) MUST_USE;
-/* Counts the rows of learnt files whose recorded checksums are stale because a feature has changed, as when the run
- * that changed it lacked those files. */
-enum status stale_sums_count(const struct tally *t, uint64_t *out, struct error *err) MUST_USE;
+ * changed labels. *n_stale gets the number of rows whose checksums were stale. */
+enum status stale_sums_replace(const struct tally *t, struct learnt_slots *record, uint64_t *n_stale,
+                               struct error *err) MUST_USE;
 
 #endif

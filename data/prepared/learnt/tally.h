@@ -45,6 +45,10 @@ struct tally {
     /* Two bit sets of tasks, which help to decide what the run will count as learnt (learnt_verdict_make()): the
      * tasks that are frozen at the run's first step, and those that stay frozen for its whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
+    /* Two more. The tasks of `tested` skip the rows that earlier runs have found unusable, and those of `unusable`
+     * find their new rows so. */
+    uint64_t tested, unusable;
+    bool trusts_parts;       /* a learnt time span or chunk that has lost rows still counts as learnt */
     bool lacks_learnt_files; /* the run leaves out some files because they are learnt and unchanged */
 
     uint64_t chunk_level; /* log2 of the mean rows in a chunk of a file without times; 0: no chunks */

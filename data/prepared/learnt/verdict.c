@@ -15,6 +15,8 @@
  * then match only in later runs that freeze the task too. Such a run skips the rows, while one that trains the task
  * learns them. Multiplying keeps the checksums additive. */
 static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
+/* The checksums of unusable labels are marked in the same way. They match until the test for such labels is lifted. */
+static const uint64_t UNUSABLE_FACTOR = UINT64_C(0xc2b2ae3d27d4eb4f);
 
 static void add_entry(const struct row_selection *j, const struct tally_entry *e, struct group *g)
 {
@@ -90,6 +92,7 @@ static enum status make_groups(struct row_selection *j, size_t n_files, struct e
 static bool covers(const struct row_selection *j, size_t k, uint64_t then, uint64_t now)
 {
     if (!now || now == then) return true;
+    if (selection_is_of_tasks(k, j->tally->tested) && now * UNUSABLE_FACTOR == then) return true;
     return selection_is_of_tasks(k, j->frozen_tasks) && now * FROZEN_FACTOR == then;
 }
 
@@ -128,23 +131,42 @@ static uint64_t unskipped(const struct group *g, size_t i)
     return g->skipped ? 0 : g->sums[TRAINING][i];
 }
 
+/* Whether an earlier run has found the present labels of task k - 1 in the time span or file `g` unusable. */
+static bool was_unusable(const struct row_selection *j, const struct group *g, size_t k)
+{
+    const uint64_t now = g->sums[OFFERED][k];
+    return g->slot && now && selection_is_of_tasks(k, j->tally->tested) &&
+           now * UNUSABLE_FACTOR == g->slot->sums[j->width + k];
+}
+
+static bool lacks_learnt_labels(const struct row_selection *j, const struct group *g)
+{
+    for (size_t k = 1; g->slot && k < j->width; k++)
+        if (selection_counts(j, k) && ((g->slot->sums[k] && !g->sums[OFFERED][k]) || was_unusable(j, g, k)))
+            return true;
+    return false;
+}
+
 static void count_group(const struct row_selection *j, const struct group *g, bool is_at_end)
 {
     struct learnt_verdict *v = j->out;
     const uint64_t n = g->n_rows[TRAINING];
     v->skipped[g->place] = g->skipped;
+    if (g->skipped == TALLY_BY_CHUNK || lacks_learnt_labels(j, g)) v->unlabelled[g->place] = g->skipped;
     if (g->skipped == TALLY_BY_CHUNK) return;
-    if (g->skipped) v->hash = hash_pair(v->hash, 8 * g->place + g->skipped);
     v->n_rows += n;
-    for (size_t k = 0; k + 1 < j->width && k < MOST_MASKED_TASKS; k++) {
-        v->n_labelled[k] += unskipped(g, SLOT_LABELLED * j->width + 1 + k);
+    for (size_t k = 0; k + 1 < j->width && k < MOST_RULED_TASKS; k++) {
+        const size_t labelled = SLOT_LABELLED * j->width + 1 + k;
+        v->n_labelled[k] += unskipped(g, labelled);
         v->n_positive[k] += unskipped(g, SLOT_POSITIVE * j->width + 1 + k);
+        v->n_skipped_labels[k] += g->sums[TRAINING][labelled] - unskipped(g, labelled);
     }
-    if (g->skipped == TALLY_OFFERED) {
-        v->n_skipped += n;
-        v->n_unlisted += g->n_rows[LISTED_OR_TRAINING] - g->n_rows[LISTED];
-    }
-    if (g->skipped == TALLY_LISTED) v->n_skipped += n + g->n_rows[LISTED] - g->n_rows[LISTED_OR_TRAINING];
+    uint64_t n_skipped = g->skipped ? n : 0;
+    if (g->skipped == TALLY_OFFERED) v->n_unlisted += g->n_rows[LISTED_OR_TRAINING] - g->n_rows[LISTED];
+    if (g->skipped == TALLY_LISTED) n_skipped -= g->n_rows[LISTED_OR_TRAINING] - g->n_rows[LISTED];
+    v->n_skipped += n_skipped;
+    if (v->unlabelled[g->place]) v->n_unlabelled += n_skipped;
+    if (!g->skipped && selection_is_shortened(g)) v->n_parts += n;
     if (!g->skipped && g->slot && g->slot->sums[0]) v->n_again += n;
     if (g->skipped && g->is_spared && !selection_is_shortened(g)) v->n_spared += g->n_offered - g->slot->n_offered;
     if (g->skipped) v->n_corrected += g->n_corrected;
@@ -239,6 +261,44 @@ static void judge_file(struct row_selection *j, const struct slots_by_sum *index
     }
 }
 
+/* Makes up the record of a file whose rows are learnt, although no recorded file has just these. `now` and `then` are
+ * the checksums of all such files together, and those that were recorded for the same rows. */
+static enum status make_up_slot(struct row_selection *j, const uint64_t *now, const uint64_t *then, struct group *g,
+                                struct error *err)
+{
+    struct learnt_slot *slot = arena_take(&j->arena, 1, slots_stride(j->record));
+    TRY(arena_status(&j->arena, WHAT, err));
+    slot->n_offered = g->n_offered;
+    for (size_t k = 0; k < j->width; k++) {
+        if (!now[k]) slot->sums[k] = then[k];
+        if (now[k] != then[k]) continue;
+        slot->sums[k] = g->sums[OFFERED][k];
+        for (size_t i = k; i < SLOT_LISTS * j->width; i += j->width) slot->sums[j->width + i] = g->sums[OFFERED][i];
+    }
+    g->slot = slot;
+    selection_decide_known_file(j, g, false);
+    return ST_OK;
+}
+
+/* Recognises learnt files whose rows have been joined, split or dealt out anew. The files that match no learnt one
+ * then have, taken together, the checksums of the last learnt files that are missing. */
+static enum status judge_regrouped(struct row_selection *j, struct error *err)
+{
+    const struct learnt_slots *p = j->record;
+    struct group *first = j->groups + j->n_timed, *end = j->groups + j->n_groups;
+    uint64_t *now = arena_take(&j->arena, 2 * j->width, sizeof *now);
+    TRY(arena_status(&j->arena, WHAT, err));
+    uint64_t *then = now + j->width;
+    for (const struct group *g = first; g < end; g++)
+        for (size_t k = 0; !g->slot && k < j->width; k++) now[k] += g->sums[OFFERED][k];
+    for (size_t i = slots_count(p, &p->files); i-- > 0 && now[0] != then[0];)
+        for (size_t k = 0; !j->is_replaced[i] && k < j->width; k++)
+            then[k] += slots_at(p, &p->files, i)->sums[j->width + k];
+    for (struct group *g = first; now[0] == then[0] && g < end; g++)
+        if (!g->slot) TRY(make_up_slot(j, now, then, g, err));
+    return ST_OK;
+}
+
 static enum status judge_files(struct row_selection *j, struct error *err)
 {
     const struct learnt_slots *p = j->record;
@@ -263,7 +323,7 @@ static enum status judge_files(struct row_selection *j, struct error *err)
     for (struct group *g = j->groups + j->n_timed; g < j->groups + j->n_groups; g++)
         if (has_new_rows && g->slot && !g->skipped) selection_decide_known_file(j, g, true);
     key_set_close(&index.sums);
-    return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : ST_OK;
+    return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : judge_regrouped(j, err);
 }
 
 /* Decides chunk by chunk which rows to skip, in the files without times that match no learnt file as a whole. Files
@@ -292,9 +352,12 @@ static enum status judge_chunks(struct row_selection *j, struct error *err)
 
 /* Returns the factor by which task k - 1's checksum of labels is multiplied before it is recorded, for the time span
  * or file `g`. Normally it is 1. It is FROZEN_FACTOR if the task has seen some of these rows only while it was
- * frozen. The checksum then fails to match in a later run that trains the task, so that run learns the rows. */
+ * frozen. The checksum then fails to match in a later run that trains the task, so that run learns the rows. Unusable
+ * labels have UNUSABLE_FACTOR. */
 static uint64_t factor_of(const struct row_selection *j, const struct group *g, size_t k)
 {
+    const bool is_new = g->skipped != TALLY_OFFERED && selection_proven_by(j, g, k) != TALLY_OFFERED;
+    if (was_unusable(j, g, k) || (is_new && selection_is_of_tasks(k, j->tally->unusable))) return UNUSABLE_FACTOR;
     if (!selection_is_of_tasks(k, j->frozen_tasks | j->tally->frozen_throughout)) return 1;
     struct row_selection thawed = *j;
     thawed.frozen_tasks = 0;
@@ -408,7 +471,8 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, 
                               .tasks = tasks,
                               .frozen_tasks = t->frozen_at_first,
                               .out = out};
-    *out = (struct learnt_verdict){.skipped = mem_zeroed(n_places, 1)};
+    *out = (struct learnt_verdict){.skipped = mem_zeroed(n_places, 2), .n_places = n_places};
+    if (out->skipped) out->unlabelled = out->skipped + n_places;
     enum status st = out->skipped ? judge_all(&j, n_files, err) : mem_error(err, WHAT, n_places);
     arena_close(&j.arena);
     return st;

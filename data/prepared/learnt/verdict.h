@@ -13,29 +13,34 @@
  *      cannot be told from the learnt rows, their time spans or files are learnt again, or are skipped if that would
  *      add much to the run.
  *  15. The checksums for the next run cover all of this run's training rows, so a run on the same files has nothing
- *      to learn. */
+ *      to learn.
+ *  16. Files without times that together have exactly the learnt rows, in any order, are learnt.
+ *  17. Unusable rows count as learnt until their labels change, or their task is no longer tested. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_VERDICT_H
 #define MTPS_DATA_PREPARED_LEARNT_VERDICT_H
 
 #include "data/prepared/learnt/tally.h"
-#include "data/prepared/rows/overrides.h"
+#include "data/prepared/read/label_uses.h"
 
 struct learnt_verdict {
-    uint8_t *skipped; /* for each time span, file and chunk of a file: which rows to skip (tally_skip()) */
+    uint8_t *skipped;    /* for each time span, file and chunk of a file: which rows to skip (tally_skip()) */
+    uint8_t *unlabelled; /* the same for the skipped rows whose learnt labels are now absent, or were unusable */
+    size_t n_places;     /* the length of these two arrays */
     /* The checksums of the learnt rows as they will be after this run, for the next one. They are filled in only if
      * the labels of all tasks were compared. */
     struct learnt_slots after;
-    uint64_t n_rows;      /* training rows */
-    uint64_t n_skipped;   /* training rows that are skipped */
-    uint64_t n_again;     /* rows that are not skipped, although their time span or file was learnt before */
-    uint64_t n_cut;       /* of n_again, the rows in a first or last time span that the files cover only in part */
+    uint64_t n_rows;    /* training rows */
+    uint64_t n_skipped; /* training rows that are skipped */
+    uint64_t n_again;   /* rows that are not skipped, although their time span or file was learnt before */
+    uint64_t n_cut;     /* of n_again, the rows in a first or last time span that the files cover only in part */
+    uint64_t n_parts;   /* of n_again, the rows in any time span that the files cover only in part */
+    uint64_t n_unlabelled;
     uint64_t n_spared;    /* about how many late rows are skipped unlearnt, along with learnt rows of their time */
     uint64_t n_corrected; /* about how many skipped rows have a label that has changed since it was learnt */
     uint64_t n_unlisted;  /* skipped rows that are in no learnt file, but whose checksums match learnt rows */
     bool has_news;        /* the files have a new row or label that passes `where`, if only for validation */
-    uint64_t hash;        /* a hash of the array `skipped`, which identifies the choice of rows */
-    /* By task: the labels of the training rows that are not skipped, and those above 0. */
-    uint64_t n_labelled[MOST_MASKED_TASKS], n_positive[MOST_MASKED_TASKS];
+    /* By task: the labels of the training rows that are not skipped, those above 0, and those of the skipped rows. */
+    uint64_t n_labelled[MOST_RULED_TASKS], n_positive[MOST_RULED_TASKS], n_skipped_labels[MOST_RULED_TASKS];
 };
 
 /* Decides which of today's rows a hot start skips as learnt, from their checksums in `t`. With is_unsplit, the

@@ -15,7 +15,7 @@
 #include "common/math/fmath.h"
 #include "data/prepared/read/distinct.h"
 #include "data/prepared/read/gathering.h"
-#include "data/prepared/rows/overrides.h"
+#include "data/prepared/read/label_uses.h"
 
 /* A subset of a table's keys: a bit for each key, and a bit for each word of those. Its cost
  * depends on the members, not on the table. */
@@ -64,7 +64,7 @@ struct batch_buffer {
     struct batch_table *tables;
     uint32_t **one_hot;
     float *dense, *labels, *weights, *durations;
-    uint64_t *group, *row;
+    uint64_t *group, *row, *taught;
     struct batch_buffer *items; /* of the pool, or NULL; its own tables stay empty */
     struct batch_pool pool;
     uint32_t *row_item;
@@ -147,6 +147,8 @@ static bool buffer_fill(struct batch_buffer *b, size_t rows)
     if (s->plan->durations) ARENA_ARRAY(&b->arena, b->durations, rows * tasks);
     ARENA_ARRAY(&b->arena, b->row, rows);
     if (s->plan->group.expr) ARENA_ARRAY(&b->arena, b->group, rows);
+    for (size_t k = 0; k < tasks && !b->taught; k++)
+        if (s->settings->tasks[k].loss_expression.text) ARENA_ARRAY(&b->arena, b->taught, rows);
     if (b->arena.failed_bytes) return false;
     for (size_t i = 0; i < rows * tasks; i++) b->weights[i] = 1;
     for (size_t m = 0; m < s->plan->n_multi; m++)
@@ -314,16 +316,6 @@ static void drop_extremes(const struct gathering *g, size_t task, struct batch_b
     }
 }
 
-static void mask_labels(const struct label_mask *m, size_t n, size_t tasks,
-                        struct batch_buffer *to)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (!(m->rows[to->row[i] / 64] >> to->row[i] % 64 & 1)) continue;
-        for (uint64_t left = m->tasks; left; left &= left - 1)
-            to->labels[i * tasks + (size_t)__builtin_ctzll(left)] = NAN;
-    }
-}
-
 static void build_rest(const struct gathering *g, struct batch_buffer *to)
 {
     const struct schema *s = g->record->schema;
@@ -335,8 +327,8 @@ static void build_rest(const struct gathering *g, struct batch_buffer *to)
     if (s->plan->row_weights)
         gather_words(g->own, n, w->weights, tasks, to->weights, tasks);
     for (size_t k = 0; k < tasks; k++) drop_extremes(g, k, to);
-    for (const struct label_mask *m = w->masks; m && m->rows; m++)
-        mask_labels(m, n, tasks, to);
+    to->batch.taught = to->taught && label_uses_n_taught(w->uses) ? to->taught : NULL;
+    for (size_t i = 0; to->batch.taught && i < n; i++) to->taught[i] = label_uses_taught_in(w->uses, to->row[i]);
     bool has_factor = w->factor < w->bounds; /* only if negatives were sampled */
     if (has_factor) weigh_negatives(g, to->weights);
     if (to->durations) gather_words(g->own, n, w->durations, tasks, to->durations, tasks);

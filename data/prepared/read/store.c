@@ -13,6 +13,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
 #include "data/feature/number_lists.h"
+#include "data/prepared/read/label_uses.h"
 #include "data/prepared/retrieval/histories.h"
 #include "data/prepared/rows/page_vectors.h"
 #include "data/prepared/rows/row_labels.h"
@@ -562,7 +563,7 @@ enum status store_make_records(struct store_writer *w, const struct page_slice *
     list_key_fields(w, rows->page);
     list_word_fields(w, rows->page);
     for (size_t first = 0; first < rows->n; first += TILE) copy_tile(w, rows, records, first);
-    return ST_OK;
+    return s->record->uses ? label_uses_apply(s->record, rows, records, err) : ST_OK;
 }
 
 enum status store_add(void *writer, const struct page_slice *rows, struct error *err)

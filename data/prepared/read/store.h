@@ -33,7 +33,7 @@ struct record {
      * all users. A stored row then holds no ids for the feature, only the keys by which its user's history is looked
      * up (struct list_reference). The entry is NULL for other features. */
     const struct counter_histories **histories;
-    const struct label_mask *masks; /* labels that a hot start's tasks have learnt already, and skip; or NULL */
+    const struct label_uses *uses; /* replaces labels in the records of a hot start's training; or NULL */
     struct arena arena;
 };
 

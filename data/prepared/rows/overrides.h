@@ -10,13 +10,6 @@
  * byte range of the files, and the higher bits are the index of that range. */
 enum { ROW_BITS_IN_RANGE = 40 };
 
-/* Hides the labels of some tasks in some rows. Those tasks have learnt the rows already, while others still train on
- * them. */
-struct label_mask {
-    uint64_t tasks, *rows; /* a bit for each task, and for each parsed row */
-};
-enum { MOST_MASKED_TASKS = 63 };
-
 struct row_overrides {
     uint64_t *excluded; /* NULL, or a bit for each parsed row that is never selected */
     /* data.valid.fraction picks the validation rows by their numbers. For that purpose, this entry gives the rows

@@ -1,5 +1,6 @@
 /* The stream of training batches. It takes its rows from shuffle windows or in the order of the files, and builds
  * batches ahead for the steps whose rows are in memory. */
+#include "data/prepared/read/label_uses.h"
 #include "data/prepared/stream/stream.h"
 
 #include <assert.h>
@@ -35,7 +36,7 @@ static enum status open_source(struct stream *s, const struct dataset *d, const 
     /* The batches that are built ahead have at most the rows of one shuffle window, whatever the number of lanes. */
     size_t window_steps = d->spec.schema->settings->data.shuffle_window / lane_rows / (n_own ? n_own : 1);
     TRY(record_open(d->spec.schema, fit, dataset_negative_weight(d), &s->record, err));
-    s->record.masks = d->masks;
+    if (d->uses && d->uses->changed) s->record.uses = d->uses;
     TRY(ahead_create(&s->record, &s->spec, window_steps ? window_steps : 1, &s->ahead, err));
     if (d->spec.schema->settings->data.shuffle && !s->spec.position)
         return windows_open(d, &s->record, &s->spec, &s->windows, err);

@@ -32,7 +32,6 @@ _OF_TRAIN = {
 # An estimator has rows instead of files, and makes its hot starts itself.
 _OF_FITTING = {
     **_OF_TRAIN,
-    "COLD_START": "call fit()",
     "DRAFT_AGAIN": "call fit() on the whole log",
     "EVALUATE": "call score() on later rows",
     "FOLLOW": "train on newer rows, or call partial_fit() more often if items are short-lived",
@@ -43,7 +42,6 @@ _OF_FITTING = {
     "ONLY_NEW_ROWS": "pass only new rows",
     "SEE_CONFIG": "in config_",
     "SEE_ROWS": "",
-    "SET_TIME": "",
     "WEIGHTS": "docs/serve/retrieval.md says what helps",
     "WHOLE_LOG": "call fit() on the whole log",
 }

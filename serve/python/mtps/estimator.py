@@ -217,8 +217,8 @@ class Estimator(Routing, Shorthands):
     ) -> Estimator:
         """Returns a new estimator that starts from this one's weights, and also predicts the new labels.
 
-        y, label: the new labels, as for fit(). The old tasks learn too if X or y has their labels.
-            Otherwise their weights are frozen.
+        y, label: the new labels, as for fit(). The old tasks learn too if X or y has labels of theirs
+            that are new. If none has anything to learn, the old weights are frozen.
         load: as in Run.add_task()
         The other arguments are those of partial_fit()."""
         self._require_fit()
@@ -271,7 +271,8 @@ class Estimator(Routing, Shorthands):
                 changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys, later_keys, True, load)
                 changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
             changes = overridden(changes, own)
-            later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
+            classes = {**self._classes, **classes}
+            later._train(self.config_, None, weight_column, changes, classes, run_dir, order, repeats=tasks is None)
         if run_dir:
             splits.say_if_untested(os.fspath(run_dir), self._written({}), {**self._keys(), **own})
         later._remember_columns(rows, self)
@@ -290,8 +291,11 @@ class Estimator(Routing, Shorthands):
         run_dir: Optional[Folder],
         order: Sequence[str] = (),
         plan: Optional[validation.Plan] = None,
+        repeats: bool = False,
     ) -> None:
-        """rows: None if the changes name them"""
+        """rows: None if the changes name them
+        repeats: whether a hot start without a new row learns its labels again"""
+        notices.expect(*[hot.NO_NEW_ROW] * repeats)
         notices.name(["data.train"], "X")
         setup, own_weights = _weighted_setup(config, changes, rows, weight_column)
         split, workers = splits.for_estimator(setup, keeps_run=bool(run_dir)), self._shorthand("workers")
@@ -299,7 +303,11 @@ class Estimator(Routing, Shorthands):
             folder = run_dir or os.path.join(scratch, "run")
             is_scratch = not run_dir and workers is None  # with workers, mpirun starts the program anew
             run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch)
+            if again := repeats and hot.keys_to_repeat() or {}:
+                setup, _ = _weighted_setup(config, {**changes, **again}, rows, weight_column)
+                run = train_in(folder, setup, self.progress, advice.for_fitting, True, split, workers, is_scratch)
             model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
+            whole = with_changes(whole, dict.fromkeys(again)) if again else whole
             whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole
             settings = settings_of(whole)
             checkpoint = saving.read_folder(models.checkpoint_of(run.folder))

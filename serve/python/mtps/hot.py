@@ -16,6 +16,7 @@ from mtps.config import with_changes
 from mtps.program import Error, call
 
 NAME = r"[\w\x80-\U0010ffff-]+"  # of a task; \w lacks the vowel signs of scripts such as Hindi
+NO_NEW_ROW = "NO_NEW_ROW"  # the cause of the program's warning that a hot start takes no step
 Keys = Mapping[str, Any]
 
 
@@ -94,6 +95,16 @@ def with_new_rows(config: Config, start: str, train: Data, keys: Keys) -> dict[s
     return dict(answer["keys"])
 
 
+def keys_to_repeat() -> dict[str, Any]:
+    """The keys with which a training that has just found no new row learns its labels again; else none.
+
+    Calling partial_fit() again on the same rows is how scikit-learn's users train for several epochs."""
+    if not notices.heard(NO_NEW_ROW):
+        return {}
+    notices.say("partial_fit: no row is new to the model, so it may overfit; to learn each row once, pass only new rows")
+    return {"hot_start.relearn": True}
+
+
 def with_new_tasks(
     config: Config,
     start: str,
@@ -120,8 +131,8 @@ def with_new_tasks(
             f"add_task: the new model is not published, although the old run has published to {place}; "
             f"to publish it there, pass set={ {'follow.publish': place}!r}"
         )
-    # Passing only the new labels is a way to freeze the old weights. Passing some old labels may do so by mistake.
-    if answer["unlabelled"] and answer["keeps_some"]:
-        effect = "all old weights are frozen" if answer["frozen"] else "only the other tasks learn them"
-        notices.say(f"add_task: the rows have no labels of {', '.join(answer['unlabelled'])}, so {effect}")
+    # Passing only the new labels is usual. Passing only some of the old ones may be a mistake.
+    if 0 < len(answer["unlabelled"]) < len(settings_of(config, "tasks")):
+        names = ", ".join(answer["unlabelled"])
+        notices.say(f"add_task: the rows have no labels of {names}, so only the other tasks learn them")
     return dict(answer["keys"])

@@ -319,7 +319,7 @@ class Run:
         """Trains a new run that starts from the weights of this one, and has further tasks (a hot start).
 
         label: the new tasks, as columns or as {task name: expression}
-        data: the training rows; by default this run's. Unless they can teach the old tasks, the old weights are frozen.
+        data: the training rows; by default this run's. The old tasks learn only the labels that are new to them.
         load: "none", "embeddings", "embeddings+experts", "network" or "all", which is the default
         The other arguments are those of train(). The new run is published only if `set` has follow.publish."""
         config = hot.config_of(self._path, self._home)

@@ -120,7 +120,6 @@ static const struct example examples[] = {
     {NEED_INCREMENTS, .sets = {"checkpoint.increments_share=0.5"}, "checkpoint.increments=2"},
     {NEED_HOT_START, .sets = {"tables.user.evict.unseen_days=2"}, HOT("sparse")},
     {NEED_CONTINUED_MODEL, .sets = {HOT("sparse"), "train.continued_epochs=1"}, "hot_start.mode=all"},
-    {NEED_KNOWN_ROWS, .sets = {HOT("sparse"), "hot_start.relearn=false"}, "hot_start.mode=all"},
     {NEED_LOADED_PART, .sets = {HOT("cold"), "hot_start.rows.min_count=3"}, "hot_start.include=[table/user]"},
     {NEED_LOADED_NETWORK, .sets = {HOT("sparse"), "hot_start.state.dense=keep"}, "hot_start.mode=all"},
     {NEED_GATES, .sets = {HOT("all"), "hot_start.new_task.open=5"}, MMOE},

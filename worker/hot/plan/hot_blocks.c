@@ -62,3 +62,8 @@ bool hot_graph_is_tower(const struct hot_graph *g, const struct block *b)
     if (!is_layers(b) || role->is_vector) return false;
     return role->output_of != BLOCK_NONE || (b->task != BLOCK_NONE && !role->is_expert);
 }
+
+bool hot_graph_couples_steps(const struct graph *g)
+{
+    return graph_first(g, &block_joint) || graph_first(g, &block_transfer);
+}

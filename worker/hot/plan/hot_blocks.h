@@ -26,6 +26,8 @@ void hot_graph_close(struct hot_graph *g);
 const struct block *hot_graph_find(const struct hot_graph *g, const char *name);
 /* Whether the block is dense layers that serve one task alone, after any mixture of experts. */
 bool hot_graph_is_tower(const struct hot_graph *g, const struct block *b);
+/* Whether the score of a funnel's step is computed from the steps before it. */
+bool hot_graph_couples_steps(const struct graph *g);
 /* The experts of a mixture. */
 struct block_list hot_experts(const struct block *mixture);
 

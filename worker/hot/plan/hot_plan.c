@@ -607,7 +607,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     hot_note_idle_keys(pl);
     hot_note_sampled(pl);
     hot_drop_spent_wait(pl);
-    TRY(hot_apply_freeze(pl, &m->freeze));
+    hot_apply_freeze(pl, &m->freeze);
     TRY(find_min_steps(pl));
     TRY(hot_scale_imported(pl, m->used));
     list_skipped(pl);

@@ -8,11 +8,6 @@
 /* The shift of an old task's output bias that is worth a warning. It changes small probabilities by about a fifth. */
 static const double NOTABLE_SHIFT = 0.2;
 
-static bool couples_steps(const struct graph *g)
-{
-    return graph_first(g, &block_joint) || graph_first(g, &block_transfer);
-}
-
 /* Returns the tasks that come before this one in the funnel. A task outside the funnel has none. */
 static struct sizes_cfg steps_before(const struct graph *g, size_t task)
 {
@@ -49,14 +44,14 @@ static const char *other_steps(struct planning *pl, size_t task)
     }
     /* No warning about the funnel is needed if the preceding tasks are unchanged, or if the old model's scores do
      * not depend on them. A task whose output layer is initialised anew gets a different warning. */
-    if (are_same || tasks[task].other_output || !couples_steps(pl->then.graph.graph)) return NULL;
+    if (are_same || tasks[task].other_output || !hot_graph_couples_steps(pl->then.graph.graph)) return NULL;
     return "it now follows other steps of model.funnel, which changes its scores even if it is frozen";
 }
 
 void hot_note_funnel(struct planning *pl)
 {
     if (!pl->changes || !pl->now.graph.graph->steps.n) return;
-    const bool is_coupled = couples_steps(pl->now.graph.graph);
+    const bool is_coupled = hot_graph_couples_steps(pl->now.graph.graph);
     for (size_t k = 0; k < pl->now.settings->n_tasks; k++) {
         const struct hot_task *t = &pl->changes->tasks[k];
         if (t->old == SIZE_MAX || pl->p->new_task[k] || !has_loaded_tensor(pl, k)) continue;

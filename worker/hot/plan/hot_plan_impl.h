@@ -72,8 +72,8 @@ bool hot_was_excluded(const struct planning *pl, const char *pattern);
 void hot_note_repeated(struct planning *pl);
 void hot_drop_spent_wait(struct planning *pl);
 
-/* hot_plan_freeze.c: it needs the actions and shapes of all targets. ST_DATA if a task would be ruined instead. */
-enum status hot_apply_freeze(struct planning *pl, const struct hot_freeze *freeze) MUST_USE;
+/* hot_plan_freeze.c: it needs the tasks of all targets. */
+void hot_apply_freeze(struct planning *pl, const struct hot_freeze *freeze);
 
 /* hot_plan_scale.c: it needs to know what is frozen. */
 enum status hot_scale_imported(struct planning *pl, const struct hot_keys *used) MUST_USE;

@@ -1,0 +1,49 @@
+#include "worker/learnt/hidden_rows.h"
+
+#include "common/config/seen.h"
+#include "data/prepared/learnt/overlap.h"
+
+enum { FEW_ONE_IN = 10 }; /* so few of the rows do little harm if they are learnt twice */
+
+static enum status find_by_samples(const struct row_comparison *c, struct learnt_overlap *out, struct error *err)
+{
+    const struct learnt earlier = learnt_earlier(c->session->learnt);
+    return overlap_find(&earlier, c->session->train, false, out, err);
+}
+
+enum status hidden_rows_trust_parts(struct row_comparison *c, struct error *err)
+{
+    const struct learnt_verdict *v = &c->partial;
+    TRY(comparison_judge(c, 0, &c->partial, err));
+    const uint64_t n_new = v->n_rows - v->n_skipped;
+    if (FEW_ONE_IN * v->n_parts <= n_new) return ST_OK;
+    bool trusts = v->n_skipped && v->n_cut == n_new;
+    if (!trusts && !c->was_cut_short) {
+        struct learnt_overlap o;
+        TRY(find_by_samples(c, &o, err));
+        trusts = o.learnt >= v->n_skipped + v->n_again;
+    }
+    c->uses.trusts_parts = c->tally.trusts_parts = trusts;
+    return trusts ? comparison_judge(c, UINT64_MAX, &c->verdict, err) : ST_OK;
+}
+
+enum status hidden_rows_find(struct row_comparison *c, bool matters, struct row_notes *notes, struct error *err)
+{
+    const struct session *s = c->session;
+    const struct learnt_verdict *v = &c->partial;
+    struct min_hashes today = {0};
+    if (!seen_clock(&s->spec.settings->data)) TRY(min_hashes_of_positives(s->train, &today, err));
+    if (s->learnt) s->learnt->positives = today;
+    /* The record of a run that stopped within its first epoch has rows that it never trained on. */
+    if (!matters || c->was_cut_short) return ST_OK;
+    TRY(comparison_judge(c, 0, &c->partial, err));
+    const uint64_t n_new = v->n_rows - v->n_skipped, n_known = dataset_rows(s->train) - n_new;
+    if (FEW_ONE_IN * n_known >= dataset_rows(s->train)) return ST_OK;
+    const bool has_negatives = 2 * v->n_positive[0] <= v->n_labelled[0];
+    TRY(min_hashes_repeat(s->train, &today, &c->positives, has_negatives, &notes->hides_learnt, err));
+    if (notes->hides_learnt || v->n_skipped || v->n_again) return ST_OK;
+    struct learnt_overlap o;
+    TRY(find_by_samples(c, &o, err));
+    notes->hides_learnt = 2 * (o.learnt + o.doubtful) > o.rows;
+    return ST_OK;
+}

@@ -1,0 +1,31 @@
+/* Tells the user which rows and labels a hot start learns, and records that among the run's decisions. */
+#ifndef MTPS_WORKER_LEARNT_ROW_REPORT_H
+#define MTPS_WORKER_LEARNT_ROW_REPORT_H
+
+#include "worker/learnt/comparison.h"
+#include "worker/learnt/label_rule.h"
+
+/* What choosing the rows has found. It waits until the model is made, because a retraining may still give up its hot
+ * start, and train from scratch. A zeroed one is empty. */
+struct row_notes {
+    struct row_note *warnings; /* in the settings' arena */
+    bool hides_learnt;         /* learnt rows cannot be told from the new ones, so the run is refused */
+};
+void row_notes_add(const struct settings *s, struct row_notes *notes, const char *format, ...) PRINTF_LIKE(3, 4);
+/* Logs the warnings, and forgets them. */
+void row_notes_warn(struct row_notes *notes);
+/* ST_DATA if the notes refuse the run. */
+enum status row_notes_check(const struct settings *s, const struct row_notes *notes, struct error *err) MUST_USE;
+
+/* In both, `obstacle` says why the source cannot score the rows, or is NULL. The first fails with ST_DATA, for a
+ * verdict that refuses. The second notes the warnings of any other. */
+enum status row_report_refuse(const struct settings *s, const struct start_verdict *v, const char *obstacle,
+                              struct error *err) MUST_USE;
+void row_report_verdict(const struct settings *s, const struct start_verdict *v, const char *obstacle,
+                        struct row_notes *notes);
+/* Reports the rows that have been chosen. `may_skip` says whether the run has looked for rows to skip. */
+void row_report_choice(const struct row_comparison *c, bool may_skip, struct row_notes *notes);
+/* Warns that the session's run takes no step. */
+void row_report_idle(const struct session *s);
+
+#endif

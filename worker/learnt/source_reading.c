@@ -1,0 +1,62 @@
+#include "worker/learnt/source_reading.h"
+
+#include <string.h>
+
+#include "data/prepared/fit/lists.h"
+#include "data/prepared/fit/trained_model.h"
+
+/* Returns the new run's data source `now`, with the settings by which the old model reads values. */
+static struct source_cfg as_read_by(const struct source_cfg *then, struct source_cfg now)
+{
+    now.values = then->values;
+    now.features = then->features;
+    now.n_features = then->n_features;
+    now.settings = then->settings;
+    return now;
+}
+
+void source_reading_redirect(const struct data_cfg *now, bool has_training, struct data_cfg *then)
+{
+    then->cache = now->cache;
+    then->one_pass = false;
+    if (!then->group.text) then->group = now->group; /* with the new data.group, the old model gets a GAUC too */
+    then->eval = as_read_by(&then->eval, now->eval);
+    if (has_training) {
+        then->holdout = now->holdout; /* lets the cached rows be reused: their key depends on data.holdout */
+        then->valid = now->valid;
+        then->valid.source = as_read_by(&then->train, now->valid.source);
+        then->train = as_read_by(&then->train, now->train);
+    }
+    /* Points the old model's joins at the new run's event logs and side tables, since only those have the labels and
+     * the items of the new rows. A run may have added joins after them. */
+    for (size_t i = 0; i < now->n_joins && i < then->n_joins && now->n_joins >= then->n_joins; i++)
+        if (!strcmp(now->joins[i].key.text, then->joins[i].key.text))
+            then->joins[i].source.files = now->joins[i].source.files;
+}
+
+static enum status build_schema(const struct session *s, struct settings *then, struct error *err)
+{
+    struct schema *schema = NULL;
+    TRY(lists_attach(then, lists_of_ckpt(s->hot), then, err));
+    source_reading_redirect(&s->spec.settings->data, true, &then->data);
+    then->follow.enabled = false;
+    TRY(trained_model_attach_features(then, s->hot, err));
+    const enum status st = session_schema(then, &then->data.train, true, NULL, &schema, err);
+    schema_destroy(schema);
+    return st;
+}
+
+enum status source_reading_obstacle(const struct session *s, const char **out, struct error *err)
+{
+    struct settings *then = NULL;
+    struct error why = {0};
+    enum status st = ST_OK;
+    if (!team_self(s->team)) st = settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, &why);
+    if (then) st = build_schema(s, then, &why);
+    settings_destroy(then);
+    st = team_agree(s->team, st, &why);
+    *out = st == ST_OK ? NULL : arena_strdup(s->spec.settings->arena, why.text);
+    if (st != ST_PEER && st != ST_STOPPED && st != ST_NOMEM) return arena_status(s->spec.settings->arena, "text", err);
+    *err = why;
+    return st;
+}
