@@ -1,7 +1,6 @@
 #include "worker/learnt/apply_uses.h"
 
 #include "common/base/hash.h"
-#include "common/base/log.h"
 #include "common/config/decisions.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/learnt/match.h"
@@ -75,20 +74,6 @@ static enum status fill_uses(struct row_comparison *c, uint64_t n_left_out, stru
     return ST_OK;
 }
 
-/* Warns if the tasks beyond the first MOST_RULED_TASKS learn some of their labels a second time. */
-static enum status warn_of_later_tasks(struct row_comparison *c, uint64_t n_left_out, struct error *err)
-{
-    const struct settings *s = c->session->spec.settings;
-    const bool is_alone = s->n_tasks == MOST_RULED_TASKS + 1;
-    TRY(comparison_judge(c, is_alone ? start_facts_tied_tasks(s, MOST_RULED_TASKS) : 0, &c->partial, err));
-    if (c->partial.n_skipped > n_left_out && !team_self(c->session->team))
-        log_line(LOG_WARN, "hot",
-                 "hot start: only the first %d tasks skip the labels that they have learnt, "
-                 "so task %s and those after it learn them again; if they overfit, train from scratch",
-                 MOST_RULED_TASKS, s->tasks[MOST_RULED_TASKS].name);
-    return ST_OK;
-}
-
 /* Leaves out the learnt rows, unless some task learns from them. Unusable labels do not make a row new. */
 static enum status leave_out(struct row_comparison *c, struct error *err)
 {
@@ -114,7 +99,5 @@ enum status apply_uses(struct row_comparison *c, struct error *err)
     if (!s->train->uses) return ST_OK;
     const uint64_t n_left_out = n_rows - dataset_rows(s->train);
     s->train->uses->n_rows = n_rows;
-    TRY(fill_uses(c, n_left_out, err));
-    const bool has_later_tasks = c->plan->skips && s->spec.settings->n_tasks > MOST_RULED_TASKS;
-    return has_later_tasks ? warn_of_later_tasks(c, n_left_out, err) : ST_OK;
+    return fill_uses(c, n_left_out, err);
 }

@@ -1,5 +1,8 @@
 #include "worker/learnt/hidden_rows.h"
 
+#include <inttypes.h>
+
+#include "common/base/log_cause.h"
 #include "common/config/seen.h"
 #include "data/prepared/learnt/overlap.h"
 
@@ -41,9 +44,17 @@ enum status hidden_rows_find(struct row_comparison *c, bool matters, struct row_
     if (FEW_ONE_IN * n_known >= dataset_rows(s->train)) return ST_OK;
     const bool has_negatives = 2 * v->n_positive[0] <= v->n_labelled[0];
     TRY(min_hashes_repeat(s->train, &today, &c->positives, has_negatives, &notes->hides_learnt, err));
-    if (notes->hides_learnt || v->n_skipped || v->n_again) return ST_OK;
+    const bool knows_periods = v->n_skipped || v->n_again;
+    if (notes->hides_learnt || (knows_periods && 2 * v->n_again <= dataset_rows(s->train))) return ST_OK;
     struct learnt_overlap o;
     TRY(find_by_samples(c, &o, err));
-    notes->hides_learnt = 2 * (o.learnt + o.doubtful) > o.rows;
+    if (2 * (o.learnt + o.doubtful) <= o.rows) return ST_OK;
+    /* A period with many late or corrected rows is new as a whole, so that is no reason to refuse the run. */
+    notes->hides_learnt = !knows_periods;
+    if (knows_periods)
+        row_notes_add(s->spec.settings, notes,
+                      "about %" PRIu64 " of the %" PRIu64 " training rows are learnt a second time, because other rows "
+                      "of their days or files have changed; that may overfit, so %s",
+                      o.learnt + o.doubtful, o.rows, log_remedy("ONLY_NEW_ROWS", "list only the new rows"));
     return ST_OK;
 }

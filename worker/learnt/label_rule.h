@@ -30,7 +30,7 @@ struct task_facts {
     double rate; /* the source's share of positive labels; NaN if the labels are not tested for a lacking class */
 };
 
-struct start_facts {
+struct rule_facts {
     struct task_facts tasks[MOST_RULED_TASKS];
     size_t n_tasks;
     bool later_tasks_learn; /* a task beyond MOST_RULED_TASKS has new rows */
@@ -54,7 +54,7 @@ enum start_outcome {
     START_LACKS_TEACHER /* refused: a task has new weights, and neither labels nor scores */
 };
 
-struct start_verdict {
+struct rule_verdict {
     enum start_outcome outcome;
     size_t culprit; /* the task that a refusal names */
     struct task_verdict {
@@ -64,7 +64,7 @@ struct start_verdict {
     } tasks[MOST_RULED_TASKS];
 };
 
-void label_rule_decide(const struct start_facts *f, struct start_verdict *out);
+void label_rule_decide(const struct rule_facts *f, struct rule_verdict *out);
 
 /* Returns the class that n labels, of which n_positive are positive, lack by this rate; or FLAW_NONE. */
 enum label_flaw label_rule_lacking_class(double rate, double n, double n_positive);

@@ -19,8 +19,8 @@ struct choice {
     struct row_notes *notes;
     struct settings *then; /* the source's settings; NULL in the resume of a run that has taken no step */
     bool keeps_model;      /* the run loads the source's whole model, and at most adds or removes parts */
-    struct start_facts facts;
-    struct start_verdict verdict;
+    struct rule_facts facts;
+    struct rule_verdict verdict;
     uint64_t comparable;  /* as in start_facts_count() */
     const char *obstacle; /* why the source cannot score the rows, or NULL */
 };
@@ -197,6 +197,7 @@ static enum status choose_hot(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     if (!settings->hot_start.relearn) TRY(choose_labels(c, err));
     TRY(apply_uses(rows, err));
+    if (!settings->hot_start.relearn) TRY(row_report_later_tasks(rows, c->notes, err));
     return mark_unlearnt(c, err);
 }
 

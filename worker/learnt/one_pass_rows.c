@@ -55,8 +55,8 @@ static enum status choose_learners(struct row_comparison *c, const struct settin
     const struct hot_start_cfg *h = &settings->hot_start;
     const uint64_t added = source_tasks_added(s),
                    n_rows = c->verdict.n_rows - (c->plan->skips ? c->verdict.n_skipped : 0);
-    struct start_facts facts;
-    struct start_verdict verdict;
+    struct rule_facts facts;
+    struct rule_verdict verdict;
     uint64_t comparable, harmed = 0, n_new = 0;
     TRY(start_facts_count(c, then, &facts, &comparable, err));
     label_rule_decide(&facts, &verdict);

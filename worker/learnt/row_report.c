@@ -12,6 +12,7 @@
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/learnt/census.h"
 #include "worker/counters/old_files.h"
+#include "worker/learnt/start_facts.h"
 
 /* ---- notes ---- */
 
@@ -60,7 +61,7 @@ static const char *how_to_lift(const struct settings *s, const struct task_cfg *
     return text ? text : "set hot_start.relearn: true";
 }
 
-enum status row_report_refuse(const struct settings *s, const struct start_verdict *v, const char *obstacle,
+enum status row_report_refuse(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
                               struct error *err)
 {
     const struct task_cfg *t = &s->tasks[v->culprit];
@@ -81,7 +82,7 @@ enum status row_report_refuse(const struct settings *s, const struct start_verdi
     return error_hint(err, ST_DATA, "add the missing rows or labels; if they are right, %s", how_to_lift(s, t));
 }
 
-void row_report_verdict(const struct settings *s, const struct start_verdict *v, const char *obstacle,
+void row_report_verdict(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
                         struct row_notes *notes)
 {
     struct buffer untaught = {0};
@@ -119,6 +120,20 @@ static uint64_t count_left_out(const struct row_comparison *c)
     if (c->plan->is_idle) return c->verdict.n_skipped;
     if (d->uses) return d->uses->n_rows - dataset_rows(d);
     return c->plan->skips ? c->verdict.n_skipped : 0;
+}
+
+enum status row_report_later_tasks(struct row_comparison *c, struct row_notes *notes, struct error *err)
+{
+    const struct settings *s = c->session->spec.settings;
+    if (s->n_tasks <= MOST_RULED_TASKS || c->plan->is_idle) return ST_OK;
+    const bool is_alone = s->n_tasks == MOST_RULED_TASKS + 1;
+    TRY(comparison_judge(c, is_alone ? start_facts_tied_tasks(s, MOST_RULED_TASKS) : 0, &c->partial, err));
+    if (c->partial.n_skipped > count_left_out(c))
+        row_notes_add(s, notes,
+                      "only the first %d tasks skip the labels that they have learnt, "
+                      "so task %s and those after it learn them again; if they overfit, train from scratch",
+                      MOST_RULED_TASKS, s->tasks[MOST_RULED_TASKS].name);
+    return ST_OK;
 }
 
 static const char *why_skipped(const struct row_comparison *c, bool may_skip)

@@ -19,13 +19,15 @@ enum status row_notes_check(const struct settings *s, const struct row_notes *no
 
 /* In both, `obstacle` says why the source cannot score the rows, or is NULL. The first fails with ST_DATA, for a
  * verdict that refuses. The second notes the warnings of any other. */
-enum status row_report_refuse(const struct settings *s, const struct start_verdict *v, const char *obstacle,
+enum status row_report_refuse(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
                               struct error *err) MUST_USE;
-void row_report_verdict(const struct settings *s, const struct start_verdict *v, const char *obstacle,
+void row_report_verdict(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
                         struct row_notes *notes);
 /* Reports the rows that have been chosen. `may_skip` says whether the run has looked for rows to skip. */
 void row_report_choice(const struct row_comparison *c, bool may_skip, struct row_notes *notes);
 /* Warns that the session's run takes no step. */
 void row_report_idle(const struct session *s);
+/* Collective. Adds a warning if the tasks beyond the first MOST_RULED_TASKS learn some of their labels again. */
+enum status row_report_later_tasks(struct row_comparison *c, struct row_notes *notes, struct error *err) MUST_USE;
 
 #endif
