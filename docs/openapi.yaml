@@ -574,7 +574,7 @@ components:
               by:
                 type: string
                 nullable: true
-                description: The named score or task to rank by. By default, the first named score, or else the only task.
+                description: The named score or task to rank by. By default, the first named score, or else the task that was first before any was added.
               params:
                 type: object
                 nullable: true

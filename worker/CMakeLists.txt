@@ -7,8 +7,9 @@ mtps_library(worker
     calibrate/amount_tally.c calibrate/factor_meter.c
     calibrate/applied/session_calibration.c calibrate/applied/session_factors.c
     checks/column_drift.c checks/column_roles.c checks/dominant_ids.c checks/list_lengths.c checks/list_runs.c
+    checks/unread_indexes.c
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c ckpt/spares.c
-    ckpt/dense_load.c ckpt/imported_tables.c ckpt/keyed_ids.c ckpt/table_dump.c ckpt/keyed_rows.c
+    ckpt/dense_load.c ckpt/erased_keys.c ckpt/imported_tables.c ckpt/keyed_ids.c ckpt/table_dump.c ckpt/keyed_rows.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/client_pull.c client/crew.c
     counters/counted_files.c counters/fates.c counters/file_changes.c counters/inherit.c counters/old_files.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c
@@ -24,7 +25,7 @@ mtps_library(worker
     guard/baseline.c guard/demand.c guard/fitness.c guard/guard.c guard/ordinary.c guard/pass_groups.c
     guard/periods.c guard/profile.c guard/retrieval.c guard/review.c guard/rules.c guard/sample.c
     guard/series.c guard/spelling.c
-    hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
+    hot/hot_coverage.c hot/hot_erased.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_blocks.c hot/plan/hot_changes.c hot/plan/hot_changes_tasks.c hot/plan/hot_names.c hot/plan/hot_plan.c
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
     hot/plan/hot_plan_pad.c hot/plan/hot_plan_scale.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_idle.c hot/plan/hot_plan_sampled.c hot/plan/hot_source.c
@@ -40,7 +41,7 @@ mtps_library(worker
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/report_repeats.c report/result_table.c report/statistics.c report/tensorboard.c report/wait_times.c
     retrieval/erased_items.c retrieval/inheritance.c retrieval/session_retrieval.c retrieval/session_trends.c
-    session/data_warnings.c session/kernels.c session/row_checks.c session/session.c session/session_data.c
+    session/data_warnings.c session/first_task.c session/kernels.c session/row_checks.c session/session.c session/session_data.c
     session/session_parts.c session/session_shape.c session/shape_history.c session/signals.c
     state/arrays.c state/parts.c state/train_state.c
     session/label_decisions.c session/table_matches.c

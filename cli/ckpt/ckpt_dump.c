@@ -1,6 +1,8 @@
-/* mtps ckpt dump: one embedding table as a file, or all of them as a folder. */
+/* mtps ckpt dump: one embedding table as a file, or all of them as a folder. The files get their names only
+ * once all of them are written. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "cli/ckpt/ckpt_table.h"
 #include "cli/ckpt/id_file.h"
@@ -23,10 +25,12 @@ struct dumping {
     struct table_model model;   /* the model that owns the tables; zeroed unless ids are wanted */
     struct source_cfg searched; /* the files in which the ids are sought */
     struct sought_ids *tables;  /* [n] */
-    size_t n;
+    struct table_dump *files;   /* [n] */
+    size_t n, n_open;
     bool column_is_unnamed; /* the file of --ids has no header for its ids */
     bool lacks_pyarrow;
     struct buffer path; /* the path of a file in the dump's folder */
+    struct arena arena; /* owns `files` and their paths */
 };
 
 static bool wants_ids(const struct ckpt_table_args *a)
@@ -163,7 +167,8 @@ static enum status open_in_folder(struct dumping *d, struct table_dump *out, str
     *slash = '\0';
     TRY(file_mkdirs(d->path.text, err));
     *slash = '/';
-    form.path = d->path.text;
+    form.path = arena_strdup(&d->arena, d->path.text);
+    TRY(arena_status(&d->arena, "path", err));
     form.format = d->lacks_pyarrow ? ROWS_CSV : ROWS_PARQUET;
     form.compression = ROWS_PLAIN;
     TRY(check_output(d, form.path, err));
@@ -177,20 +182,45 @@ static enum status open_in_folder(struct dumping *d, struct table_dump *out, str
 
 static enum status write_table(struct dumping *d, const struct sought_ids *t, struct error *err)
 {
-    struct table_dump out = {.ckpt = d->ckpt,
-                             .table = t->table,
-                             .ids = wants_ids(d->args) ? &t->ids : NULL,
-                             .has_keys = d->to_folder && needs_keys(&t->ids),
-                             .keeps_order = !d->to_folder || d->args->ids};
-    TRY(d->to_folder ? open_in_folder(d, &out, err) : table_dump_open(&out, d->args->dump.form, err));
-    enum status st = table_dump_write(&out, err);
-    if (st == ST_OK && out.ids) st = check_ids(d, &out, err);
-    if (st == ST_OK) st = ckpt_check_rest(d->ckpt, err);
-    TRY(table_dump_close(&out, st, err));
-    if (d->to_folder && !d->args->common->json)
-        printf("%zu rows of table %s, dim %zu: %s\n", out.n_rows, ckpt_table(d->ckpt, t->table)->name, out.dim,
-               d->path.text);
-    return ST_OK;
+    struct table_dump *out = &d->files[d->n_open];
+    *out = (struct table_dump){.ckpt = d->ckpt,
+                               .table = t->table,
+                               .ids = wants_ids(d->args) ? &t->ids : NULL,
+                               .has_keys = d->to_folder && needs_keys(&t->ids),
+                               .keeps_order = !d->to_folder || d->args->ids};
+    TRY(d->to_folder ? open_in_folder(d, out, err) : table_dump_open(out, d->args->dump.form, err));
+    d->n_open++;
+    TRY(table_dump_write(out, err));
+    if (out->ids) TRY(check_ids(d, out, err));
+    return ckpt_check_rest(d->ckpt, err);
+}
+
+/* Raises the limit on open files as far as it may, since each table's file stays open until the last is written. */
+static void allow_many_files(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+    limit.rlim_cur = limit.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/* Gives all written files their names if st is ST_OK, and otherwise none. Several files cannot be renamed in one step,
+ * so the folder has a mark meanwhile, for which its readers refuse it. */
+static enum status name_files(struct dumping *d, enum status st, struct error *err)
+{
+    char mark[PATH_MAX];
+    const bool marks = st == ST_OK && !d->args->table;
+    snprintf(mark, sizeof mark, "%s/" TABLE_FOLDER_UNFINISHED, d->args->output);
+    if (marks) st = file_write_atomic(mark, "", 0, err);
+    for (size_t i = 0; i < d->n_open; i++) st = table_dump_close(&d->files[i], st, err);
+    return marks && st == ST_OK ? file_remove_tree(mark, err) : st;
+}
+
+static void print_files(const struct dumping *d)
+{
+    for (const struct table_dump *f = d->files; f < d->files + d->n; f++)
+        printf("%zu rows of table %s, dim %zu: %s\n", f->n_rows, ckpt_table(d->ckpt, f->table)->name, f->dim,
+               f->layout.form.path);
 }
 
 /* Warns of tables that an earlier dump has left in the folder, because a hot start would take them too. */
@@ -213,7 +243,12 @@ static enum status write_tables(struct dumping *d, struct error *err)
     if (wants_ids(d->args)) TRY(open_model(d, err));
     if (!d->to_folder) TRY(check_output(d, d->args->output, err));
     if (wants_ids(d->args)) TRY(find_ids(d, err));
-    for (size_t i = 0; i < d->n; i++) TRY(write_table(d, &d->tables[i], err));
+    ARENA_ARRAY(&d->arena, d->files, d->n);
+    enum status st = arena_status(&d->arena, "tables", err);
+    allow_many_files();
+    for (size_t i = 0; st == ST_OK && i < d->n; i++) st = write_table(d, &d->tables[i], err);
+    TRY(name_files(d, st, err));
+    if (d->to_folder && !d->args->common->json) print_files(d);
     if (d->to_folder) warn_of_other_files(d);
     return ST_OK;
 }
@@ -235,6 +270,7 @@ static enum status dump(void *args, struct ckpt *c, struct error *err)
     mem_free(d.tables);
     table_model_close(&d.model);
     buffer_close(&d.path);
+    arena_close(&d.arena);
     return st;
 }
 

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/text/nearest.h"
 #include "worker/ckpt/ckpt_import.h"
+#include "worker/erase/erasure.h"
 
 struct importing {
     const struct ckpt_table_args *args;
@@ -117,18 +118,29 @@ static enum status print_result(const struct importing *g, const char *path, str
     return cli_print_json(doc, 0, err);
 }
 
-static enum status import_into(void *arg, struct ckpt *base, struct error *err)
+static enum status write_checkpoint(const struct importing *g, struct ckpt *base, char **path, struct error *err)
 {
-    struct importing *g = arg;
-    if (!g->folder.rows) TRY(read_rows(g, base, err)); /* a retry with another base checkpoint reuses the vectors */
+    struct erasure_model model = {0};
+    if (base) TRY(ckpt_read_state(base, err));
+    enum status st = base && ckpt_erased_ids(base).n ? erasure_model_open(base, &model, err) : ST_OK;
     const struct ckpt_import spec = {.tables = g->folder.rows,
                                      .n_tables = g->folder.n_rows,
                                      .base = base,
+                                     .schema = model.schema,
                                      .run_dir = g->args->output,
                                      .build = MTPS_BUILD_ID,
                                      .members = g->members};
+    if (st == ST_OK) st = ckpt_import(&spec, path, err);
+    erasure_model_close(&model);
+    return st;
+}
+
+static enum status import_into(void *arg, struct ckpt *base, struct error *err)
+{
+    struct importing *g = arg;
     char *path = NULL;
-    TRY(ckpt_import(&spec, &path, err));
+    if (!g->folder.rows) TRY(read_rows(g, base, err)); /* a retry with another base checkpoint reuses the vectors */
+    TRY(write_checkpoint(g, base, &path, err));
     const struct table_file origin = g->args->table ? g->folder.files[0] : (struct table_file){.path = g->vectors};
     enum status st = table_origin_note(g->args->output, origin, base, err);
     if (st == ST_OK) st = print_result(g, path, err);

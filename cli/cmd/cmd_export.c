@@ -228,7 +228,7 @@ int cmd_export(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK && a.is_scratch) scratch_declare(a.spec.dir);
     if (st == ST_OK) cancelled_keys_warn(a.sets, a.spec.n_sets);
-    if (st == ST_OK && compare_find_best(a.spec.ckpt, best)) a.spec.ckpt = best;
+    if (st == ST_OK) st = compare_find_best(&a.spec.ckpt, best, &err);
     if (st == ST_OK) st = run_home_of_checkpoint(a.spec.ckpt, home, &err);
     if (st == ST_OK)
         st = a.is_ready ? ready_bundle_add(a.spec.ckpt, a.spec.dir, &result, &err) : export_bundle(&a.spec, &result, &err);

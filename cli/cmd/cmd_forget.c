@@ -25,8 +25,9 @@
 #include "common/store/mirror/mirror.h"
 #include "common/store/run_dir.h"
 #include "data/prepared/learnt/record.h"
-#include "serve/versions/erasures.h"
+#include "serve/versions/destination.h"
 #include "worker/erase/erasure.h"
+#include "worker/hot/hot_start.h"
 
 enum { MOST_OPTIONS = 1024, MOST_FILE_BYTES = 256 << 20 };
 
@@ -221,6 +222,16 @@ static void warn_of_unchanged(const char *path)
 
 /* ---- a finished run ---- */
 
+/* Removes the copies of models that a killed job has left in a run: half-written checkpoints, and the fetched or
+ * imported sources of its hot starts. No job may be running there. */
+static enum status remove_leftovers(const char *run_dir, struct error *err)
+{
+    char path[PATH_MAX];
+    hot_start_discard_fetched(run_dir);
+    hot_start_discard_fetched(run_dir_path(path, run_dir, RUN_HOLDOUT));
+    return ckpt_sweep(run_dir_path(path, run_dir, RUN_CHECKPOINTS), err);
+}
+
 /* Rewrites one checkpoint without the ids. A damaged one only gets a warning, so that the others are still
  * rewritten. */
 static enum status rewrite_one(struct forgetting *f, const struct erasure *e, const char *path, struct error *err)
@@ -245,7 +256,7 @@ static enum status rewrite_all(struct forgetting *f, struct error *err)
     char folder[PATH_MAX], path[2 * PATH_MAX];
     size_t n;
     run_dir_path(folder, f->args->request.run_dir, RUN_CHECKPOINTS);
-    TRY(ckpt_sweep(folder, err));
+    TRY(remove_leftovers(f->args->request.run_dir, err));
     TRY(file_list(folder, &names, &n, err));
     enum status st = ST_OK;
     while (st == ST_OK && n--) {
@@ -293,6 +304,16 @@ static enum status add_to_folder(const struct forgetting *f, const char *folder,
     return erasures_write(folder, e, err);
 }
 
+static void remove_leftovers_of_versions(const char *folder)
+{
+    struct destination d;
+    struct error why;
+    if (destination_open(&d, folder, WRITER_EXPORT, &why) != ST_OK || destination_remove_leftovers(&d, &why) != ST_OK)
+        log_line(LOG_WARN, "forget", "the files that killed jobs have left in %s may keep the ids: %s", folder,
+                 why.text);
+    destination_close(&d);
+}
+
 /* Records the erasure in the folder where the run publishes versions. The folder would otherwise get it only with
  * the run's next version, and the run may be lost before that. */
 static void tell_folder(const struct forgetting *f)
@@ -305,6 +326,7 @@ static void tell_folder(const struct forgetting *f)
         log_line(LOG_WARN, "forget", "%s learns of the erasure only when this run is published again: %s", folder,
                  why.text);
     erasures_close(&e);
+    if (!address_is(folder) && file_is_dir(folder)) remove_leftovers_of_versions(folder);
 }
 
 static enum status forget_finished(struct forgetting *f, struct error *err)
@@ -473,9 +495,15 @@ static enum status forget_in(void *args, const char *run_dir, bool is_other, str
 {
     struct args *a = args;
     char pretraining[PATH_MAX];
-    TRY(forget_one(a, run_dir, is_other, err));
+    const bool has_checkpoint = stored_run_may_have_checkpoint(run_dir);
+    if (has_checkpoint || !is_other) TRY(forget_one(a, run_dir, is_other, err));
+    if (!has_checkpoint) { /* a retraining that was killed before its first checkpoint */
+        TRY(remove_leftovers(run_dir, err));
+        TRY(holdout_drop_checkpoints(run_dir, err));
+    }
     run_dir_path(pretraining, run_dir, RUN_PRETRAIN);
-    if (!a->has_erased || !stored_run_may_have_checkpoint(pretraining)) return ST_OK;
+    if (!stored_run_may_have_checkpoint(pretraining)) return remove_leftovers(pretraining, err);
+    if (!a->has_erased) return ST_OK;
     a->request.queues = false;
     const enum status st = forget_one(a, pretraining, true, err);
     a->request.run_dir = run_dir;

@@ -239,7 +239,8 @@ static enum status train(struct compare *c, const struct common_args *how, struc
     TRY(file_mkdirs(c->out, err));
     TRY(lock_take(c->out, LOCK_WAIT_S, &lock, err));
     warn_of_stale_run(c);
-    enum status st = compare_train(c, err);
+    enum status st = compare_write_unfinished(c, err);
+    if (st == ST_OK) st = compare_train(c, err);
     log_progress_end();
     bool say = st == ST_OK || compare_count(c, RUN_FAILED);
     enum status told = report(c, say, how, &trouble);

@@ -159,8 +159,12 @@ enum status compare_read_run(struct compare *c, struct compare_run *r,
 /* The same for all finished runs, and the lines of every run that has some. */
 enum status compare_read(struct compare *c, struct error *err) MUST_USE;
 
-/* If the folder is a comparison with a result, gives the directory of its best run. */
-bool compare_find_best(const char *folder, char out[PATH_MAX]);
+/* If *folder is a comparison with a result, replaces it by the directory of its best run, which it writes to `room`.
+ * ST_MISMATCH if that comparison has not ended. */
+enum status compare_find_best(const char **folder, char room[PATH_MAX], struct error *err) MUST_USE;
+
+/* Whether each run has finished, has failed, or was dropped by --halving. */
+bool compare_has_ended(const struct compare *c);
 
 /* Number of runs in a state. */
 size_t compare_count(const struct compare *c, enum run_state state);

@@ -130,16 +130,38 @@ enum status compare_read(struct compare *c, struct error *err)
     return ST_OK;
 }
 
-/* The comparison may have moved, so only the part of the run's path within it counts. */
-bool compare_find_best(const char *folder, char out[PATH_MAX])
+bool compare_has_ended(const struct compare *c)
 {
-    snprintf(out, PATH_MAX, "%s/compare.json", folder);
-    json_t *doc = json_load_file(out, 0, NULL);
+    return compare_count(c, RUN_DONE) + compare_count(c, RUN_FAILED) + compare_count(c, RUN_DROPPED) == c->n_runs;
+}
+
+/* Whether the runs that compare.json lists have all ended, as compare_has_ended() means it. */
+static bool have_ended(const json_t *runs)
+{
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        const char *state = json_string_value(json_object_get(json_array_get(runs, i), "state"));
+        if (state && strcmp(state, "done") != 0 && strcmp(state, "failed") != 0 && strcmp(state, "dropped") != 0)
+            return false;
+    }
+    return true;
+}
+
+/* The comparison may have moved, so only the part of the run's path within it counts. */
+enum status compare_find_best(const char **folder, char room[PATH_MAX], struct error *err)
+{
+    snprintf(room, PATH_MAX, "%s/compare.json", *folder);
+    json_t *doc = json_load_file(room, 0, NULL);
     const char *run = json_string_value(json_object_get(json_object_get(doc, "best"), "folder"));
     const size_t n = json_string_length(json_object_get(doc, "folder"));
-    const bool is_found = run && n < strlen(run) && snprintf(out, PATH_MAX, "%s%s", folder, run + n) < PATH_MAX;
+    const bool is_found = run && n < strlen(run) && snprintf(room, PATH_MAX, "%s%s", *folder, run + n) < PATH_MAX;
+    const bool has_ended = have_ended(json_object_get(doc, "runs"));
     json_decref(doc);
-    return is_found;
+    if (!has_ended) {
+        error_set(err, ST_MISMATCH, "%s: this comparison has not finished, so it has no winner", *folder);
+        return error_hint(err, ST_MISMATCH, "run the same `mtps compare` again to finish it, or name one of its runs");
+    }
+    if (is_found) *folder = room;
+    return ST_OK;
 }
 
 /* ---- validation that training has done ---- */

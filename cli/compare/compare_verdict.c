@@ -118,7 +118,7 @@ enum status compare_judge(const struct compare *c, enum compare_on on, struct co
         TRY(judge_task(c, on, out->model, n_tests, &out->tasks[t], err));
         out->rows_differ |= rows_differ(c, on, &out->tasks[t]);
     }
-    out->winner = choose_winner(c, out);
+    out->winner = compare_has_ended(c) ? choose_winner(c, out) : NULL;
     return ST_OK;
 }
 
@@ -235,8 +235,12 @@ const char *compare_verdict_text(const struct compare *c, const struct compare_v
 {
     struct wording w = {c, v, {0}};
     say_same_models(&w);
-    say_winners(&w);
-    say_open_tasks(&w);
+    if (compare_has_ended(c)) {
+        say_winners(&w);
+        say_open_tasks(&w);
+    } else {
+        buffer_puts(&w.text, " The comparison has not finished, so it has no winner.");
+    }
     say_doubts(&w);
     const char *text = NULL;
     if (!w.text.failed) text = arena_strdup(c->arena, w.text.n ? w.text.text + 1 : "");

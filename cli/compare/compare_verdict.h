@@ -25,7 +25,8 @@ struct compare_verdict {
     size_t n_tasks;
     size_t *model;    /* [n_cells] the first cell with identical metrics, and so the same model; may be itself */
     bool rows_differ; /* the cells were measured on different numbers of rows */
-    /* A run of the cell whose means are nearest to the best ones, over all tasks. NULL if no run has finished. */
+    /* A run of the cell whose means are nearest to the best ones, over all tasks. NULL if no run has finished, or
+     * if the comparison has not ended. */
     const struct compare_run *winner;
 };
 

@@ -399,11 +399,29 @@ static enum status write_page(const struct compare *c, const json_t *doc, struct
     return st;
 }
 
-enum status compare_write(const struct compare *c, const json_t *doc, struct error *err)
+static enum status write_json(const struct compare *c, const json_t *doc, struct error *err)
 {
     char *text = json_dumps(doc, JSON_INDENT(1) | JSON_REAL_PRECISION(12));
     enum status st = write_file(c, "compare.json", text, text ? strlen(text) : 0, err);
     free(text); /* jansson's */
+    return st;
+}
+
+enum status compare_write_unfinished(struct compare *c, struct error *err)
+{
+    json_t *doc = NULL;
+    size_t n_finished = 0;
+    while (n_finished < c->n_runs && compare_is_finished(c, &c->runs[n_finished])) n_finished++;
+    if (n_finished == c->n_runs) return ST_OK;
+    TRY(compare_json(c, &doc, err));
+    const enum status st = write_json(c, doc, err);
+    json_decref(doc);
+    return st;
+}
+
+enum status compare_write(const struct compare *c, const json_t *doc, struct error *err)
+{
+    enum status st = write_json(c, doc, err);
     if (st == ST_OK) st = write_with(c, "compare.csv", compare_csv, err);
     if (st == ST_OK) st = write_with(c, "compare.svg", plot_bars_file, err);
     if (st == ST_OK) st = write_with(c, "curves.svg", plot_curves_file, err);

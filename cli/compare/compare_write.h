@@ -21,6 +21,10 @@ enum status compare_csv(const struct compare *c, struct buffer *out,
 enum status compare_page(const struct compare *c, const json_t *doc, json_t **out,
                          struct error *err) MUST_USE;
 
+/* Before the runs start: writes a compare.json in which all of them wait, unless all have finished. So a comparison
+ * that is killed is known as unfinished, and does not keep the winner of an earlier one in its folder. */
+enum status compare_write_unfinished(struct compare *c, struct error *err) MUST_USE;
+
 /* compare.json, compare.csv, compare.svg and curves.svg (compare_plots.h), and compare.html in
  * the comparison's folder. */
 enum status compare_write(const struct compare *c, const json_t *doc,

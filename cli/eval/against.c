@@ -399,7 +399,7 @@ static enum status find_if_empty(const char *place, bool *out, struct error *err
         *out = false;
         if (!file_is_dir(place) || presence_may_exist(file)) return ST_OK;
         TRY(version_folder_newest(place, &newest, err));
-        *out = !newest;
+        *out = !newest || !bundle_newest_version(place); /* all may be withdrawn */
         return ST_OK;
     }
     struct bucket_index index;

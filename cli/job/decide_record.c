@@ -204,7 +204,7 @@ void decide_record(const struct session *session, const struct hot_plan *plan, c
         const struct decision dim = {"tasks.*.own_dim", DECIDED_COUNT(t->own_dim), .of = t->name,
                                      .key = "tasks.*.own_dim"};
         if (t->own_dim && t->own_dim_is_auto)
-            decisions_put(s, dim, "a task that a hot start adds gets embeddings of its own, and later runs keep them");
+            decisions_put(s, dim, "an added task, or a rare one beside imported vectors, gets embeddings of its own");
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/config/from_rows.h"
+#include "cli/config/rare_task.h"
 #include "cli/job/job_shape.h"
 #include "cli/job/vectors/vector_start.h"
 #include "common/base/mem.h"
@@ -27,6 +28,7 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
      * protect: all tasks may train its embedding rows. */
     if (hot_is_imported(ckpt)) {
         TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));
+        TRY(own_dim_for_import(s, rare_task_is, err));
         return hot_mode_choose(s, NULL, err);
     }
     TRY(settings_inherit(s, config, INHERIT_WEIGHTS, err));

@@ -9,6 +9,7 @@
 #include "serve/export/export.h"
 #include "serve/versions/erasures.h"
 #include "serve/versions/held_ids.h"
+#include "worker/hot/plan/hot_changes.h"
 
 /* ---- the source of a hot start ---- */
 
@@ -83,7 +84,7 @@ enum status kept_erasures_take(const struct settings *s, const char *folder, str
     const enum status st = folder ? add_folder(folder, &all, run, err) : ST_OK;
     erasures_close(&all);
     TRY(st);
-    if (!source || !run->erased.n || s->hot_start.mode == HOT_COLD) return ST_OK;
+    if (!source || !run->erased.n || s->hot_start.mode == HOT_COLD || hot_is_imported(source)) return ST_OK;
     return check_source(s->hot_start.from ? s->hot_start.from : ckpt_path(source), source, &run->erased, err);
 }
 

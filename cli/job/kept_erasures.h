@@ -8,7 +8,8 @@
 
 /* Adds the ids that were erased from a folder of versions to the erased ids in `run`. `folder` may be an address, or
  * NULL. `source` is the checkpoint of the hot start, or NULL. ST_MISMATCH if that checkpoint still has an erased id,
- * because loading it would bring the id back. */
+ * because loading it would bring the id back. Imported vectors pass, since such ids are left out of them
+ * (worker/hot/hot_erased.h). */
 enum status kept_erasures_take(const struct settings *s, const char *folder, struct ckpt *source, struct carried *run,
                                struct error *err) MUST_USE;
 

@@ -16,6 +16,7 @@
 #include "common/config/decisions.h"
 #include "common/store/run_dir.h"
 #include "worker/learnt/label_checks.h"
+#include "worker/session/first_task.h"
 #include "worker/session/signals.h"
 
 #define REISSUED "%s is published again without its erased ids and unlisted items, as version %llu"
@@ -123,6 +124,7 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
     if (is_from_scratch)
         decisions_put(r->settings, (struct decision){RUNS_FROM_SCRATCH, DECIDED_FLAG(true)},
                       "a hot start would repeat most old rows, or has been refused");
+    if (j->leader && *r->runs.source) first_task_take_from_run(r->settings, r->runs.source);
     r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs, .memory_listener = memory_notice};
     if (j->leader) r->promotion.scratch = scratch_facts_of(r);
     const struct training_options options = {.until = o->until,

@@ -166,6 +166,14 @@ static bool would_remove_stand_in(const struct run_series *r)
     return false;
 }
 
+/* Removes a run's unpublished version, and the copy of the served model that a kill has left in it. */
+static enum status remove_bundles(const char *run, struct error *err)
+{
+    char path[PATH_MAX];
+    TRY(file_remove_tree(runs_path(path, run, RUNS_CANDIDATE), err));
+    return file_remove_tree(runs_path(path, run, RUNS_UNCOUNTED), err);
+}
+
 /* Removes the runs beyond --keep. The run that is about to begin counts among those that are kept. */
 static enum status remove_old(const struct run_series *r, struct error *err)
 {
@@ -180,10 +188,8 @@ static enum status remove_old(const struct run_series *r, struct error *err)
         const bool stays = n_newer < r->options->keep || presence_may_be_same(run, r->served) ||
                            (source && presence_may_be_same(run, source));
         if (stays) {
-            /* Removes the run's unpublished version. If the run's folder is unreadable, that is skipped, so that it
-             * does not stop the retraining. */
-            runs_path(path, run, RUNS_CANDIDATE);
-            if (!is_hidden || file_exists(path)) TRY(file_remove_tree(path, err));
+            /* An unreadable run is skipped, so that it does not stop the retraining. */
+            if (!is_hidden || file_exists(runs_path(path, run, RUNS_CANDIDATE))) TRY(remove_bundles(run, err));
         } else if (!is_hidden) {
             TRY(runs_remove_reissues(r, run, err));
             TRY(runs_remove(r, run, err));
@@ -408,18 +414,18 @@ double runs_tested_beside(const char *run)
 
 enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg, struct error *err)
 {
-    char series[PATH_MAX], other[PATH_MAX], candidate[PATH_MAX];
+    char series[PATH_MAX], other[PATH_MAX];
     if (!is_in_series(run, series)) return visit(arg, run, false, err);
     struct run_series r = {.options = &(struct retrain_options){.runs = series}};
     enum status st = take_lock(&r, err);
     if (st == ST_OK) st = visit(arg, run, false, err);
+    if (st == ST_OK) st = file_remove_tree(runs_path(other, series, RUNS_REMOVED), err);
     for (uint64_t number = UINT64_MAX; st == ST_OK;) {
         st = runs_step_back(&r, &number, err);
         if (st != ST_OK || !number) break;
         runs_path_of(other, &r, number);
-        st = file_remove_tree(runs_path(candidate, other, RUNS_CANDIDATE), err);
-        if (st == ST_OK && stored_run_may_have_checkpoint(other) && !file_is_same(other, run))
-            st = visit(arg, other, true, err);
+        st = remove_bundles(other, err);
+        if (st == ST_OK && !file_is_same(other, run)) st = visit(arg, other, true, err);
     }
     runs_close(&r);
     return st;

@@ -29,8 +29,9 @@
 
 #define RUNS_CURRENT "current"
 #define RUNS_COPIES "copies"
-#define RUNS_CANDIDATE "candidate" /* a run's folder for a version that was not published */
-#define RUNS_UNCOUNTED "uncounted" /* a run's subfolder for the served model, exported without the test rows */
+#define RUNS_REMOVED ".tmp-removed-run" /* a run while it is being deleted */
+#define RUNS_CANDIDATE "candidate"      /* a run's folder for a version that was not published */
+#define RUNS_UNCOUNTED "uncounted"      /* a run's subfolder for the served model, exported without the test rows */
 
 /* The opened folder of runs. Callers may read the first five members, and `number`. */
 struct run_series {
@@ -131,8 +132,8 @@ bool runs_is_in_series(const char *run);
 /* Returns the time of the latest test row of all runs of `mtps retrain` in the folder that has this run, or NaN. */
 double runs_tested_beside(const char *run);
 /* runs_visit_with_others() calls `visit` for `run`. If that is a run of `mtps retrain`, it locks the folder of runs,
- * and also visits each other run there that has a checkpoint, with `is_other` set. Refused versions that the runs
- * have kept are removed first. ST_BUSY if a retraining is running. */
+ * and also visits each other run there, with `is_other` set. It removes the bundles that the runs have kept, and a
+ * half-deleted run. ST_BUSY if a retraining is running. */
 typedef enum status runs_visitor(void *arg, const char *run, bool is_other, struct error *err);
 enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg, struct error *err) MUST_USE;
 

@@ -45,7 +45,7 @@ static bool is_own_run(const char *run)
 enum status runs_remove(const struct run_series *r, const char *run, struct error *err)
 {
     char aside[PATH_MAX];
-    TRY(file_remove_tree(runs_path(aside, r->options->runs, ".tmp-removed-run"), err));
+    TRY(file_remove_tree(runs_path(aside, r->options->runs, RUNS_REMOVED), err));
     if (shared_file_rename(run, aside) != 0) return file_error(ST_IO, err, "cannot remove it", run);
     return file_remove_tree(aside, err);
 }

@@ -2,8 +2,10 @@
 
 #include <archive.h>
 #include <archive_entry.h>
+#include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 #include "common/store/output.h"
@@ -149,13 +151,32 @@ enum status row_file_take(struct row_file *f, struct row_encoder *e, struct erro
     return st;
 }
 
-enum status row_file_close(struct row_file *f, enum status st, struct error *err)
+/* Writes the end of the file if st is ST_OK, and stops the compressor and pyarrow. A second call does nothing. */
+static enum status end_contents(struct row_file *f, enum status st, struct error *err)
 {
     if (st == ST_OK) st = write_header(f, err);
     if (st == ST_OK && f->parquet) st = end_parquet(f, err);
     if (st == ST_OK && f->compressor && archive_write_close(f->compressor) != ARCHIVE_OK) st = cannot_compress(f, err);
     if (f->parquet) parquet_decoder_drop(f->parquet);
     archive_write_free(f->compressor);
+    f->parquet = NULL;
+    f->compressor = NULL;
+    return st;
+}
+
+enum status row_file_finish(struct row_file *f, struct error *err)
+{
+    const char *path = f->table->form.path;
+    FILE *stream = output_stream(f->output);
+    TRY(end_contents(f, ST_OK, err));
+    fflush(stream);
+    TRY(output_status(f->output, err));
+    return output_is_stream(path) || !fsync(fileno(stream)) ? ST_OK : file_error(ST_IO, err, "cannot write it", path);
+}
+
+enum status row_file_close(struct row_file *f, enum status st, struct error *err)
+{
+    st = end_contents(f, st, err);
     if (f->output) st = output_close(f->output, st, err);
     mem_free(f);
     return st;

@@ -15,6 +15,9 @@ enum status row_file_open(const struct row_table *table, struct row_file **out, 
 enum status row_file_write(struct row_file *f, struct text blocks, struct error *err) MUST_USE;
 /* Writes the encoder's finished blocks of rows, and clears them. */
 enum status row_file_take(struct row_file *f, struct row_encoder *e, struct error *err) MUST_USE;
+/* Writes the file's end, and waits until the disk has all of it, so that row_file_close() only has to name it. Call it
+ * if several files must appear together. Only row_file_close() may follow. */
+enum status row_file_finish(struct row_file *f, struct error *err) MUST_USE;
 /* Completes the file if st is ST_OK, and otherwise leaves an earlier file of this name as it was. Frees f, and
  * returns the first failure. */
 enum status row_file_close(struct row_file *f, enum status st, struct error *err) MUST_USE;

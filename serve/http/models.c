@@ -18,6 +18,7 @@
 #include "common/base/os/shared_file.h"
 #include "serve/infer/bundle.h"
 #include "serve/infer/loaded.h"
+#include "serve/infer/withdrawn.h"
 #include "serve/versions/model_name.h"
 #include "serve/versions/version_folder.h"
 
@@ -102,7 +103,8 @@ static struct served_stamp stamp_of(const struct stat *s)
     return (struct served_stamp){s->st_mtim, s->st_ctim, s->st_ino, s->st_size};
 }
 
-/* Of the version's file, or of the link that stands in place of its folder; false: there is none.
+/* Of the version's file, or of the link that stands in place of its folder; false: there is none, or it
+ * is withdrawn.
  * A version that cannot be examined has a stamp of zeros, and loading it tells why. */
 static bool stamp(const struct models_item *item, uint64_t version, struct served_stamp *out)
 {
@@ -110,6 +112,7 @@ static bool stamp(const struct models_item *item, uint64_t version, struct serve
     struct stat s;
     version_path(item, version, NULL, file, sizeof file);
     *out = (struct served_stamp){0};
+    if (withdrawn_is(item->path, version)) return false;
     if (lstat(file, &s) != 0) return !presence_is_absent(errno);
     if (!S_ISLNK(s.st_mode)) {
         version_path(item, version, BUNDLE_FILE, file, sizeof file);
@@ -430,7 +433,7 @@ static enum status open_first(struct models *m, struct models_item *item, struct
 {
     struct served *v = NULL;
     if (!is_bundle(item->path)) {
-        error_set(err, ST_NOINPUT, "%s: is neither a bundle nor a folder of exported versions", item->path);
+        error_set(err, ST_NOINPUT, "%s: is neither a bundle nor a folder of exported versions that may be served", item->path);
         return models_look_at(m, item, false, err);
     }
     TRY(open_version(m, item, 0, &v, err));

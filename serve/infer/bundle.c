@@ -23,6 +23,7 @@
 #include "common/config/tree/flow.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/pieces.h"
+#include "serve/infer/withdrawn.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "bundles are read in place");
 
@@ -97,7 +98,7 @@ static int find_newest(const char *dir, uint64_t *best)
     if (!d) return errno;
     for (const struct dirent *e; (errno = 0, e = readdir(d));) {
         uint64_t v = bundle_version_of(e->d_name);
-        if (v > *best) *best = v;
+        if (v > *best && !withdrawn_is(dir, v)) *best = v;
     }
     const int code = errno;
     closedir(d);
@@ -140,7 +141,7 @@ enum status bundle_locate(const char *path, char *out, size_t size, struct error
             if (of_folder) return cannot_open(path, of_folder, err);
             if (!version && !presence_is_absent(of_file)) return cannot_open(out, of_file, err);
             if (!version) {
-                error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder", path,
+                error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder that may be served", path,
                           BUNDLE_FILE);
                 return error_hint(err, ST_NOINPUT, "create a version with `mtps export --ckpt PATH -o %s`",
                                   shell_word(path).text);

@@ -125,7 +125,7 @@ static bool retire_inputs(const struct mtps_model *served, const struct mtps_mod
     return ok;
 }
 
-/* The score by which requests are ranked if they name none; "" if they must. */
+/* The score by which requests are ranked if they name none; "" if that score is withheld. */
 static const char *default_score(const struct mtps_model *m)
 {
     size_t by;

@@ -101,6 +101,7 @@ static bool is_wanted(void *round, uint64_t version)
     const struct round *r = round;
     const struct bucket_version *v = bucket_index_version(r->index, version);
     if (v && v < r->index->versions + r->n_tried) return true;
+    if (bucket_index_is_withdrawn(r->index, version)) return false;
     return r->reader->is_in_use && r->reader->is_in_use(r->reader->arg, version);
 }
 

@@ -10,6 +10,7 @@
 #include "common/base/os/unique.h"
 #include "common/base/text/raw_text.h"
 #include "serve/infer/version_parts.h"
+#include "serve/infer/withdrawn.h"
 
 #define GENERATION_PREFIX "generation-"
 
@@ -100,6 +101,10 @@ static enum status add_object(struct bucket_index *x, const char *address, const
     x->state = hash_object(object->name, is_lease ? (struct remote_info){0} : object->info, x->state) | 1;
     if (name.generation > x->generation) x->generation = name.generation;
     if (!name.is_model) return ST_OK;
+    if (!name.generation && bucket_index_is_withdrawn(x, name.version)) {
+        if (name.version > x->withdrawn) x->withdrawn = name.version;
+        return ST_OK;
+    }
     int n = (int)length_without_slashes(address);
     int n_folder = name.generation ? n + 1 + (int)strcspn(object->name, "/") : n;
     char *file = arena_printf(&x->arena, "%.*s/%s", n, address, object->name);
@@ -187,6 +192,13 @@ const struct remote_entry *bucket_index_object(const struct bucket_index *x, con
 {
     const struct remote_listing *l = &x->objects;
     return l->n ? bsearch(name, l->v, l->n, sizeof *l->v, by_name) : NULL;
+}
+
+bool bucket_index_is_withdrawn(const struct bucket_index *x, uint64_t number)
+{
+    char name[48];
+    snprintf(name, sizeof name, WITHDRAWN_PATH, number);
+    return bucket_index_object(x, name) != NULL;
 }
 
 /* ---- one version ---- */

@@ -52,8 +52,9 @@ uint64_t bucket_version_stamp(const struct bucket_version *v);
 
 struct bucket_index {
     struct remote_listing objects;
-    struct bucket_version *versions; /* newest first; without those that a restarted job has superseded */
+    struct bucket_version *versions; /* newest first; without the withdrawn, and those that a job has superseded */
     size_t n_versions, capacity;
+    uint64_t withdrawn; /* the highest number of a withdrawn export (serve/infer/withdrawn.h), or 0 */
     /* The number of the newest subfolder generation-G-R with any object, as G << 32 | R; 0: none. */
     uint64_t generation;
     uint64_t state;      /* a hash of the listing, without the jobs' lease files, which change all the time; never 0 */
@@ -71,5 +72,6 @@ void bucket_index_close(struct bucket_index *x);
 /* Find a version by its number, or an object by its name. Both give NULL if there is none. */
 const struct bucket_version *bucket_index_version(const struct bucket_index *x, uint64_t number);
 const struct remote_entry *bucket_index_object(const struct bucket_index *x, const char *name);
+bool bucket_index_is_withdrawn(const struct bucket_index *x, uint64_t number);
 
 #endif

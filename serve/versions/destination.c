@@ -191,14 +191,15 @@ static uint64_t newest_in_folder(const struct destination *d)
 uint64_t destination_newest(const struct destination *d)
 {
     if (!d->is_temporary) return newest_in_folder(d);
-    return d->index.n_versions ? d->index.versions[0].number : 0;
+    const uint64_t served = d->index.n_versions ? d->index.versions[0].number : 0;
+    return served > d->index.withdrawn ? served : d->index.withdrawn;
 }
 
 enum status destination_check_free(const struct destination *d, uint64_t version, struct error *err)
 {
     char path[PATH_MAX];
-    if (!bucket_index_version(&d->index, version) && !file_exists(version_folder_version(&d->folder, version, path)))
-        return ST_OK;
+    const bool is_listed = bucket_index_version(&d->index, version) || bucket_index_is_withdrawn(&d->index, version);
+    if (!is_listed && !file_exists(version_folder_version(&d->folder, version, path))) return ST_OK;
     error_set(err, ST_CANTCREATE, "%s/%" PRIu64 ": this version already exists",
               *d->address ? d->address : d->folder.dir, version);
     return error_hint(err, ST_CANTCREATE, "choose another version number with --version N");

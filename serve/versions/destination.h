@@ -157,10 +157,14 @@ struct version_renewer {
     void *arg;
 };
 /* Deals with the earlier versions that still contain newly erased ids, so that no rollback serves those ids. A
- * published version is rewritten without them by `renewer`, or deleted if that is NULL. An exported one only gets a
- * warning. Call it once version `clean`, which lacks the ids, has been committed. A failure is a warning, and the
+ * published version is rewritten without them by `renewer`, or deleted if that is NULL. An exported one is
+ * withdrawn (serve/infer/withdrawn.h). Call it once version `clean`, which lacks the ids, has been committed. A failure is a warning, and the
  * next call tries again. */
 void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
+
+/* Removes what killed exports and jobs have left in a local folder: temporary files, and parts that no version uses.
+ * The files of a running job stay, and so do those of an export that is running on this host. */
+enum status destination_remove_leftovers(struct destination *d, struct error *err) MUST_USE;
 
 /* The seconds after which a failing request to the object store is abandoned, if it can be made again later. The
  * limit is short because training is blocked during the request. */

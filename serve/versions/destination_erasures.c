@@ -1,5 +1,5 @@
 /* Keeps the ids that `mtps forget` has erased out of a folder of versions. It checks each new version, and then
- * rewrites or deletes the older versions that still have such ids, since a rollback could serve them again. */
+ * rewrites, deletes or withdraws the older versions that still have such ids, since a rollback could serve them again. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/store/lock.h"
+#include "serve/infer/withdrawn.h"
 #include "serve/versions/destination.h"
 #include "serve/versions/held_ids.h"
 
@@ -141,16 +142,25 @@ struct sweep {
     const struct version_renewer *renewer; /* rewrites versions without the erased ids; or NULL */
 };
 
+static enum status withdraw(const struct destination *d, uint64_t number, struct error *err)
+{
+    static const char why[] = "This version knows ids that were erased, so mtps does not serve it.\n";
+    char name[48];
+    char path[PATH_MAX];
+    snprintf(name, sizeof name, WITHDRAWN_PATH, number);
+    TRY(bucket_join(path, place_of(d), name, err));
+    TRY((*d->address ? remote_put : file_write_atomic)(path, why, strlen(why), err));
+    log_line(LOG_WARN, "publish",
+             "%s: version %" PRIu64 " is an export that has erased ids, so it is no longer served; delete it",
+             place_of(d), number);
+    return ST_OK;
+}
+
 static enum status take_back(const struct sweep *s, uint64_t number, const struct mtps_model *m, struct error *err)
 {
     struct destination *d = s->destination;
     const bool is_own = s->renewer && s->renewer->owns(s->renewer->arg, d, number);
-    if (!is_own && !node_get(m->bundle->header, PARTS_OF_ROWS)) {
-        log_line(LOG_WARN, "publish",
-                 "%s: version %" PRIu64 " is an export that has erased ids, and a rollback would serve them; delete it",
-                 place_of(d), number);
-        return ST_OK;
-    }
+    if (!is_own && !node_get(m->bundle->header, PARTS_OF_ROWS)) return withdraw(d, number, err);
     TRY(destination_remove(d, number, err));
     if (is_own)
         s->renewer->renew(s->renewer->arg, number, m);
@@ -159,7 +169,7 @@ static enum status take_back(const struct sweep *s, uint64_t number, const struc
     return ST_OK;
 }
 
-/* Rewrites, deletes or warns of one earlier version if it has erased ids. A damaged one, which no server takes, is
+/* Rewrites, deletes or withdraws one earlier version if it has erased ids. A damaged one, which no server takes, is
  * left alone, and so is an ONNX graph, which is always an export. */
 static enum status sweep_version(const struct sweep *s, uint64_t number, struct error *err)
 {
@@ -189,16 +199,19 @@ static enum status list_versions(const struct destination *d, struct version_num
     return ST_OK;
 }
 
-/* Removes the parts that no version of a local folder uses. It does nothing if a job holds the folder's lock,
- * because that job removes them after its next version. */
-static enum status remove_unused_parts(struct destination *d, struct error *err)
+/* Leaves the files of jobs alone while one holds the folder's lock. That job has removed its predecessors' temporary
+ * files, and removes unused parts after its next version. */
+enum status destination_remove_leftovers(struct destination *d, struct error *err)
 {
     char parts[PATH_MAX];
     struct lock *lock;
-    if (d->lock || *d->address || !file_is_dir(version_folder_parts(&d->folder, parts))) return ST_OK;
+    if (*d->address) return ST_OK;
+    TRY(version_folder_sweep_dead(&d->folder, "export", err));
+    if (d->lock || !file_is_dir(version_folder_parts(&d->folder, parts))) return ST_OK;
     enum status st = lock_take(parts, 0, &lock, err);
     if (st != ST_OK) return st == ST_BUSY ? ST_OK : st;
-    st = destination_trim(d, DESTINATION_KEEP_ALL, NULL, err);
+    st = version_folder_sweep_dead(&d->folder, "publish", err);
+    if (st == ST_OK) st = destination_trim(d, DESTINATION_KEEP_ALL, NULL, err);
     lock_release(lock);
     return st;
 }
@@ -226,7 +239,7 @@ static enum status sweep(const struct sweep *s, uint64_t clean, struct error *er
         is_done &= all.v[i] <= clean;
     }
     mem_free(all.v);
-    TRY(remove_unused_parts(d, err));
+    TRY(destination_remove_leftovers(d, err));
     /* All older versions are now free of the erased ids, so the list of ids still to be removed from them is
      * emptied. That is skipped if the file of erased ids has changed meanwhile, because somebody may have added
      * more. */

@@ -10,6 +10,7 @@
 
 #include "common/base/containers/sets.h"
 #include "common/base/os/file.h"
+#include "common/base/os/file_lock.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
@@ -51,7 +52,9 @@ const char *version_folder_part(const struct version_folder *f, const char *id, 
 
 const char *version_folder_temp(const struct version_folder *f, char out[PATH_MAX])
 {
-    snprintf(out, PATH_MAX, "%s/" TEMP_PREFIX "-%08" PRIx32 "%08" PRIx32, f->dir, f->writer, unique_number(),
+    char holder[HOLDER_NAME_SIZE];
+    holder_name(holder);
+    snprintf(out, PATH_MAX, "%s/" TEMP_PREFIX "-%s.%08" PRIx32 "%08" PRIx32, f->dir, f->writer, holder, unique_number(),
              unique_number());
     return out;
 }
@@ -180,14 +183,37 @@ enum status version_folder_sweep(const struct version_folder *f, struct error *e
     return remove_entries(f->dir, has_prefix, prefix, err);
 }
 
-/* Renames the version before it removes its files, so that no reader finds half a version. */
-enum status version_folder_remove(const struct version_folder *f, uint64_t version, struct error *err)
+/* Renames a folder before it removes its files, so that nobody reads or commits half a version. */
+static enum status remove_whole(const struct version_folder *f, const char *path, struct error *err)
 {
-    char path[PATH_MAX], temp[PATH_MAX];
-    version_folder_version(f, version, path);
+    char temp[PATH_MAX];
     if (shared_file_rename(path, version_folder_temp(f, temp)) != 0 && errno != ENOENT)
         return file_error(ST_IO, err, "cannot remove it", path);
     return file_remove_tree(temp, err);
+}
+
+enum status version_folder_remove(const struct version_folder *f, uint64_t version, struct error *err)
+{
+    char path[PATH_MAX];
+    return remove_whole(f, version_folder_version(f, version, path), err);
+}
+
+enum status version_folder_sweep_dead(const struct version_folder *f, const char *writer, struct error *err)
+{
+    char prefix[32], path[2 * PATH_MAX];
+    const char **names;
+    size_t n;
+    snprintf(prefix, sizeof prefix, TEMP_PREFIX "-", writer);
+    TRY(presence_list(f->dir, &names, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        snprintf(path, sizeof path, "%s/%s", f->dir, names[i]);
+        if (has_prefix(prefix, path, names[i]) &&
+            holder_state(names[i] + strlen(prefix), FILE_LOCK_UNSUPPORTED) != HOLDER_LIVES)
+            st = remove_whole(f, path, err);
+    }
+    mem_free(names);
+    return st;
 }
 
 static bool is_part(const char *name)

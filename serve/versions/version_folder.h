@@ -64,6 +64,9 @@ void version_folder_discard(const char *temp);
 enum status version_folder_remove(const struct version_folder *f, uint64_t version, struct error *err) MUST_USE;
 /* Removes the temporary files that an earlier writer of the same kind has left. */
 enum status version_folder_sweep(const struct version_folder *f, struct error *err) MUST_USE;
+/* Removes the temporary files of this kind of writer, except those of processes that are running on this host. It needs
+ * no lock: a writer on another host then fails, and commits nothing. */
+enum status version_folder_sweep_dead(const struct version_folder *f, const char *writer, struct error *err) MUST_USE;
 /* Verifies all versions and parts, and removes the damaged ones. */
 enum status version_folder_remove_damaged(const struct version_folder *f, struct error *err) MUST_USE;
 

@@ -18,6 +18,7 @@
 #include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "model/assemble/tables.h"
+#include "worker/ckpt/erased_keys.h"
 #include "worker/state/arrays.h"
 #include "worker/state/train_state.h"
 
@@ -34,7 +35,9 @@ struct merged {
 struct arrival {
     const struct keyed_rows *rows; /* NULL: nothing */
     float initial;                 /* of its state */
-    size_t n_replaced;
+    double scale;
+    struct erased_keys erased;
+    size_t n_replaced, n_erased;
 };
 
 struct importing {
@@ -46,6 +49,7 @@ struct importing {
     /* the rows being handed over */
     size_t table, bucket, next_new;
     struct merged rows;
+    struct arena arena;
 };
 
 static enum status no_memory(struct error *err)
@@ -85,23 +89,29 @@ static uint64_t last_step_of(const struct importing *g, const struct keyed_rows 
     return own ? row->last_step : g->last_step;
 }
 
-/* count: of the row that it replaces, or 0. */
-static enum status add_new(struct importing *g, uint64_t count, struct error *err)
+/* old_count: that of the row that it replaces, or NULL. */
+static enum status add_new(struct importing *g, const uint64_t *old_count, struct error *err)
 {
-    const struct arrival *a = &g->arrivals[g->table];
+    struct arrival *a = &g->arrivals[g->table];
     const struct keyed_rows *new = a->rows;
     const struct ckpt_table *t = &g->tables[g->table];
     const struct keyed_place *place = &new->places[g->next_new++];
     const struct keyed_row *row = keyed_rows_at(new, place->row);
     struct merged *m = &g->rows;
     size_t at = m->n;
+    if (!old_count && a->erased.n_columns && erased_keys_have(&a->erased, place->key)) {
+        a->n_erased++;
+        return ST_OK;
+    }
     if (!grow(m, t)) return no_memory(err);
     keyed_rows_prefetch(new, g->next_new);
     m->keys[at] = place->key;
     m->last_step[at] = last_step_of(g, new, row);
-    m->count[at] = new->has_count ? row->count : count;
+    m->count[at] = new->has_count ? row->count : old_count ? *old_count : 0;
     for (size_t j = 0; j < t->dim; j += new->dim)
         memcpy(m->weights + at * t->dim + j, row->weights, new->dim * sizeof(float));
+    for (size_t j = at * t->dim; a->scale != 1 && j < (at + 1) * t->dim; j++)
+        m->weights[j] = (float)(a->scale * (double)m->weights[j]);
     for (size_t k = 0; k < t->n_slots; k++)
         for (size_t j = 0; j < width(t, k); j++) m->slots[k][at * width(t, k) + j] = a->initial;
     m->n++;
@@ -143,7 +153,7 @@ static enum status take_old(void *arg, const struct ckpt_rows *rows, struct erro
         bool replaced = false;
         while (new_comes(g, &rows->keys[i])) {
             replaced = g->arrivals[g->table].rows->places[g->next_new].key == rows->keys[i];
-            TRY(add_new(g, replaced ? rows->count[i] : 0, err));
+            TRY(add_new(g, replaced ? &rows->count[i] : NULL, err));
         }
         g->arrivals[g->table].n_replaced += replaced;
         if (!replaced) TRY(add_old(g, rows, i, err));
@@ -164,7 +174,7 @@ static enum status next(void *arg, size_t table, struct ckpt_rows *out, struct e
     for (m->n = 0; !m->n && g->bucket < N_BUCKETS; g->bucket += BUCKETS_AT_ONCE) {
         const struct range some = {g->bucket, g->bucket + BUCKETS_AT_ONCE};
         if (table < n_base) TRY(ckpt_read_rows(g->spec->base, table, some, take_old, g, err));
-        while (new_comes(g, NULL)) TRY(add_new(g, 0, err));
+        while (new_comes(g, NULL)) TRY(add_new(g, NULL, err));
     }
     *out = (struct ckpt_rows){.n = m->n,
                               .keys = m->keys,
@@ -219,7 +229,11 @@ static enum status place_rows(struct importing *g, const struct keyed_rows *rows
     size_t i = 0;
     while (i < g->n_tables && strcmp(g->tables[i].name, rows->name) != 0) i++;
     if (i == g->n_tables) g->tables[g->n_tables++] = (struct ckpt_table){.name = rows->name, .dim = rows->dim};
-    g->arrivals[i].rows = rows;
+    struct ckpt *base = g->spec->base;
+    struct arrival *a = &g->arrivals[i];
+    a->rows = rows;
+    a->scale = base ? ckpt_table_scale(base, rows->name) : 1;
+    if (base) TRY(erased_keys_make(ckpt_erased_ids(base), g->spec->schema, rows->name, &g->arena, &a->erased, err));
     if (g->tables[i].dim == rows->dim || g->tables[i].dim == rows->dim * g->spec->members) return ST_OK;
     return error_set(err, ST_MISMATCH, "table %s: dim is %zu in the checkpoint, but %zu in the file", rows->name,
                      g->tables[i].dim, rows->dim);
@@ -228,6 +242,7 @@ static enum status place_rows(struct importing *g, const struct keyed_rows *rows
 static enum status list_tables(struct importing *g, struct error *err)
 {
     const struct ckpt_import *spec = g->spec;
+    if (spec->base) TRY(ckpt_read_state(spec->base, err));
     g->n_tables = spec->base ? ckpt_n_tables(spec->base) : 0;
     g->tables = mem_zeroed(g->n_tables + spec->n_tables, sizeof *g->tables);
     g->arrivals = mem_zeroed(g->n_tables + spec->n_tables, sizeof *g->arrivals);
@@ -255,7 +270,6 @@ static enum status write_state(const struct ckpt_import *spec, const char *temp,
     struct named_array own[TRAIN_STATE_ARRAYS];
     struct state_arrays all = {0};
     size_t n = train_state_list(&fresh, &memory, own);
-    if (spec->base) TRY(ckpt_read_state(spec->base, err));
     const struct named_array *arrays = spec->base ? ckpt_state(spec->base, &n) : own;
     state_arrays_lend(&all, arrays, n);
     for (const struct keyed_rows *t = spec->tables; t < spec->tables + spec->n_tables; t++) {
@@ -361,7 +375,7 @@ static void warn_of_unknown_ids(const struct importing *g)
 {
     for (size_t i = 0; g->spec->base && i < ckpt_n_tables(g->spec->base); i++) {
         const struct arrival *a = &g->arrivals[i];
-        if (a->rows && !a->n_replaced && ckpt_table_rows(g->spec->base, i))
+        if (a->rows && !a->n_replaced && !a->n_erased && ckpt_table_rows(g->spec->base, i))
             log_line(LOG_WARN, "ckpt", "none of the %zu ids had a row in table %s; unless all are new, spell them as "
                      "`mtps ckpt dump --with-ids` does", a->rows->n_rows, a->rows->name);
     }
@@ -373,6 +387,8 @@ enum status ckpt_import(const struct ckpt_import *spec, char **path, struct erro
     enum status st = list_tables(&g, err);
     if (st == ST_OK) st = write_checkpoint(&g, path, err);
     if (st == ST_OK) warn_of_unknown_ids(&g);
+    for (size_t i = 0; st == ST_OK && i < g.n_tables; i++) erased_keys_log(g.tables[i].name, g.arrivals[i].n_erased);
+    arena_close(&g.arena);
     close_rows(&g.rows);
     mem_free(g.tables);
     mem_free(g.arrivals);

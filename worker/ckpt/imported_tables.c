@@ -1,4 +1,4 @@
-/* The part of a run's state that says which tables are imported (ckpt_imported.h). */
+/* The part of a run's state that says which tables are imported, and has their scales (ckpt_imported.h). */
 #include "common/base/log.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "worker/hot/plan/hot_plan.h"
@@ -8,6 +8,8 @@
 static enum status make_marks(struct session *s, struct error *err)
 {
     s->imported = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->imported);
+    s->scales = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->scales);
+    for (size_t t = 0; s->scales && t < s->tables->n; t++) s->scales[t] = 1;
     /* Starts by marking the tables of vectors as imported, since their rows come from a side table. Checkpoints need
      * not record those marks, because the configuration implies them. */
     if (s->imported) memcpy(s->imported, s->tables->is_given, s->tables->n * sizeof *s->imported);
@@ -36,6 +38,11 @@ enum status store_imported(const struct run_parts *state, struct state_arrays *o
         const struct named_array mark = state_bytes(name, "\1", 1);
         if (name) state_arrays_lend(out, &mark, 1);
     }
+    for (size_t t = 0; s->scales && t < s->tables->n; t++) {
+        if (s->scales[t] == 1) continue;
+        const char *name = arena_printf(&out->arena, CKPT_SCALE "%s", s->tables->name[t]);
+        if (name) state_arrays_copy(out, &(struct named_array){name, DTYPE_F64, 1, 0, 0, &s->scales[t]}, 1);
+    }
     return arena_status(&out->arena, "imported tables", err);
 }
 
@@ -43,7 +50,10 @@ enum status load_imported(struct run_parts *state, struct ckpt *from, struct err
 {
     struct session *s = state->session;
     TRY(make_marks(s, err));
-    for (size_t t = 0; t < s->tables->n; t++) s->imported[t] |= ckpt_table_is_imported(from, s->tables->name[t]);
+    for (size_t t = 0; t < s->tables->n; t++) {
+        s->imported[t] |= ckpt_table_is_imported(from, s->tables->name[t]);
+        s->scales[t] = ckpt_table_scale(from, s->tables->name[t]);
+    }
     warn_if_spared(s);
     return ST_OK;
 }
@@ -53,9 +63,13 @@ enum status inherit_imported(struct run_parts *state, UNUSED struct ckpt *from, 
     const struct hot_plan *p = state->plan;
     TRY(make_marks(state->session, err));
     if (!p) return ST_OK;
-    for (size_t t = 0; t < p->n_tables; t++)
-        state->session->imported[t] |= p->targets[t].action == HOT_LOADED &&
-                                       ckpt_table_is_imported(p->ckpt, ckpt_table(p->ckpt, p->targets[t].place)->name);
+    for (size_t t = 0; t < p->n_tables; t++) {
+        const struct hot_target *target = &p->targets[t];
+        if (target->action != HOT_LOADED) continue;
+        const char *source = ckpt_table(p->ckpt, target->place)->name;
+        state->session->imported[t] |= ckpt_table_is_imported(p->ckpt, source);
+        state->session->scales[t] = target->scale > 0 ? target->scale : ckpt_table_scale(p->ckpt, source);
+    }
     warn_if_spared(state->session);
     return ST_OK;
 }

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/store/ckpt/ckpt_copies.h"
+#include "common/store/ckpt/ckpt_imported.h"
 #include "worker/ckpt/keyed_rows.h"
 
 enum { BLOCK_ROWS = 4096 };
@@ -10,6 +12,8 @@ enum { BLOCK_ROWS = 4096 };
 enum status table_dump_open(struct table_dump *d, struct row_form form, struct error *err)
 {
     size_t n = 0;
+    TRY(ckpt_read_state(d->ckpt, err));
+    d->scale = ckpt_table_scale(d->ckpt, ckpt_table(d->ckpt, ckpt_original_table(d->ckpt, d->table))->name);
     d->dim = ckpt_table(d->ckpt, d->table)->dim;
     if (d->ids) d->columns[n++] = (struct row_column){.name = "id", .type = ROW_ID};
     if (!d->ids || d->has_keys) d->columns[n++] = (struct row_column){.name = "key", .type = ROW_KEY};
@@ -29,12 +33,6 @@ static enum status write_block(struct table_dump *d, struct error *err)
 
 enum status table_dump_close(struct table_dump *d, enum status st, struct error *err)
 {
-    if (st == ST_OK) st = write_block(d, err);
-    if (st == ST_OK && d->encoder.not_utf8)
-        log_line(LOG_WARN, "ckpt",
-                 "some ids are not valid UTF-8, so their invalid bytes were replaced by U+FFFD; "
-                 "csv and tsv output keep them unchanged");
-    row_encoder_close(&d->encoder);
     return row_file_close(d->file, st, err);
 }
 
@@ -44,7 +42,8 @@ static enum status put_values(struct table_dump *d, uint64_t count, uint64_t las
 {
     row_encoder_whole(&d->encoder, count);
     row_encoder_whole(&d->encoder, last_step);
-    row_encoder_floats(&d->encoder, weights);
+    for (size_t j = 0; d->unscaled && j < d->dim; j++) d->unscaled[j] = (float)((double)weights[j] / d->scale);
+    row_encoder_floats(&d->encoder, d->unscaled ? d->unscaled : weights);
     return ++d->n_rows % BLOCK_ROWS ? ST_OK : write_block(d, err);
 }
 
@@ -137,7 +136,7 @@ static enum status put_chosen(struct table_dump *d, struct chosen *c, struct err
     return ST_OK;
 }
 
-enum status table_dump_write(struct table_dump *d, struct error *err)
+static enum status put_table(struct table_dump *d, struct error *err)
 {
     if (!d->ids) return ckpt_read_rows(d->ckpt, d->table, (struct range){0, N_BUCKETS}, put_rows, d, err);
     struct chosen chosen = {d, .rows.dim = d->dim, .found = mem_zeroed(d->ids->n, sizeof(bool))};
@@ -145,4 +144,20 @@ enum status table_dump_write(struct table_dump *d, struct error *err)
     keyed_rows_close(&chosen.rows);
     mem_free(chosen.found);
     return st;
+}
+
+enum status table_dump_write(struct table_dump *d, struct error *err)
+{
+    if (d->scale != 1 && !(d->unscaled = mem_array(d->dim + 1, sizeof *d->unscaled)))
+        return mem_error(err, "a vector", d->dim * sizeof *d->unscaled);
+    enum status st = put_table(d, err);
+    if (st == ST_OK) st = write_block(d, err);
+    const bool not_utf8 = d->encoder.not_utf8;
+    row_encoder_close(&d->encoder);
+    mem_free(d->unscaled);
+    if (st == ST_OK && not_utf8)
+        log_line(LOG_WARN, "ckpt",
+                 "some ids are not valid UTF-8, so their invalid bytes were replaced by U+FFFD; "
+                 "csv and tsv output keep them unchanged");
+    return st == ST_OK ? row_file_finish(d->file, err) : st;
 }

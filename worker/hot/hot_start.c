@@ -16,6 +16,7 @@
 #include "data/prepared/learnt/record.h"
 #include "worker/ckpt/data_keys.h"
 #include "worker/ckpt/dense.h"
+#include "worker/hot/hot_erased.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/ckpt/saver.h"
@@ -392,7 +393,8 @@ static enum status fill_dense(const struct hot_start *h, const struct session *s
 
 /* ---- to the servers ---- */
 
-static enum status load_rows(const struct hot_start *h, struct client *client, struct error *err)
+static enum status load_rows(const struct hot_start *h, const struct session *s, struct client *client,
+                             struct error *err)
 {
     const struct hot_plan *p = h->plan;
     struct wire_load *loads = mem_zeroed(p->n_tables, sizeof *loads);
@@ -418,7 +420,10 @@ static enum status load_rows(const struct hot_start *h, struct client *client, s
         for (size_t j = 0; j < loads[i].n_columns; j++)
             loads[i].from[j] = t->columns[j] == HOT_CLOSED ? WIRE_FRESH : (uint32_t)t->columns[j];
     }
-    enum status st = client_load_tables(client, h->path, loads, err);
+    char *copy = NULL;
+    enum status st = hot_erased_leave_out(h, s, &copy, err);
+    if (st == ST_OK) st = client_load_tables(client, copy ? copy : h->path, loads, err);
+    mem_free(copy);
     mem_free(loads);
     return st;
 }
@@ -494,7 +499,7 @@ enum status hot_start_load(const struct hot_start *h, const struct session *s,
     enum status st = fill_dense(h, s, &d, err);
     ckpt_forget_dense(h->ckpt);
     memory_use_give_back(dense_bytes(s));
-    if (st == ST_OK) st = load_rows(h, client, err);
+    if (st == ST_OK) st = load_rows(h, s, client, err);
     if (st == ST_OK) st = dense_put(s, client, &d, start, err);
     if (st == ST_OK && s->rates) st = rates_put(s->rates, client, err);
     dense_close(&d);

@@ -22,6 +22,7 @@
 #include "worker/ckpt/dense.h"
 #include "worker/publish/row_queue.h"
 #include "worker/publish/server_files.h"
+#include "worker/session/first_task.h"
 
 enum { PIECE_BYTES = 2 << 20 }; /* the bytes of embedding rows that one reply of a server carries */
 
@@ -238,7 +239,7 @@ static enum status copy_statistics(struct publication *v, const struct publish_r
     size_t n_factored = n_fit + s->factors->n_arrays;
     size_t n_scoring = n_factored + (s->calibration ? s->calibration->n_arrays : 0);
     size_t n = n_scoring + (r->skew ? SKEW_ARRAYS : 0);
-    struct named_array *copies = arena_take(&v->arena, n + 1, sizeof *copies);
+    struct named_array *copies = arena_take(&v->arena, n + 2, sizeof *copies);
     for (size_t i = 0; copies && i < n; i++) {
         const struct named_array *a = i < n_fit        ? &fit[i]
                                       : i < n_factored ? &s->factors->arrays[i - n_fit]
@@ -253,6 +254,10 @@ static enum status copy_statistics(struct publication *v, const struct publish_r
     if (copies && s->learnt && learnt_times(s->learnt, times))
         copies[n++] =
             (struct named_array){LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, copy_bytes(&v->arena, times, sizeof times)};
+    if (copies && first_task_array(s->spec.settings, &copies[n])) {
+        copies[n].data = copy_bytes(&v->arena, copies[n].data, copies[n].rows);
+        n++;
+    }
     v->contents.dense.state = copies;
     v->contents.dense.n_state = n;
     return arena_status(&v->arena, "statistics to publish", err);

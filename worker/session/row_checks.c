@@ -1,5 +1,8 @@
 #include "worker/session/row_checks.h"
 
+#include <math.h>
+
+#include "common/base/clock.h"
 #include "common/base/partition.h"
 #include "common/base/smaller.h"
 #include "data/prepared/read/cursor.h"
@@ -7,10 +10,13 @@
 #include "worker/checks/dominant_ids.h"
 #include "worker/checks/list_lengths.h"
 #include "worker/checks/list_runs.h"
+#include "worker/checks/unread_indexes.h"
 
 /* The checks sample a few long stretches of consecutive rows, and not single rows. So the sample has several rows of
  * the same item even if items are short-lived. */
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
+/* The check of indexes reads the files again, so a followed job repeats it only after this time. */
+enum { INDEXES_EVERY_S = 600 };
 
 struct row_checks {
     struct column_roles *roles; /* the check of retrieval's columns; each check is NULL if it does not apply */
@@ -18,6 +24,7 @@ struct row_checks {
     struct list_runs *runs;
     struct dominant_ids *ids;
     struct row_expr time; /* gives the time of the rows that are being read */
+    double indexes_due;   /* when the indexes of libsvm files are checked next */
 };
 
 void row_checks_destroy(struct row_checks *c)
@@ -67,6 +74,8 @@ static enum status run(struct session *s, const struct dataset *rows, struct err
 {
     if (!s->row_checks) TRY(create(s, err));
     struct row_checks *c = s->row_checks;
+    if (clock_seconds() >= c->indexes_due)
+        c->indexes_due = unread_indexes_warn(s->schema) ? (double)INFINITY : clock_seconds() + INDEXES_EVERY_S;
     if (c->ids) TRY(dominant_ids_check(c->ids, rows, err));
     if (!c->roles && !c->lengths && !c->runs) return ST_OK;
     if (c->roles) column_roles_expect(c->roles, dataset_rows(rows));

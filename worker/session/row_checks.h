@@ -1,6 +1,6 @@
 /* Checks on a sample of the training rows that columns are what the model takes them for: the roles
- * of columns in retrieval (column_roles.h), lists that stand side by side (list_lengths.h), and the
- * groups of a loss within lists (list_runs.h).
+ * of columns in retrieval (column_roles.h), lists that stand side by side (list_lengths.h), the
+ * groups of a loss within lists (list_runs.h), and the indexes of libsvm files (unread_indexes.h).
  *
  * Only the leader reads the sample, which depends on the selected rows alone. The findings are
  * warnings, because a sample proves nothing, and each is given once. */

@@ -77,6 +77,7 @@ struct session {
     uint64_t shape_step; /* the first with the shape of the settings */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     bool *imported; /* [tables->n] as in ckpt_imported.h, or NULL: none is */
+    double *scales; /* [tables->n] the factors of imported vectors (ckpt_imported.h), or NULL: all are 1 */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
     bool continues_job; /* that checkpoint is the followed job's own, so its counts go on */
     struct inherited_items inherited;

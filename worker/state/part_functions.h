@@ -47,6 +47,10 @@ part_describe describe_calibration;
 part_store store_imported;
 part_start load_imported, inherit_imported;
 
+/* The task by which requests are ranked, in worker/session/first_task.c. */
+part_store store_first_task;
+part_start load_first_task, inherit_first_task;
+
 /* What every session stores, such as the features' statistics, in worker/session/session_parts.c. */
 part_start load_layout;
 part_store store_layout, store_statistics, store_forms, store_rates;

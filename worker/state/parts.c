@@ -127,6 +127,13 @@ static const struct part PARTS[] = {
      .load = load_imported,
      .inherit = inherit_imported},
 
+    {.name = "first task",
+     .arrays = STATE_OF_FIRST_TASK,
+     .moment = STATE_AFTER_MODEL,
+     .store = store_first_task,
+     .load = load_first_task,
+     .inherit = inherit_first_task},
+
     {.name = "steps and early stopping",
      .arrays = STATE_OF_PROGRESS,
      .moment = STATE_WITH_WEIGHTS,

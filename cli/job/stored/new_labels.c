@@ -25,6 +25,7 @@ struct added_task {
     const char *key;        /* the task's key, tasks.NAME */
     const char *typed_loss; /* the loss from the command line, or NULL */
     const char *loss;       /* the task's loss: `typed_loss`, or else the one inferred from the rows */
+    bool retrieves;         /* the command line makes it a retrieval task, whose loss is given */
 };
 
 struct settling {
@@ -84,6 +85,34 @@ static enum status check_name(const struct settling *x, const char *name, struct
     return error_hint(err, ST_USAGE, "give the new task another name");
 }
 
+/* Whether the command line sets this key, or one below it. A NULL key stands for a failed allocation. */
+static bool types_under(const struct settling *x, const char *key)
+{
+    const struct common_args *typed = x->spec->typed;
+    for (size_t i = 0; key && i < typed->n_sets; i++)
+        if (!strncmp(typed->sets[i], key, strlen(key)) && strchr(".=", typed->sets[i][strlen(key)])) return true;
+    return false;
+}
+
+/* Refuses a ranking task for a model that only retrieves, unless the command line gives it a network. The user may
+ * mean either kind of task, and the rows do not tell which. */
+static enum status check_network(const struct settling *x, const struct added_task *t, struct error *err)
+{
+    const struct settings *old = x->spec->old;
+    const struct model_cfg *m = &old->model;
+    if (t->retrieves || old->n_ranking_tasks || m->type != MODEL_BLOCKS || (m->n_blocks && m->towers.layers.n) ||
+        types_under(x, "model") || types_under(x, arena_printf(x->arena, "%s.tower", t->key)) ||
+        types_under(x, arena_printf(x->arena, "%s.output", t->key)))
+        return ST_OK;
+    error_set(err, ST_USAGE, "%s: the model only retrieves, so it has no network for the task %s", x->spec->caller,
+              t->name);
+    return error_hint(err, ST_USAGE,
+                      "to learn which items get this label, add --set %s; for a ranking task, which needs rows of "
+                      "shown items, add --set %s",
+                      shell_wordf("%s.retrieve={}", t->key).text,
+                      m->n_blocks ? "'model.towers={layers: [32], of: \"*\"}'" : "model.type=dnn");
+}
+
 /* Parses an added task, NAME=LABEL or a column. Only the first = divides the text, so the label may have more. */
 static enum status read_task(struct settling *x, const char *text, struct error *err)
 {
@@ -100,6 +129,8 @@ static enum status read_task(struct settling *x, const char *text, struct error 
     TRY(arena_status(x->arena, "tasks", err));
     TRY(check_name(x, t.name, err));
     t.typed_loss = key_changes_typed_scalar(x->arena, x->spec->typed, arena_printf(x->arena, "%s.loss", t.key));
+    t.retrieves = types_under(x, arena_printf(x->arena, "%s.retrieve", t.key));
+    TRY(check_network(x, &t, err));
     x->tasks[x->n_tasks++] = t;
     return ST_OK;
 }
@@ -220,7 +251,7 @@ static enum status ask_rows(struct settling *x, bool tells, struct settings **ou
 {
     struct key_changes more = {.arena = x->arena};
     for (const struct added_task *t = x->tasks; t < x->tasks + x->n_tasks; t++)
-        if (tells && t->typed_loss)
+        if (t->retrieves || (tells && t->typed_loss))
             put_member(x, t, "label", t->label, &more);
         else
             key_changes_put_text(&more, t->key, t->label);
@@ -253,7 +284,8 @@ static enum status settle_losses(struct settling *x, struct error *err)
     for (size_t i = 0; i < x->n_tasks; i++) has_typed |= x->tasks[i].typed_loss != NULL;
     enum status st = ask_rows(x, x->spec->tells && !has_typed, &s, err);
     if (st == ST_OK && x->spec->tells && has_typed) st = ask_rows(x, true, &told, err);
-    for (size_t i = 0; st == ST_OK && i < x->n_tasks; i++) put_task(x, &x->tasks[i], s);
+    for (size_t i = 0; st == ST_OK && i < x->n_tasks; i++)
+        if (!x->tasks[i].retrieves) put_task(x, &x->tasks[i], s);
     settings_destroy(told);
     settings_destroy(s);
     return st == ST_OK ? arena_status(x->arena, "tasks", err) : st;
@@ -266,8 +298,9 @@ static void settle_early_stop(struct settling *x)
     static const char *const of_amounts[] = {"mae", "rmse", "xauc", "gxauc"};
     const struct train_cfg *old = &x->spec->old->train;
     bool has_amount = false;
-    if (!old->early_stop) return;
-    for (size_t i = 0; i < x->n_tasks; i++) has_amount |= strcmp(x->tasks[i].loss, "bce") != 0;
+    if (!old->early_stop || x->tasks[0].retrieves) return;
+    for (size_t i = 0; i < x->n_tasks; i++)
+        has_amount |= !x->tasks[i].retrieves && strcmp(x->tasks[i].loss, "bce") != 0;
     for (size_t i = 0; i < sizeof of_amounts / sizeof *of_amounts; i++)
         has_amount |= !strcmp(old->early_stop_metric, of_amounts[i]);
     if (!x->found.unlabelled.n && !(has_amount && !strcmp(old->early_stop_task, "mean"))) return;
@@ -320,10 +353,10 @@ static enum status settle_own_dims(struct settling *x, struct error *err)
     struct settings *s = NULL;
     if (!vector_start_is(x->spec->next->source)) return ST_OK;
     TRY(probe(x, &(struct key_changes){.arena = x->arena}, &s, err));
-    const bool has_own = !preset_has_vectors(s) && strcmp(settings_model_name(s), "lr") != 0;
-    for (const struct added_task *t = x->tasks; has_own && t < x->tasks + x->n_tasks; t++)
-        key_changes_put(&x->keys, arena_printf(x->arena, "%s.own_dim", t->key),
-                        arena_printf(x->arena, "%d", OWN_DIM_ADDED));
+    for (const struct added_task *t = x->tasks; own_dim_is_possible(s) && t < x->tasks + x->n_tasks; t++)
+        if (!t->retrieves)
+            key_changes_put(&x->keys, arena_printf(x->arena, "%s.own_dim", t->key),
+                            arena_printf(x->arena, "%d", OWN_DIM_ADDED));
     settings_destroy(s);
     return ST_OK;
 }
@@ -335,6 +368,11 @@ static enum status settle(struct settling *x, const struct key_changes *start, s
     x->found = (struct new_labels){0};
     x->keys = (struct key_changes){.arena = x->arena, .failed = start->failed};
     key_changes_add(&x->keys, start->v, start->n);
+    for (const struct added_task *t = x->tasks; t < x->tasks + x->n_tasks; t++) {
+        if (!t->retrieves) continue;
+        put_member(x, t, "label", t->label, &x->keys);
+        key_changes_put(&x->keys, arena_printf(x->arena, "%s.retrieve", t->key), "{}");
+    }
     TRY(settle_absent(x, err));
     if (!x->n_tasks) return ST_OK;
     TRY(settle_losses(x, err));

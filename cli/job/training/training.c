@@ -176,6 +176,9 @@ static enum status train_first(const struct training_options *a, struct job *j, 
 {
     const struct settings *s = j->settings;
     struct place first = {.start = {.run = s, .run_resumes = p->start.resume != NULL}};
+    /* The first training imports the vectors again, so it must know the erased ids too. */
+    if (p->start.hot.ckpt && hot_is_imported(p->start.hot.ckpt))
+        first.start.published_in = p->start.published_in ? p->start.published_in : s->follow.publish;
     enum status st = train_earlier(a, j, s->holdout, &first, err);
     if (st != ST_OK) return st == ST_STOPPED ? error_wrap(err, st, "the first training") : st;
     if (first.is_skipped) return skip_holdout(j, p, err);

@@ -168,6 +168,12 @@ enum status table_folder_refuse_format(const char *path, struct error *err)
 
 enum status table_folder_list(const char *path, struct table_folder *out, struct error *err)
 {
+    char mark[PATH_MAX];
+    snprintf(mark, sizeof mark, "%s/" TABLE_FOLDER_UNFINISHED, path);
+    if (file_exists(mark)) {
+        error_set(err, ST_DATA, "%s: a dump into this folder has not finished, so it may mix two models", path);
+        return error_hint(err, ST_DATA, "repeat `mtps ckpt dump` with all tables");
+    }
     if (!is_run(path)) TRY(list(out, path, err));
     if (out->n) return ST_OK;
     if (out->foreign.path) return table_folder_refuse_format(out->foreign.path, err);

@@ -9,6 +9,9 @@
 
 #include "cli/job/vectors/table_file.h"
 
+/* The file that a folder has while a dump gives its finished files their names. */
+#define TABLE_FOLDER_UNFINISHED ".unfinished-dump"
+
 /* The files of a folder of vectors. A zeroed struct is empty. Close it also after a failure. */
 struct table_folder {
     struct table_file *files; /* [n] */
@@ -22,7 +25,7 @@ struct table_folder {
 /* Whether the path has files of tables, and is neither a run nor a checkpoint. */
 bool table_folder_is(const char *path);
 /* Lists the files of the embedding tables in a folder. ST_NOINPUT if there is none, and ST_DATA if a table has two
- * files, or if all files are in other programs' formats. */
+ * files, if all files are in other programs' formats, or if a dump has replaced only some of them. */
 enum status table_folder_list(const char *path, struct table_folder *out, struct error *err) MUST_USE;
 /* Gives ST_DATA for a file in another program's format. */
 enum status table_folder_refuse_format(const char *path, struct error *err) MUST_USE;

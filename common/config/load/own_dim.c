@@ -21,6 +21,15 @@ static enum status set_dim(struct settings *s, size_t k, size_t dim, struct erro
     return ST_OK;
 }
 
+/* The first training of data.holdout must test the same model as the run trains, so it gets the same own_dim. */
+static enum status set_dim_of_run(struct settings *s, size_t k, size_t dim, struct error *err)
+{
+    TRY(set_dim(s, k, dim, err));
+    if (!s->holdout) return ST_OK;
+    s->holdout->tasks[k].own_dim_is_auto = false;
+    return set_dim(s->holdout, k, dim, err);
+}
+
 static size_t dim_after(const struct settings *s, const char *task, const struct settings *then, bool is_hot_start)
 {
     const char *renamed = is_hot_start ? rename_old_name(&s->hot_start, &then->hot_start, "task/", task) : NULL;
@@ -37,12 +46,7 @@ static enum status set_dims(struct settings *s, const struct settings *then, boo
     for (size_t k = 0; k < s->n_ranking_tasks; k++) {
         if (!s->tasks[k].own_dim_is_auto) continue;
         const size_t dim = then ? dim_after(s, s->tasks[k].name, then, is_hot_start) : 0;
-        TRY(set_dim(s, k, dim, err));
-        if (!s->holdout) continue;
-        /* The first training of data.holdout must test the same model as the run trains, so it gets the same
-         * own_dim. */
-        s->holdout->tasks[k].own_dim_is_auto = false;
-        TRY(set_dim(s->holdout, k, dim, err));
+        TRY(set_dim_of_run(s, k, dim, err));
     }
     return ST_OK;
 }
@@ -62,4 +66,17 @@ enum status own_dim_for_hot_start(struct settings *s, const char *config, struct
     enum status st = set_dims(s, then, s->hot_start.from || s->hot_start.mode != HOT_COLD, err);
     settings_destroy(then);
     return st;
+}
+
+bool own_dim_is_possible(const struct settings *s)
+{
+    return !preset_has_vectors(s) && strcmp(settings_model_name(s), "lr") != 0;
+}
+
+enum status own_dim_for_import(struct settings *s, own_dim_rare_test *is_rare, struct error *err)
+{
+    if (s->n_tasks < 2 || !own_dim_is_possible(s)) return ST_OK;
+    for (size_t k = 0; k < s->n_ranking_tasks; k++)
+        if (s->tasks[k].own_dim_is_auto) TRY(set_dim_of_run(s, k, is_rare(s, &s->tasks[k]) ? OWN_DIM_ADDED : 0, err));
+    return ST_OK;
 }

@@ -22,4 +22,12 @@ enum status own_dim_keep(struct settings *s, const struct settings *then, struct
  * weights are loaded, so that every hot_start.mode trains the same model. */
 enum status own_dim_for_hot_start(struct settings *s, const char *config, struct error *err) MUST_USE;
 
+/* Whether the model's tasks can have embeddings of their own. */
+bool own_dim_is_possible(const struct settings *s);
+
+/* Settles each task's own_dim for a hot start from imported vectors, which have no tasks. In a model of several tasks,
+ * a rare one gets embeddings of its own, since it could hardly move the imported ones. */
+typedef bool own_dim_rare_test(const struct settings *s, const struct task_cfg *task);
+enum status own_dim_for_import(struct settings *s, own_dim_rare_test *is_rare, struct error *err) MUST_USE;
+
 #endif

@@ -363,8 +363,8 @@ static const struct option task_rows[] = {
      FLAG(task_cfg, own_dim_is_auto), .shapes = SHAPES_MODEL, .needs = {NEED_OWN_LOGIT, NEED_ID_FEATURE},
      .help = "Dimension of the task's own embeddings, which add a term to its logit alone; 0 "
              "gives it none. With 1, each id has a bias for the task. Wider ones go through "
-             "a hidden layer, so ids can interact. auto: 4 for a task that a hot start adds, "
-             "the checkpoint's value for an old task, and 0 without a hot start."},
+             "a hidden layer, so ids can interact. auto: 4 for a task that a hot start adds "
+             "and for a rare task beside imported vectors, the checkpoint's value for an old task, and otherwise 0."},
     {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve), FLAG(task_cfg, retrieve.given),
      .def_text = "none: a ranking task", .shapes = SHAPES_MODEL,
      .help = "Makes this a retrieval task, which learns from positive rows to find their "

@@ -1,15 +1,20 @@
 /* A table is *imported* if `mtps ckpt import` gave it vectors without counts, in this checkpoint or
  * in one that it descends from. How often and when an id occurred then says nothing about its
- * vector's worth, so exports and published versions keep all rows of the table. */
+ * vector's worth, so exports and published versions keep all rows of the table.
+ *
+ * A table's *scale* is the factor by which a hot start has multiplied its imported vectors. Later imports multiply by
+ * it too, and dumps divide by it, so that files always have the unit of the first vectors. */
 #ifndef MTPS_STORE_CKPT_IMPORTED_H
 #define MTPS_STORE_CKPT_IMPORTED_H
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/store/ckpt/ckpt.h"
 
 #define CKPT_IMPORTED "imported/" /* the prefix of the one-byte array that marks a table as imported */
+#define CKPT_SCALE "scale/"       /* the prefix of the array with the scale of a table */
 #define CKPT_IMPORT_UUID "import" /* the run_uuid of a checkpoint that has vectors and no model */
 
 /* Whether `mtps ckpt import` gave a table vectors without counts of occurrences. The checkpoint's training state
@@ -21,6 +26,16 @@ static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
     const struct named_array *mark = ckpt_find_state(c, name);
     if (mark && mark->type == DTYPE_U8 && mark->rows == 1) return *(const uint8_t *)mark->data;
     return !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID);
+}
+
+/* Returns a table's scale, which is 1 if it has none. The checkpoint's training state must have been read. */
+static inline double ckpt_table_scale(struct ckpt *c, const char *table)
+{
+    char name[512];
+    snprintf(name, sizeof name, CKPT_SCALE "%s", table);
+    const struct named_array *a = ckpt_find_state(c, name);
+    const double scale = a && a->type == DTYPE_F64 && a->rows == 1 ? *(const double *)a->data : 1;
+    return isfinite(scale) && scale > 0 ? scale : 1;
 }
 
 #endif

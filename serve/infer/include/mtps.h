@@ -303,7 +303,8 @@ MTPS_API const char *mtps_score_name(const struct mtps_model *model, size_t i);
 /* The place of a score by name; -1 when there is none. */
 MTPS_API ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name);
 /* The same with a reason: sets *by, or gives MTPS_USAGE if the score is unknown or withheld.
- * A NULL name means the default, which is the first named score or else the only task. */
+ * A NULL name means the default, which is the first named score or else the model's first task: the one
+ * that its configuration listed first before any hot start added others. */
 MTPS_API enum mtps_status mtps_choose_score(const struct mtps_model *model, const char *name,
                                             size_t *by, struct mtps_error *error);
 

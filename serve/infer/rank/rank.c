@@ -5,6 +5,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/first_task.h"
 #include "serve/infer/rank/choice.h"
 #include "serve/infer/scorer.h"
 
@@ -82,16 +83,23 @@ static enum status refuse_score(const struct mtps_model *m, struct text name, st
     return hint_scores(m, err);
 }
 
-enum status choice_of_score(const struct mtps_model *m, struct text name, size_t *by, struct error *err)
+/* Returns the name of the first named score, or else of the first task (common/config/first_task.h). If the bundle
+ * does not offer that task, the first that it offers takes its place. */
+static struct text default_score(const struct mtps_model *m)
 {
     const struct pairs_cfg *named = &m->settings->ranking.scores;
-    if (!name.s && !named->n && m->outputs.n > 1) {
-        error_set(err, ST_USAGE,
-                  "by: the name of a task is needed, because the model has several and "
-                  "no named score");
-        return hint_scores(m, err);
-    }
-    if (!name.s) name = raw_text_of(named->n ? named->key[0] : m->outputs.tasks[0].name);
+    if (named->n) return raw_text_of(named->key[0]);
+    const struct bundle_section *stored = bundle_find(m->bundle, "state/" FIRST_TASK_ARRAY);
+    const struct text first = stored && stored->data ? (struct text){stored->data, (size_t)stored->bytes}
+                                                     : raw_text_of(first_task_as_written(m->settings));
+    for (size_t k = 0; k < m->outputs.n; k++)
+        if (raw_text_equal(first, raw_text_of(m->outputs.tasks[k].name))) return first;
+    return raw_text_of(m->outputs.tasks[0].name);
+}
+
+enum status choice_of_score(const struct mtps_model *m, struct text name, size_t *by, struct error *err)
+{
+    if (!name.s) name = default_score(m);
     for (size_t i = 0; i < mtps_n_scores(m); i++) {
         if (!raw_text_equal(name, raw_text_of(mtps_score_name(m, i)))) continue;
         *by = i;

@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from mtps import notices
+from mtps import advice, notices
 from mtps.config import Config, ConfigLike, Data, Label, arguments, assign, find, new_files, paths, settings_of, texts
 from mtps.config import with_changes
 from mtps.program import Error, call
@@ -62,7 +62,7 @@ def _ask(
     words = ["hotstart", "keys", f"--from={start}", *options, *arguments(config, own, {})]
     words += data_options(train)
     words += [f"--known={assign(key, value)[1]}" for key, value in (known or {}).items()]
-    return dict(json.loads(call(words)))
+    return dict(json.loads(call(words, reword=advice.for_train)))
 
 
 def config_of(run: str, home: str) -> Config:

@@ -144,6 +144,8 @@ class Study:
     @property
     def best(self) -> Run:
         """The first seed of the combination whose means are best over all tasks."""
+        if any(run["state"] not in ("done", "failed", "dropped") for run in self._result["runs"]):
+            raise Error(f"{self.folder} has not finished, so it has no winner", "repeat the comparison", 78)
         if "best" not in self._result:
             raise Error(f"{self.folder} names no best run", "repeat the comparison", 66)
         return self.run(self._result["best"]["run"])

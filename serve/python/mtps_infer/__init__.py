@@ -120,7 +120,7 @@ class Model(Bundle):
         a mapping from inputs to columns, or bare ids.
         Ids are values of the input `item`, by default the only one for which the user has no value,
         apart from the time.
-        `by` is a named score or a task, by default the first named score or the only task.
+        `by` is a named score or a task, by default the first named score, or else the model's first task.
         Equal scores keep their order, and NaN comes last. Scores agree with score() within 1e-6."""
         most = None if top_k is None else _lists.count("top_k", top_k)
         place, numbers, scorer = self._score_place(by), self._param_values(params), self._scorer(False, events)

@@ -130,10 +130,25 @@ def check_faults(store):
         assert not list(Path(os.environ["TMPDIR"]).glob("mtps-bundle-*"))
 
 
+def check_erasure(store):
+    address = "s3://bucket/models/erased"
+    with case("an export that knows an erased id is passed over, and keeps its files and its number"):
+        shutil.copytree("late", "erased")
+        mtps("export", "erased", "-o", address, "--version", 50)
+        mtps("forget", "erased", "--id", "user=u3")
+        mtps("export", "erased", "-o", address, "--version", 51)
+        store.remove(f"{address}/51")
+        refused(66, "no bundle at this address", "fetch", address, "-o", "nothing")
+        assert scores(f"{address}/50") == scores("local/20")
+        refused(73, "already exists", "export", "erased", "-o", address, "--version", 50)
+        assert ask("export", "erased", "-o", address)["version"] == 51
+
+
 mtps("train", "-c", "small.yaml", "--run-dir", "early", "--set", "train.max_steps=10")
 mtps("train", "-c", "small.yaml", "--run-dir", "late")
 with store_for_all() as the_store:
     check_writing(the_store)
     check_reading(the_store)
     check_names()
+    check_erasure(the_store)
     check_faults(the_store)

@@ -110,8 +110,8 @@ printf 'id,a,b\n105.0,1024,2048\n9999.0,3072,4096\n' >large.csv
 run import item large.csv large
 for start in floats large; do run train "from-$start" --set hot_start.from=$start; done
 check "a hot start logs the factor of vectors that it trains" grep -q 'scaled by 0.1897' from-floats/logs/*.log
-same "  which brings them to 0.3" "0.5692 0.7589" "$(vectors from-floats | awk -F'[, ]' '{ printf "%.4f %.4f", $3, $4 }')"
-same "  so that their unit does not matter" "$(dump from-floats item)" "$(dump from-large item)"
+same "  which a dump undoes" "3.0000 4.0000" "$(vectors from-floats | awk -F'[, ]' '{ printf "%.4f %.4f", $3, $4 }')"
+same "  and their unit does not matter" "$("$MTPS" predict -q from-floats train.csv)" "$("$MTPS" predict -q from-large train.csv)"
 run import item floats.csv within old
 run train from-within --set hot_start.from=within --set data.train=day2.csv
 same "a trained network gets them as they are" "1,2 3,4" "$(vectors from-within)"

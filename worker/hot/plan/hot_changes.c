@@ -147,8 +147,7 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     if (!source) source = table;
     if (!strcmp(source, then->table_names[then->features[p->old_feature].table])) return false;
     /* A feature that switches to a table of pretrained vectors always counts as changed. A switch to a new trained
-     * table does not, since that starts near zero and hardly disturbs the loaded layers. Pretrained vectors have
-     * their full magnitude from the first step. */
+     * table does not, since the feature's embeddings follow it there. */
     if (now->tables[now->features[p->feature].table]->vectors.text) return true;
     for (size_t t = 0; t < then->n_tables; t++)
         if (!strcmp(source, then->table_names[t])) return true;

@@ -190,7 +190,7 @@ static enum status find_source(struct planning *pl, struct hot_target *t)
     size_t by, by2;
     const char *name = hot_renamed(pl->p->arena, &pl->h->rename, t->name, pl->now.features, &by, &by2);
     if (!name) return hot_no_memory(pl);
-    size_t at = hot_field_source(pl, t, hot_side_find(&pl->then, name));
+    size_t at = (t->is_table ? hot_table_source : hot_field_source)(pl, t, hot_side_find(&pl->then, name));
     if (at != SIZE_MAX && (at < pl->then.n_tables) == t->is_table) set_source(pl, t, at);
     return ST_OK;
 }

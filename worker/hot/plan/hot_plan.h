@@ -55,6 +55,7 @@ struct hot_target {
     uint64_t min_step;  /* of a table: rows seen last before it are left out */
     size_t task;        /* the new configuration's that it belongs to, or SIZE_MAX */
     double shrink, noise;
+    double scale;       /* the part of `shrink` that rescales imported vectors; 0: they are not rescaled */
     const char *reason;
 };
 

@@ -89,6 +89,39 @@ static bool is_renamed(const struct planning *pl, const char *name)
     return false;
 }
 
+/* Whether the checkpoint's table at this place has the ids of a feature that now reads `table`. */
+static bool suits_a_reader(const struct planning *pl, const char *table, size_t place)
+{
+    const char *source = model_tables_source(pl->then.names[place] + strlen("table/"));
+    for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX; i = pl->next_reader[i]) {
+        const size_t old = pl->changes->features[i].old;
+        if ((old != SIZE_MAX && reads(pl->changes->then, old, source)) || has_ids_of(pl->changes, i, source, false))
+            return true;
+    }
+    return false;
+}
+
+size_t hot_table_source(struct planning *pl, const struct hot_target *t, size_t by_name)
+{
+    const struct hot_changes *c = pl->changes;
+    const char *table = model_tables_source(t->name + strlen("table/"));
+    if (!c || is_renamed(pl, t->name) || (by_name != SIZE_MAX && suits_a_reader(pl, table, by_name))) return by_name;
+    const char *stem = hot_old_name(pl, t->name); /* a renamed task's own embeddings have another prefix */
+    if (strncmp(stem, "table/", strlen("table/")) != 0) return by_name;
+    const int n_stem = (int)(model_tables_source(stem + strlen("table/")) - stem);
+    for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX; i = pl->next_reader[i]) {
+        const struct hot_feature *f = &c->features[i];
+        if (f->old == SIZE_MAX || f->other_ids || c->then->features[f->old].kind != FEATURE_ID) continue;
+        const size_t old = c->then->features[f->old].table;
+        const struct table_cfg *now = c->now->tables[c->now->features[i].table];
+        if (now->vectors.text || (now->dim != c->then->tables[old]->dim && hot_resize_of(pl) == HOT_RESIZE_ERROR))
+            continue;
+        const size_t at = hot_side_find(&pl->then, hot_text(pl, "%.*s%s", n_stem, stem, c->then->table_names[old]));
+        if (at != SIZE_MAX) return at;
+    }
+    return by_name;
+}
+
 /* Whether the embedding rows determine the logit with no dense weights in between. That is so in a factorization
  * machine with one task, whose logit sums the dot products of pairs of rows. */
 static bool rows_are_output(const struct planning *pl)

@@ -86,6 +86,9 @@ void hot_note_sampled(struct planning *pl);
 
 /* hot_plan_changes.c: a target that would be loaded is restarted, mapped or shifted. */
 enum status hot_begin_changes(struct planning *pl) MUST_USE;
+/* Returns the place among the checkpoint's names from which a table is loaded. That is `by_name`, unless the table's
+ * features have all read other tables so far. SIZE_MAX stands for none. */
+size_t hot_table_source(struct planning *pl, const struct hot_target *t, size_t by_name);
 void hot_change_table(struct planning *pl, struct hot_target *t);
 void hot_change_tensors(struct planning *pl);
 /* Makes a target that would be loaded start from initial values instead. */

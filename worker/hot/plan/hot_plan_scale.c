@@ -52,9 +52,10 @@ enum status hot_scale_imported(struct planning *pl, const struct hot_keys *used)
         if (used) TRY(measure(pl->ckpt, t->place, &used[i], &size, pl->err));
         if (size == 0) TRY(measure(pl->ckpt, t->place, NULL, &size, pl->err));
         if (size == 0) continue;
-        t->shrink *= WANTED_SIZE / size;
-        t->reason = hot_text(pl, "%s%simported vectors are scaled by %.4g", t->reason, *t->reason ? "; " : "",
-                             WANTED_SIZE / size);
+        t->scale = WANTED_SIZE / size;
+        t->shrink *= t->scale;
+        t->reason =
+            hot_text(pl, "%s%simported vectors are scaled by %.4g", t->reason, *t->reason ? "; " : "", t->scale);
     }
     return ST_OK;
 }
