@@ -196,7 +196,7 @@ static enum status parse_all(int argc, char **argv, struct args *a, struct error
     if (a->mmap) a->spec.open_flags |= MTPS_MMAP;
     for (size_t i = 0; i < a->spec.n_places; i++) {
         TRY(split_place((char *)a->given[i], &a->places[i], err));
-        privacy_note_folder(a->places[i].path);
+        privacy_note_model(a->places[i].path);
     }
     privacy_guard_folder(a->spec.log_lists);
     return ST_OK;

@@ -114,7 +114,7 @@ static enum status open_path(const char *path, unsigned flags, const struct comm
 {
     char *text;
     TRY(loaded_open_to_score(path, flags | LOADED_ALL_TASKS, NULL, model, err));
-    privacy_note_folder(path);
+    privacy_note_model(path);
     if (flags & MTPS_BF16) cli_say_bf16();
     if (mtps_model_warning(*model)) log_line(LOG_WARN, "data", "%s", mtps_model_warning(*model));
     enum status st = settings_print((*model)->settings, false, &text, err);

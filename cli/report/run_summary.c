@@ -258,7 +258,7 @@ static enum status check_dir(const char *run_dir, struct error *err)
 enum status run_summary(const char *run_dir, json_t **out, struct error *err)
 {
     TRY(check_dir(run_dir, err));
-    privacy_note_folder(run_dir);
+    privacy_note_model(run_dir);
     json_t *warnings = json_array(), *lines = json_array(), *config = json_array(), *checkpoints = json_array(),
            *passes = json_array(), *findings = json_array();
     enum status st = read_logs(run_dir, warnings, err);

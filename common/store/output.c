@@ -116,7 +116,7 @@ static enum status open_temp(struct output *o, const char *target, const struct 
         return refuse(o->name, strerror(errno), err);
     if (!old) privacy_limit(o->atomic.fd);
     int fd = fcntl(o->atomic.fd, F_DUPFD_CLOEXEC, 0);
-    if (fd >= 0 && (!old || fchmod(fd, old->st_mode & 0777) == 0) && (o->file = fdopen(fd, "wb"))) return ST_OK;
+    if (fd >= 0 && (!old || privacy_inherit(fd, target, old)) && (o->file = fdopen(fd, "wb"))) return ST_OK;
     enum status st = refuse(o->name, strerror(errno), err);
     if (fd >= 0) close(fd);
     atomic_file_discard(&o->atomic);

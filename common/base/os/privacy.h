@@ -4,25 +4,34 @@
  * folder is closed to whoever cannot read all inputs. A folder that exists keeps its permissions, and files
  * within a folder get those of the umask, so one private input cannot lock out the readers of a folder.
  *
- * Only permission bits count, and nothing is ever opened wider than the umask allows. Thread-safe. */
+ * A default ACL of the destination decides in place of the inputs, unless one of them is for its owner alone. Nothing
+ * is ever opened wider than the umask or that ACL allows. What lies in a folder of scratch_folder() restricts nothing.
+ * Thread-safe. */
 #ifndef MTPS_BASE_OS_PRIVACY_H
 #define MTPS_BASE_OS_PRIVACY_H
 
 #include <stddef.h>
-#include <sys/types.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#include "common/base/os/atomic_file.h"
 
 /* Who may read some inputs. A zeroed struct stands for everybody. */
 struct readers {
-    enum { READERS_ALL, READERS_GROUP, READERS_OWNER } who;
+    /* READERS_SOME are more than the owner, but no group describes them. */
+    enum { READERS_ALL, READERS_GROUP, READERS_SOME, READERS_OWNER } who;
     gid_t group;
+    uint32_t closed_folders; /* a bit for each closed folder that restricts only the outputs that leave it */
 };
 
-/* Records who may read these input files, so that outputs can be made as private. The permissions of the folders
- * between the working directory and each file count too. Addresses, streams and missing files restrict nothing. With
- * `into` NULL, they are recorded as inputs of the whole process. */
+/* Records who may read these input files, so that outputs can be made as private. The folders between the working
+ * directory and each file count too. Those further up count for outputs outside them, except for the user's home and
+ * the folders above it. Addresses, streams and missing files restrict nothing. With `into` NULL, they are recorded as
+ * inputs of the whole process. */
 void privacy_note_files(const char *const *paths, size_t n, struct readers *into);
-/* Notes who may enter a folder. */
-void privacy_note_folder(const char *path);
+/* Notes who may read a run, a checkpoint or a bundle. Each folder above it counts for outputs outside that folder,
+ * except for the user's home and the folders above it. */
+void privacy_note_model(const char *path);
 
 /* Makes file_mkdirs() close this folder, if it creates it, to whoever cannot read the process's inputs. The path is
  * copied, and may be NULL or an address. */
@@ -36,5 +45,12 @@ void privacy_limit(int fd);
 /* Like privacy_limit(), for a file that is made from only some inputs. NULL stands for all of them. */
 void privacy_limit_to(int fd, const struct readers *only);
 void privacy_limit_folder(const char *path);
+/* Like atomic_file_write(), with the permissions of privacy_limit(). */
+enum status privacy_write_file(const char *path, const void *data, size_t bytes, enum atomic_sync sync,
+                               struct error *err) MUST_USE;
+
+/* Gives a new file the permissions, group and ACL of the file at `path`, whose status is `old`. If it cannot have that
+ * group, its own group gets no more than other users. False sets errno. */
+bool privacy_inherit(int fd, const char *path, const struct stat *old) MUST_USE;
 
 #endif

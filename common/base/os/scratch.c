@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/os/file.h"
@@ -48,15 +49,32 @@ uint64_t scratch_peak_bytes(void)
     return atomic_load(&peak_bytes);
 }
 
+enum { FOLDER_MODE = S_ISVTX | S_IRWXU };
+
 enum status scratch_folder(const char *word, char *out, size_t size, struct error *err)
 {
     const char *dir = getenv("TMPDIR");
     if (!dir || !*dir) dir = "/tmp";
     snprintf(out, size, "%s/mtps-%s-XXXXXX", dir, word);
-    if (mkdtemp(out)) return ST_OK;
+    if (mkdtemp(out)) {
+        (void)chmod(out, FOLDER_MODE);
+        return ST_OK;
+    }
     *out = '\0';
     error_set(err, ST_CANTCREATE, "%s: cannot make a temporary folder: %s", dir, strerror(errno));
     return error_hint(err, ST_CANTCREATE, "set TMPDIR to a writable folder with room");
+}
+
+bool scratch_contains(const char *path)
+{
+    for (const char *name = path; (name = strstr(name, "/mtps-"));) {
+        char folder[PATH_MAX];
+        struct stat s;
+        name += 1 + strcspn(name + 1, "/");
+        snprintf(folder, sizeof folder, "%.*s", (int)(name - path), path);
+        if (stat(folder, &s) == 0 && (s.st_mode & (S_ISVTX | ACCESSPERMS)) == FOLDER_MODE) return true;
+    }
+    return false;
 }
 
 static char declared[PATH_MAX];

@@ -21,6 +21,9 @@ uint64_t scratch_peak_bytes(void);
 /* Creates the private folder mtps-WORD-XXXXXX in $TMPDIR or /tmp, which the caller removes.
  * ST_CANTCREATE leaves `out` empty. */
 enum status scratch_folder(const char *word, char *out, size_t size, struct error *err) MUST_USE;
+/* Whether a real path lies in such a folder, or in one of the Python package. Their names begin with mtps-, and the
+ * sticky bit in their mode of 1700 tells them from a user's closed folders. */
+bool scratch_contains(const char *path);
 
 /* Declares that nothing in this folder has to survive a crash, so that its files are not flushed to disk. A process has
  * one such folder, and names it before it starts threads that write. */

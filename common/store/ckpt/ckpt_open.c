@@ -192,7 +192,7 @@ static void note_run(const char *path)
 {
     char run[CKPT_PATH];
     snprintf(run, sizeof run, "%s/../..", path);
-    if (strstr(path, RUN_CHECKPOINTS "/step-")) privacy_note_folder(run);
+    if (strstr(path, RUN_CHECKPOINTS "/step-")) privacy_note_model(run);
 }
 
 static enum status open_chain(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)

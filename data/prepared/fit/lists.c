@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/privacy.h"
 #include "common/upgrade/config.h"
 #include "data/raw/join/stored_stats.h"
 
@@ -54,7 +55,7 @@ static enum status find_or_count(const struct data_cfg *data, const struct join_
     uint64_t sum = hash_bytes(b->text, b->n, CACHE_VERSION);
     buffer_add(b, (const char *)&sum, CHECKSUM);
     struct error why;
-    if (!b->failed && file_write_atomic(path, b->text, b->n, &why) != ST_OK)
+    if (!b->failed && privacy_write_file(path, b->text, b->n, ATOMIC_SYNC_ALL, &why) != ST_OK)
         log_line(LOG_DEBUG, "prepare", "cannot cache the list statistics: %s", why.text);
     return ST_OK;
 }

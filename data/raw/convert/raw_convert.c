@@ -330,7 +330,7 @@ static void write_info(const struct conversion *m, const char *info_path, uint64
     struct buffer info = {0};
     buffer_printf(&info, "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n%s", m->text.bytes, m->text.hash.a,
                   m->text.hash.b, size, note->n ? note->text : "");
-    if (info.failed || atomic_file_write(info_path, info.text, info.n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
+    if (info.failed || privacy_write_file(info_path, info.text, info.n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
         log_line(LOG_DEBUG, "data", "cannot write the cache file %s", info_path);
     buffer_close(&info);
 }

@@ -45,7 +45,7 @@ const struct readers *private_logs_of_rows(const struct settings *s, const struc
 void private_logs_note(const struct settings *s)
 {
     const struct source_cfg *source;
-    if (s->hot_start.from) privacy_note_folder(s->hot_start.from);
+    if (s->hot_start.from) privacy_note_model(s->hot_start.from);
     for (size_t i = 0; (source = settings_source(s, i)); i++) private_logs_note_source(source);
 }
 
@@ -53,6 +53,5 @@ void private_logs_guard(const struct settings *s)
 {
     private_logs_note(s);
     privacy_guard_folder(s->run_dir);
-    privacy_guard_folder(s->data.cache);
     privacy_guard_folder(s->follow.publish);
 }

@@ -16,8 +16,9 @@ const struct readers *private_logs_of_rows(const struct settings *s, const struc
                                            struct readers *room);
 /* Tells common/base/os/privacy.h that all sources are inputs, and so is the run that a hot start reads. */
 void private_logs_note(const struct settings *s);
-/* Registers all inputs as private_logs_note() does. If this process then creates the run directory, the cache or the
- * folder of published versions, it is closed to users who cannot read those inputs. */
+/* Registers all inputs as private_logs_note() does. If this process then creates the run directory or the folder of
+ * published versions, it is closed to users who cannot read those inputs. Colleagues may share the cache, so its
+ * entries are closed one by one. */
 void private_logs_guard(const struct settings *s);
 
 #endif

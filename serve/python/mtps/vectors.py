@@ -8,7 +8,6 @@ import hashlib
 import json
 import os
 import struct
-import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, BinaryIO
 
@@ -71,7 +70,7 @@ def dump(
     """The output of `mtps ckpt dump` with these further options; see Run.embeddings()."""
     words = ["ckpt", "dump", checkpoint, f"--table={table}", "--with-ids", *options]
     words += [] if data is None else [f"--data={absolute(path)}" for path in paths(data, [])]
-    with tempfile.TemporaryDirectory() as folder:
+    with _files.scratch() as folder:
         wanted = None
         if ids is not None and not isinstance(ids, (str, os.PathLike)):
             wanted, ids = list(ids), os.path.join(folder, "ids.csv")

@@ -80,6 +80,8 @@ def scratch() -> Iterator[str]:
     """A temporary folder. On NFS it cannot be removed while a model has its files open, which is no error."""
     folder = tempfile.mkdtemp(prefix="mtps-")
     try:
+        with contextlib.suppress(OSError):  # the sticky bit keeps the program from making its outputs as private
+            os.chmod(folder, 0o1700)
         yield folder
     finally:
         shutil.rmtree(folder, ignore_errors=True)

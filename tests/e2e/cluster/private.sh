@@ -42,6 +42,23 @@ chmod 700 log
 expect_exit 0 "a log in a closed folder is learnt" train closed
 same "  in private" "$(modes closed)" 700
 
+begin project
+chmod 700 . && mkdir ../scratch
+expect_exit 0 "a job starts in a closed folder" train inside
+expect_exit 0 "  and writes outside it" train ../scratch/run --set data.cache=../scratch/cache
+expect_exit 0 "  and scores there" "$MTPS" predict inside test.csv -o ../scratch/scores.csv
+same "  and only what leaves the folder is closed" "$(modes inside ../scratch/{run,scores.csv})" "755 700 600"
+same "  in a cache too, but for its folder" "$(find ../scratch/cache -size +0 -printf '%m\n' | sort -u | xargs)" "600 755"
+expect_exit 0 "the open run in it is read from outside" env -C ../scratch "$MTPS" report ../project/inside -o report.html
+same "  and the folder protects that too" "$(modes ../scratch/report.html)" 600
+expect_exit 0 "a job starts in a closed home" env HOME="$PWD" "$MTPS" train job.yaml --run-dir ../scratch/from_home
+same "  which closes nothing" "$(modes ../scratch/from_home)" 755
+
+begin entries
+chmod 600 log/1.csv
+expect_exit 0 "a private job converts its log" train run --set 'data.train.command=[cat, "{file}"]'
+same "  and closes all entries of its cache" "$(find .cache -type f -size +0 -printf '%m\n' | sort -u)" 600
+
 # ---- a command's arguments
 begin arguments
 printf 'item,shop\ni1,a\n' >shops.csv
@@ -74,10 +91,48 @@ expect_exit 0 "  and with the run" bob predict run test.csv -o bobs.csv --set da
 expect_error 66 'Permission denied' "a stranger does not" as 61003 61003 predict published test.csv -o strangers.csv
 
 begin cache
-chmod 777 . && mkdir -m 777 shared && install -m 600 -o 61001 test.csv secret.csv
+umask 002
+chgrp 61000 . && chmod 2777 . && install -m 600 -o 61001 test.csv secret.csv
 expect_exit 0 "Ann tests on a private file" ann train job.yaml --run-dir anns --set data.cache=shared --set data.eval=secret.csv
 check "  whose rows stay private" test -n "$(find shared -name '*.segment' -perm 600)"
 expect_exit 0 "Bob shares the prepared rows of the public log" bob train job.yaml --run-dir bobs --set data.cache=shared
+umask 022
+
+begin replaced
+chmod 777 . && mkdir -m 777 .cache
+expect_exit 0 "Ann has a model" ann train job.yaml --run-dir run --publish published
+rescore() { ann predict published test.csv -o scores.csv >/dev/null 2>&1 && stat -c '%a %g' scores.csv; }
+install -m 640 -o 61001 -g 61000 /dev/null scores.csv
+same "a replaced file keeps its group" "$(rescore)" "640 61000"
+chgrp 61500 scores.csv
+same "  or else loses its group's bits" "$(rescore)" "600 61001"
+
+acl() { # PATH, access or default, and the rights of the owning group and of the team
+    python3 -c 'import os, struct, sys
+entries = (1, 7, -1), (4, int(sys.argv[3]), -1), (8, int(sys.argv[4]), 61000), (16, 7, -1), (32, 0, -1)
+os.setxattr(sys.argv[1], "system.posix_acl_" + sys.argv[2], struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *e) for e in entries))' "$@"
+}
+readers() { # FILE; of a member of the team, and one of Ann's own group
+    for group in 61000 61001; do
+        setpriv --reuid 61003 --regid $group --clear-groups cat "$1" >/dev/null 2>&1 && echo $group
+    done | xargs
+}
+if acl scores.csv access 0 4 2>/dev/null; then
+    rescore >/dev/null
+    same "  and it keeps its ACL" "$(readers scores.csv)" 61000
+    chown 61001:61001 test.csv && acl test.csv access 0 4
+    mkdir -m 777 team && acl team default 0 7
+    expect_exit 0 "an ACL gives a file to the team" ann predict published test.csv -o masked.csv
+    check "  and its mask gives the scores to no other group" test -z "$(readers masked.csv)"
+    expect_exit 0 "they go into a folder with a default ACL" ann predict published test.csv -o team/scores.csv
+    expect_exit 0 "  and so does a run" ann train job.yaml --run-dir team/run --set data.eval=test.csv
+    same "  which decides who reads" "$(readers team/scores.csv) $(readers team/run/config.yaml)" "61000 61000"
+    chmod 600 test.csv
+    expect_exit 0 "a file is for Ann alone" ann predict published test.csv -o team/own.csv
+    check "  and so are its scores there" test -z "$(readers team/own.csv)"
+else
+    skip_cases "the file system has no ACLs"
+fi
 
 begin command
 chmod 777 .

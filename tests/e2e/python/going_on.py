@@ -52,6 +52,13 @@ def knows_its_rows(run):
     return any("have learnt these rows" in log.read_text() for log in pathlib.Path(run, "logs").iterdir())
 
 
+def test_its_temporary_folders_close_no_run():
+    rows = day(0, 20, 200)
+    model = mtps.Estimator(config(["video"])).fit(rows[["video"]], rows.click, run_dir="modes/first")
+    model.partial_fit(rows[["video"]][:100], rows.click[:100], run_dir="modes/next")
+    assert os.stat("modes/next").st_mode == os.stat("modes").st_mode
+
+
 def test_it_learns_the_next_day_as_the_command_does():
     days = [day(first, first + 20) for first in (0, 20)]
     words = [rows.click.map({0: "no", 1: "yes"}) for rows in days]
@@ -304,6 +311,7 @@ def test_counters_that_go_on():
     assert abs(scores - want).max() < 1e-7 and auc(new.click == "yes", scores) > 0.8
 
 
+test_its_temporary_folders_close_no_run()
 test_it_learns_the_next_day_as_the_command_does()
 test_todays_side_tables()
 test_weights_and_seeds()

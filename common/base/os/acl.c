@@ -1,0 +1,55 @@
+#include "common/base/os/acl.h"
+
+#include <sys/xattr.h>
+
+#define ACCESS_ATTRIBUTE "system.posix_acl_access"
+#define DEFAULT_ATTRIBUTE "system.posix_acl_default"
+
+enum { TAG_USER = 2, TAG_OWNING_GROUP = 4, TAG_GROUP = 8 };
+
+bool acl_read(const char *path, struct acl *out)
+{
+    const ssize_t bytes = getxattr(path, ACCESS_ATTRIBUTE, &out->stored, sizeof out->stored);
+    out->n = bytes > 0 ? (size_t)bytes / sizeof *out->stored.entries : 0; /* the version is shorter than an entry */
+    return out->n > 0;
+}
+
+bool acl_write(int fd, const struct acl *acl)
+{
+    const size_t bytes = sizeof acl->stored.version + acl->n * sizeof *acl->stored.entries;
+    return fsetxattr(fd, ACCESS_ATTRIBUTE, &acl->stored, bytes, 0) == 0;
+}
+
+void acl_remove(int fd)
+{
+    (void)fremovexattr(fd, ACCESS_ATTRIBUTE);
+}
+
+bool acl_has_default(const char *folder)
+{
+    return getxattr(folder, DEFAULT_ATTRIBUTE, NULL, 0) > 0;
+}
+
+static mode_t rights_of(const struct acl *acl, unsigned tags)
+{
+    mode_t rights = 0;
+    for (size_t i = 0; i < acl->n; i++)
+        if (acl->stored.entries[i].tag & tags) rights |= acl->stored.entries[i].rights;
+    return rights;
+}
+
+mode_t acl_group_rights(const struct acl *acl)
+{
+    return rights_of(acl, TAG_OWNING_GROUP);
+}
+
+mode_t acl_named_rights(const struct acl *acl)
+{
+    return rights_of(acl, TAG_USER | TAG_GROUP);
+}
+
+void acl_limit_group(struct acl *acl, mode_t rights)
+{
+    for (size_t i = 0; i < acl->n; i++)
+        if (acl->stored.entries[i].tag == TAG_OWNING_GROUP) acl->stored.entries[i].rights &= (uint16_t)rights;
+}
