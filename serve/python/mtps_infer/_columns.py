@@ -160,7 +160,7 @@ def _of_arrow(values: Any) -> Optional[Column]:
     if hasattr(values, "to_pylist") and "extension<" not in str(values.type):
         whole = _in_one_chunk(values)
         large = len(getattr(whole, "dictionary", ())) > len(whole)
-        slices = _batches.of_pyarrow(whole.dictionary_decode() if large else whole, sys.maxsize)
+        slices = _batches.of_pyarrow(_looked_up(whole) if large else whole, sys.maxsize)
     elif hasattr(values, "rechunk") and hasattr(values, "__arrow_c_stream__") and str(values.dtype) != "Object":
         slices = _batches.of_stream(values.rechunk(), sys.maxsize)
     else:
@@ -178,27 +178,43 @@ def _in_one_chunk(values: Any) -> Any:
     """A column of pyarrow as an array. Dictionaries cannot be merged if they have nulls, or outgrow their index type."""
     try:
         return values.combine_chunks() if hasattr(values, "combine_chunks") else values
-    except ValueError:
+    except (ValueError, NotImplementedError):
         return without_categories(values).combine_chunks()
+
+
+def _looked_up(column: Any) -> Any:
+    """A dictionary array of pyarrow as an array of its values."""
+    return column.dictionary.cast(_without_views(column.type.value_type)).take(column.indices)
+
+
+def _without_views(kind: Any) -> Any:
+    """A type of pyarrow for the same values. Unlike views of strings, they can be taken by their indices."""
+    pa = sys.modules["pyarrow"]
+    return {"string_view": pa.large_string(), "binary_view": pa.large_binary()}.get(str(kind), kind)
 
 
 def without_categories(column: Any) -> Any:
     """A column of pyarrow or polars with values in place of codes, also in lists and structs. Others stay as they are."""
     if hasattr(column, "to_pylist"):
-        return column.cast(_arrow_decoded(column.type)) if "dictionary<" in str(column.type) else column
+        if "dictionary<" not in str(column.type):
+            return column
+        if "_view" in str(column.type):
+            column = column.cast(_arrow_decoded(column.type, keeps_codes=True))
+        return column.cast(_arrow_decoded(column.type))
     if hasattr(column, "rechunk") and (kind := _polars_decoded(column.dtype)) != column.dtype:
         return column.cast(kind)
     return column
 
 
-def _arrow_decoded(kind: Any) -> Any:
+def _arrow_decoded(kind: Any, keeps_codes: bool = False) -> Any:
     pa = sys.modules["pyarrow"]
     if pa.types.is_dictionary(kind):
-        return kind.value_type
+        values = _without_views(kind.value_type)
+        return pa.dictionary(kind.index_type, values) if keeps_codes else values
     if pa.types.is_struct(kind):
-        return pa.struct([(member.name, _arrow_decoded(member.type)) for member in kind])
+        return pa.struct([(member.name, _arrow_decoded(member.type, keeps_codes)) for member in kind])
     if pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind):
-        return pa.large_list(_arrow_decoded(kind.value_type))
+        return pa.large_list(_arrow_decoded(kind.value_type, keeps_codes))
     return kind
 
 

@@ -87,6 +87,14 @@ else:
     for name, (_, want) in cases.items():
         got = read(table.to_batches()[0].slice(3, 2) if name == "i" else table.slice(3, 2), name, **({"split": "|"} if name == "l" else {}))
         assert got == want, (name, got, want)
+    # polars gives categories as views. A slice has fewer rows than categories, and chunks have different ones.
+    for kind in pa.string_view(), pa.binary_view():
+        coded = lambda *words: pa.DictionaryArray.from_arrays(pa.array([2, None, 0], pa.uint32()), pa.array([*words, "unused"], kind))
+        chunks = pa.chunked_array([coded("a", "b", "longer than a view"), coded("c", None, "d")])
+        assert read(pa.table({"c": chunks.chunk(0)}), "c") == ["longer than a view", None, "a"]
+        assert read(pa.table({"c": chunks}), "c") == ["longer than a view", None, "a", "d", None, "c"]
+        lists = pa.chunked_array([pa.ListArray.from_arrays([0, 3], chunk) for chunk in chunks.chunks])
+        assert read(pa.table({"c": lists}), "c", split="|") == [["longer than a view", "a"], ["d", "c"]]
 PY
 expect_exit 0 "values of frames keep their meaning" "$python" values.py
 report_skips
