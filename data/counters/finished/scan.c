@@ -491,6 +491,20 @@ static enum status add_seen(struct counter_records *to, struct scanner *t, struc
 
 /* ---- the scan ---- */
 
+/* Names the source's first file in the error about a column that a stored model's counters lack. Its configuration
+ * has worked before, but its training folder may have gained a file that is no log. */
+static enum status name_file(const struct scan *s, struct error *err)
+{
+    const struct source_cfg *source = s->spec->source;
+    const char **files;
+    size_t n;
+    if (source_is_command(source) || raw_expand(source, &files, &n, NULL) != ST_OK) return ST_USAGE;
+    error_wrap(err, ST_USAGE, "%s", files[0]);
+    mem_free((void *)files);
+    if (strcmp(source->key, "data.train") != 0) return ST_USAGE;
+    return error_hint(err, ST_USAGE, "if that file is no log, move it out of data.train; otherwise add the column");
+}
+
 static enum status parse_counters(struct scan *s, struct error *err)
 {
     struct raw_columns known;
@@ -501,7 +515,7 @@ static enum status parse_counters(struct scan *s, struct error *err)
     if (st == ST_OK && counter_reader_has_fingerprints(s->reader)) s->records->columns = s->plan->columns;
     if (st == ST_OK && s->spec->where) st = expr_parse(s->spec->where, known.names, known.n, &s->where, err);
     raw_columns_close(&known);
-    return st;
+    return st == ST_USAGE && s->plan->data->counter_past ? name_file(s, err) : st;
 }
 
 static enum status list_columns(struct scan *s, struct error *err)
