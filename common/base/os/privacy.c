@@ -63,7 +63,8 @@ static struct readers readers_of(const char *path, const struct stat *s)
     struct acl acl;
     if (s->st_mode & right) return (struct readers){.who = READERS_ALL};
     if (!(s->st_mode >> 3 & right)) return (struct readers){.who = READERS_OWNER};
-    if (!acl_read(path, &acl) || acl_group_rights(&acl) & right) return (struct readers){READERS_GROUP, .group = s->st_gid};
+    if (!acl_read(path, &acl) || acl_group_rights(&acl) & right)
+        return (struct readers){READERS_GROUP, .group = s->st_gid};
     return (struct readers){.who = acl_named_rights(&acl) & right ? READERS_SOME : READERS_OWNER};
 }
 
