@@ -197,7 +197,7 @@ static enum status run_bundle(struct args *a, struct error *err)
                                           .source = a->n_input ? &input : &settings->data.eval,
                                           .what = name_of_rows(a),
                                           .labels_optional = a->n_input > 0,
-                                          .as_requests = a->n_input > 0,
+                                          .as_requests = a->n_input > 0 || model->counters.n > 0,
                                           .file = &file};
     struct metric_result *metrics = NULL;
     uint64_t rows;

@@ -35,7 +35,6 @@ struct predicting {
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] for the current block of rows */
     float *values;                             /* the scores of one row, then its named scores */
     uint64_t n_rows;
-    bool allows_early_rows; /* rows that the bundle's counter states already cover are scored, with missing counters */
     struct bad_rows bad;
     struct arena arena; /* owns the arrays */
 };
@@ -246,9 +245,6 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .what = spec->what,
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = spec->as_requests,
-                                         .refuses_early_rows =
-                                             like_its_run_recounts(spec->model) && !p->allows_early_rows,
-                                         .hides_states_from_early_rows = p->allows_early_rows,
                                          .joins_files = spec->joins_files,
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,
@@ -389,16 +385,6 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
     TRY(like_its_run_joins_files(spec->model, &settings, &continued.joins_files, err));
     if (!continued.joins_files) warn_of_own_tables(spec->model, spec->settings);
-    if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model)) {
-        const struct hot_start_cfg *hot = &spec->model->settings->hot_start;
-        const double early = like_its_run_early_share(spec->model, &settings, spec->source);
-        /* `early` is the share of the rows that are older than the bundle's counter states, so the states cannot
-         * give their counter values. Usually the counters are then recomputed from the data files. But the files of
-         * a hot-started model may lack the earlier runs' days, which would make the counters of all rows wrong. So
-         * if early rows are few, they get missing counter values instead. */
-        p.allows_early_rows = hot->given && hot->from && early > 0 && early <= MOST_COVERED;
-        continued.as_requests = early == 0 || p.allows_early_rows;
-    }
     TRY(continue_counters(&continued, &settings, err));
     enum status st = open_predicting(&p, err);
     if (st == ST_OK) st = spec->file ? score_file_make(spec->file, &source, err) : score_all(&p, err);

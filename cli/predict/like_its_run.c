@@ -1,17 +1,14 @@
 #include "cli/predict/like_its_run.h"
 
 #include <limits.h>
-#include <math.h>
 #include <string.h>
 
 #include "cli/job/stored/run_home.h"
 #include "common/base/os/file.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/run_dir.h"
-#include "data/counters/finished/glance.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
-#include "serve/score/score_columns.h"
 
 /* Returns the folder in which the bundle's run began, or NULL if the bundle names none. */
 static const char *home_of(const struct mtps_model *m)
@@ -61,41 +58,4 @@ enum status like_its_run_joins_files(const struct mtps_model *m, const struct se
 bool like_its_run_recounts(const struct mtps_model *m)
 {
     return m->counters.n && node_get(m->bundle->header, BUNDLE_RECOUNTS);
-}
-
-static double share_before(double time, const struct score_columns *rows)
-{
-    struct data_cfg data = rows->data;
-    struct glancer glancer = {.data = &data};
-    struct error unused; /* the scoring reports what cannot be read */
-    const char **files;
-    size_t n;
-    data.train = rows->source;
-    if (raw_expand(&data.train, &files, &n, &unused) != ST_OK) return 0;
-    uint64_t n_rows = 0, n_early = 0;
-    for (size_t i = 0; i < n; i++) {
-        char pattern[2 * PATH_MAX];
-        struct glance found;
-        log_file_pattern(files[i], pattern);
-        const struct glance_spec spec = {.path = pattern, .reads_all = true, .from = time};
-        if (glance_at(&glancer, spec, &found, &unused) != ST_OK) continue;
-        n_rows += found.rows.n;
-        n_early += found.rows.n_earlier;
-    }
-    glancer_close(&glancer);
-    mem_free((void *)files);
-    return n_early ? (double)n_early / (double)n_rows : 0;
-}
-
-/* A row at exactly the latest time of the counter states does not count as covered. The states store the events of
- * that time separately, so such a row would not see its own label. */
-double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
-{
-    const struct score_rows_spec spec = {.settings = s, .source = source, .model = m, .joins_files = true};
-    struct score_columns rows;
-    if (!isfinite(m->counters.until)) return 0;
-    const double share =
-        score_columns_read(&spec, &rows, &(struct error){0}) == ST_OK ? share_before(m->counters.until, &rows) : 0;
-    score_columns_close(&rows);
-    return share;
 }

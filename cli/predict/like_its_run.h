@@ -1,8 +1,8 @@
 /* Scores data files with a bundle in the way that its training run would.
  *
  * A bundle with the default export options contains side tables and counter states, which are meant for live
- * requests. Files are instead joined with the side tables' present files. And their counters are recomputed if the
- * stored states already include their rows, since a row would otherwise see its own label. */
+ * requests. Files are instead joined with the side tables' present files. And a comparison of two bundles recomputes
+ * the counters if the stored states already include its rows, since a row would otherwise see its own label. */
 #ifndef MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
 #define MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
 
@@ -25,7 +25,5 @@ enum status like_its_run_joins_files(const struct mtps_model *m, const struct se
 /* Whether the bundle asks that a row's counters be recomputed from the files if its stored counter states already
  * include that row's period. The stored values would leak the row's own label. */
 bool like_its_run_recounts(const struct mtps_model *m);
-/* Returns the share of the files' rows that are from the period that the bundle's counter states cover. */
-double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
 
 #endif

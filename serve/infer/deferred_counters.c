@@ -199,12 +199,7 @@ static enum status correct_row(const struct deferred_counters *l, const struct f
             c->values[row] = NAN;
             continue;
         }
-        const bool is_early = times[row] < l->model->counters.until;
-        h->has_early_row |= is_early;
-        if (is_early && h->hides_states_from_early_rows) {
-            c->values[row] = NAN;
-            continue;
-        }
+        h->has_early_row |= times[row] < l->model->counters.until;
         const bool is_settled = times[row] > entry->settled;
         if (is_settled && !(h->events.n_groups && c->loaded->takes_events)) continue;
         if (row && f->entries[row - 1] == entry && times[row - 1] == times[row]) {

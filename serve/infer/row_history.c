@@ -158,10 +158,6 @@ enum status row_history_count(struct row_history *h, const struct loaded_counter
     *out = (struct raw_field){0};
     if (!in_batch) TRY(counter_states_read_key(c->states, h->reading, i, &key, err));
     if (!is_group(c, key)) return ST_OK;
-    if (h->hides_states_from_early_rows && c->clock != SIZE_MAX && time_of(h, c) < h->model->counters.until) {
-        h->has_early_row = true;
-        return ST_OK;
-    }
     if (key != r->key || asked_time(h, c) != r->time) {
         struct text state = h->batch_states[at];
         if (!in_batch || c->states->packed) TRY(state_finder_find(&h->finder, c->states, &key, 1, &state, err));

@@ -30,9 +30,6 @@ struct row_history {
      * counters that do not change as time passes. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
-    /* If true, a row that is older than the latest row in the bundle's counters gets missing values for them. Their
-     * states may already include that row's own label, which would leak. */
-    bool hides_states_from_early_rows;
     struct counter_ages ages;
     struct request_events events;
     /* The request's events that some counter has left out, because they lack a value of its `of`. */

@@ -52,7 +52,6 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
             return error_set(err, ST_NOMEM, "%s", api.text);
     }
     s->reader = s->shares[0].scorer;
-    s->reader->parser.history.hides_states_from_early_rows = s->spec->hides_states_from_early_rows;
     mtps_scorer_set_wide_rows(s->reader, s->n_values > s->model->inputs.n);
     return scorer_keep_fields(s->reader, s->keep_states, s->spec->n_keep, err);
 }
@@ -60,8 +59,7 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
 static enum status open_reader(struct row_scoring *s, struct bad_rows *ledger, struct error *err)
 {
     const struct score_columns *f = &s->files;
-    if (!s->spec->counts)
-        return raw_open(&f->data, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
+    if (!s->spec->counts) return raw_open(&f->data, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
     s->followed = (struct raw_followed){.data = &f->data, .columns = f->columns, .counts = s->spec->counts};
     return raw_open_followed(&s->followed, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
 }
@@ -135,8 +133,8 @@ void score_rows_close(struct row_scoring *s)
     mem_free(s);
 }
 
-enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows *ledger,
-                            struct row_scoring **out, struct error *err)
+enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows *ledger, struct row_scoring **out,
+                            struct error *err)
 {
     struct row_scoring *s = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "scores", sizeof *s);
@@ -152,8 +150,8 @@ enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows 
 
 /* ---- a row ---- */
 
-static enum status is_selected(struct row_scoring *s, const struct raw_row *row, bool *out,
-                               size_t *column, struct error *err)
+static enum status is_selected(struct row_scoring *s, const struct raw_row *row, bool *out, size_t *column,
+                               struct error *err)
 {
     *out = true;
     if (!s->where.expr) return ST_OK;
@@ -180,7 +178,8 @@ static struct mtps_value number_of(struct value v)
 static enum status fill_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
 {
     size_t n = 0;
-    for (size_t i = 0; i < s->n_values; i++) n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n + s->newer[i].dim;
+    for (size_t i = 0; i < s->n_values; i++)
+        n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n + s->newer[i].dim;
     TRY(ARRAY_NEED(s->items, s->max_items, n, "values", err));
     struct mtps_value *next = s->items;
     for (size_t i = 0; i < s->n_values; i++) {
@@ -205,8 +204,7 @@ static enum status fill_row(struct row_scoring *s, const struct raw_row *row, st
 }
 
 /* The labels, and the group in which they are measured. */
-static enum status read_labels(struct row_scoring *s, const struct raw_row *row, size_t *column,
-                               struct error *err)
+static enum status read_labels(struct row_scoring *s, const struct raw_row *row, size_t *column, struct error *err)
 {
     const size_t tasks = s->model->settings->n_tasks, at = s->block.n * tasks;
     for (size_t k = 0, i = at; k < tasks; k++, i++) {
@@ -303,9 +301,7 @@ static enum status score_share(const struct row_scoring *s, struct chunk_share *
         chunk_empty(&scorer->chunk);
         return ST_OK;
     }
-    if (s->spec->vectors)
-        return sides_run_chunk(scorer, *s->spec->vectors, s->vectors + first * s->width,
-                               &share->err);
+    if (s->spec->vectors) return sides_run_chunk(scorer, *s->spec->vectors, s->vectors + first * s->width, &share->err);
     TRY(scorer_run_chunk(scorer, s->scores + first * tasks, &share->err));
     const struct ranking_rows rows = {n, s->scores + first * tasks, tasks, scorer->named.terms};
     if (s->n_named)
@@ -376,8 +372,7 @@ static enum status give_block(struct row_scoring *s, struct error *err)
 
 /* With every_row, gives n bad rows a place in the output, with NaN as their scores. `row` is what
  * could be read of one, or NULL. */
-static enum status skip_rows(struct row_scoring *s, uint64_t n, const struct raw_row *row,
-                             struct error *err)
+static enum status skip_rows(struct row_scoring *s, uint64_t n, const struct raw_row *row, struct error *err)
 {
     size_t tasks = s->model->settings->n_tasks, n_keep = s->spec->n_keep;
     s->n_own_bad += n;
@@ -407,8 +402,7 @@ static size_t column_at_fault(const struct row_scoring *s)
 }
 
 /* Asks about the row that was dealt last. */
-static enum status is_wanted(struct row_scoring *s, const float *labels, bool *out,
-                             struct error *err)
+static enum status is_wanted(struct row_scoring *s, const float *labels, bool *out, struct error *err)
 {
     *out = true;
     if (s->spec->wants) TRY(s->spec->wants(s->spec->arg, s->n_dealt - 1, labels, out, err));
@@ -418,8 +412,8 @@ static enum status is_wanted(struct row_scoring *s, const float *labels, bool *o
 
 /* Parses a row into the open chunk, if `where` and spec.wants select it. After an error, *column is the field
  * at fault, or SIZE_MAX. */
-static enum status take_row(struct row_scoring *s, const struct raw_row *row, bool *selected,
-                            size_t *column, struct error *err)
+static enum status take_row(struct row_scoring *s, const struct raw_row *row, bool *selected, size_t *column,
+                            struct error *err)
 {
     *column = SIZE_MAX;
     if (!open_chunk(s)->n_rows) s->shares[s->filling].first = s->block.n;
@@ -444,14 +438,8 @@ static enum status add_terms(struct row_scoring *s, struct error *err)
     double *terms = s->shares[s->filling].scorer->named.terms;
     size_t n_terms = s->n_named ? s->model->named.ranking->n_terms : 0;
     if (!n_terms) return ST_OK;
-    return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader), terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
-}
-
-static enum status refuse_early_row(const struct row_scoring *s, struct error *err)
-{
-    error_set(err, ST_DATA, "%s: some rows are older than the bundle's counters, which may hold their own labels", s->spec->what);
-    return error_hint(err, ST_DATA, "give the rows with all columns of the log, so that they can be counted again; "
-                                    "to score them like requests, export with --with-counters");
+    return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader),
+                                 terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
 }
 
 static enum status next_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
@@ -469,7 +457,6 @@ static enum status next_row(struct row_scoring *s, const struct raw_row *row, st
         return st;
     }
     if (!selected) return ST_OK;
-    if (s->spec->refuses_early_rows && !s->spec->vectors && s->reader->parser.history.has_early_row) return refuse_early_row(s, err);
     TRY(add_terms(s, err));
     TRY(keep_row(s, row, err));
     score_warnings_add_row(&s->warnings, s->reader, s->row);
@@ -504,7 +491,8 @@ static void warn_inputs(const struct row_scoring *s)
     for (size_t j = 0; j < s->model->settings->data.n_joins; j++) {
         const bool reads_files = j < data->n_joins && raw_reads_side(s->raw, j);
         if (!reads_files) score_warnings_log_join(&s->warnings, j, what);
-        if (!reads_files || !join_hardly_matches(s->n_matched[j], s->n_read)) score_warnings_log_gaps(&s->warnings, j, what);
+        if (!reads_files || !join_hardly_matches(s->n_matched[j], s->n_read))
+            score_warnings_log_gaps(&s->warnings, j, what);
     }
     score_warnings_log(&s->warnings, what);
 }
@@ -545,8 +533,7 @@ static enum status run(struct row_scoring *s, struct bad_rows *ledger, struct er
     return give_block(s, err);
 }
 
-enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows,
-                       struct error *err)
+enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows, struct error *err)
 {
     struct row_scoring *s = NULL;
     *rows = 0;
@@ -564,9 +551,8 @@ bool score_rows_needs_whole_files(const struct row_scoring *s)
     return raw_has_counters(s->raw);
 }
 
-enum status score_rows_of_slice(const struct row_scoring *opened, const char *path,
-                                const struct row_slice *slice, void *arg,
-                                struct slice_end *out, struct error *err)
+enum status score_rows_of_slice(const struct row_scoring *opened, const char *path, const struct row_slice *slice,
+                                void *arg, struct slice_end *out, struct error *err)
 {
     struct score_rows_spec spec = *opened->spec;
     struct row_scoring s = *opened; /* borrows its columns and its schema */

@@ -42,8 +42,6 @@ struct score_rows_spec {
     /* Each row is a request, which gets its counters from the states of the model, if that has
      * any. Otherwise counters are computed from the files, as in training, and are sent. */
     bool as_requests;
-    bool hides_states_from_early_rows; /* a row that the states may hold already gets missing counters */
-    bool refuses_early_rows;           /* ST_DATA for a row that the states may hold already */
     /* Or NULL. The files are the current delivery of a followed log, and their counters have its values. */
     const struct followed_counts *counts;
     const char *const *keep; /* columns whose text is kept */

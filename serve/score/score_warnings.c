@@ -153,16 +153,9 @@ void score_warnings_log_gaps(const struct score_warnings *w, size_t join, const 
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what)
 {
     if (!scorer->parser.history.has_early_row) return;
-    if (scorer->parser.history.hides_states_from_early_rows) {
-        log_line(LOG_WARN, "data",
-                 "%s: some rows are from a time that the bundle's counters already cover, "
-                 "so their counters are scored as missing; score such rows with the checkpoint",
-                 what);
-        return;
-    }
     log_line(LOG_WARN, "data",
              "%s: some rows are from a time that the bundle's counters already cover, "
              "so their counters may include later rows and their own outcomes; "
-             "score such rows with the checkpoint, or with a default bundle",
-             what);
+             "score such rows with the run, %s",
+             what, scorer->model->settings->run_dir);
 }

@@ -30,7 +30,8 @@ void score_warnings_log_join(const struct score_warnings *w, size_t join, const 
 /* Warns if far more scored rows lack a match in side table `join` than training rows did. It uses the matches in the
  * bundle's copy of the table if there is one, and otherwise those in the table's files. */
 void score_warnings_log_gaps(const struct score_warnings *w, size_t join, const char *what);
-/* Warns if the scorer has computed counters for rows that the bundle's states may have counted already. */
+/* Warns if the scorer has computed counters for rows that the bundle's states may have counted already, and
+ * names the run that can score them. */
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what);
 
 #endif

@@ -33,7 +33,7 @@ train: {batch_size: 50, lanes: 2}
 cluster: {threads: 1}
 YAML
 expect_exit 0 "a model" "$MTPS" train m.yaml --run-dir run
-expect_exit 0 "  and its bundle" "$MTPS" export run -o bundle
+expect_exit 0 "  and a bundle that counts the rows as it does" "$MTPS" export run -o bundle --without-counters
 "$MTPS" predict -q run log.csv >want.csv
 warning='changes inputs that the model was trained with'
 

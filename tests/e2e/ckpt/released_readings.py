@@ -76,7 +76,9 @@ def an_expression_hands_a_counter_on_as_its_number():
     keys = {"features": [{"name": "bare", "expr": "idle", "bucketize": 4},
                          {"name": "either", "expr": "coalesce(idle, price)", "kind": "dense", "transform": ["log1p"]}],
             "tasks__click__row_weight": "if(user == 'u1', price, coalesce(idle, price))"}
-    commas = mtps("predict", new_bundle("commas", "job.yaml", **keys), "log.csv").stdout
+    mtps("train", "job.yaml", "--run-dir", "commas-run", **keys)
+    mtps("export", "commas-run", "-o", "commas", "--without-counters")
+    commas = mtps("predict", "commas", "log.csv").stdout
     mtps("train", "job.yaml", "--run-dir", "points", data__train="points.csv", data__decimal="point", **keys)
     assert are_close(scores(commas), scores(mtps("predict", "points", "points.csv").stdout))
 

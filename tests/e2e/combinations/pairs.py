@@ -257,7 +257,7 @@ def check_job(job):
         return
     got, want = clicks(folder, "--bundle", "models"), clicks(folder, "--ckpt", "run")
     # The counters of a bundle with states go on from training.
-    tolerance = 1 if "WITH_COUNTERS" in names else 0.01 if "ROUNDED_ROWS" in names else REORDERED
+    tolerance = 1 if "TIMED_COUNTER" in names else 0.01 if "ROUNDED_ROWS" in names else REORDERED
     if not want or not all(abs(x - y) <= tolerance for x, y in zip(got, want, strict=True)):
         raise Broken("the bundle does not give the checkpoint's scores")
 

@@ -83,7 +83,7 @@ expect_error 64 "no column 'click'" "but not if they are counted alone" \
     "$MTPS" predict --ckpt runs/c -i asked.csv --set data.eval_counters=separate
 sed -i '2s/1$/0/' train.csv
 same "a changed training file is not hidden by the cache" 19 "$(first)"
-expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
+expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle --without-counters
 rm train.csv
 same "the checkpoint's states stand in for a missing one" 20 "$(first)"
 expect_error 66 "eval_counters.*train.csv" "a bundle without states names it" "$MTPS" predict --bundle bundle -i eval.csv

@@ -32,7 +32,7 @@ for seed in "${@:-1}"; do
         --set data.eval_counters=separate
     expect_exit 0 "scores of its last part" ranks 3 "$MTPS" predict --ckpt one --keep row,clicked -o last.csv
     same "are the same" "$(tail -n 300 whole.csv | checksum)" "$(tail -n +2 last.csv | checksum)"
-    expect_exit 0 "a bundle" "$MTPS" export --ckpt one -o bundle
+    expect_exit 0 "a bundle" "$MTPS" export --ckpt one -o bundle --without-counters
     expect_exit 0 "scores them" "$MTPS" predict --bundle bundle -i later.csv --keep row,clicked -o bundle.csv
     check "alike" cmp last.csv bundle.csv
     check "with the lists written whole" grep -qE '^[0-9]+,"\[""v[0-9]+"",""v' last.csv

@@ -25,6 +25,12 @@ YAML
 expect_exit 0 "a model has two side tables and a counter" "$MTPS" train job.yaml --run-dir run
 expect_exit 0 "and is exported" "$MTPS" export run -o bundle
 trained=$(scores run later.csv)
+for stray in log/0.csv log/notes.txt; do
+    printf 'click\n0.5\n' >$stray
+    expect_error 64 "$stray" "an export names a new file that is no log" "$MTPS" export run -o refused
+    expect_error 64 "$stray" "  and so does the scoring of the run" "$MTPS" predict run later.csv
+    rm $stray
+done
 
 printf '#!/bin/sh\ncat log/1.csv\n' >query && chmod +x query
 expect_exit 0 "a run reads a query" "$MTPS" train job.yaml --run-dir queried --set 'data.train={command: [./query]}'
@@ -40,12 +46,12 @@ table item 3 >items.csv
 present=$(scores run later.csv)
 different "a copied project has a newer table" "$trained" "$present"
 same "  which its bundle reads too" "$present" "$(scores bundle later.csv)"
-early=$(scores run log/1.csv) piped=$(scores run -i - <log/1.csv)
+early=$(scores bundle log/1.csv)
 rm -r ../first run
 same "  also on a host without the run and its folder" "$present" "$(scores bundle later.csv)"
-same "learnt rows from a pipe are scored as by the run" "$piped" "$(scores bundle -i - <log/1.csv)"
 rm users.csv
 same "a table that is gone does not hide the other" "$present" "$(scores bundle later.csv)"
-same "  nor keep learnt rows from being counted again" "$early" "$(scores bundle log/1.csv)"
+mv log/1.csv learnt.csv && echo "no log" >log/1.csv
+same "learnt rows need no training file" "$early" "$(scores bundle learnt.csv)"
 expect_error 66 typo.csv "a table that --set names must exist" "$MTPS" predict bundle later.csv --set data.joins.1.files=typo.csv
 finish
