@@ -111,6 +111,8 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
                                      .n_keep = a->n_keep,
                                      .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
                                      .every_row = !selects};
+    file->form.input = a->n_input ? input : &s->data.eval;
+    file->form.copied = a->keep;
     TRY(score_file_check_kept(file, err));
     return writes ? scoring_check_output(a->output.form.path, &a->scoring.common, s, input, model, err) : ST_OK;
 }

@@ -250,6 +250,7 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .n_keep = file->n_keep,
                                          .keep_option = "--keep",
                                          .keeps_written = true,
+                                         .keeps_exact = row_form_kept_type(&file->form) == ROW_COPY,
                                          .model = spec->model,
                                          .vectors = file->vectors,
                                          .every_row = file->every_row,

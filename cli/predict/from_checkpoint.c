@@ -152,6 +152,7 @@ static enum status open_prediction(struct prediction *p, struct error *err)
     for (size_t i = 0; i < n_threads; i++) {
         struct formatter *f = &p->formatters[i];
         *f = (struct formatter){.prediction = p, .lines = score_file_lines(p->file, i), .kept.data = p->scoring->data};
+        f->kept.gives_exact = row_form_kept_type(&p->spec->form) == ROW_COPY;
         if (p->scoring->vectors) continue;
         ARENA_WITH(mem_array, &p->arena, f->values, SCORE_BLOCK * p->width);
         ARENA_ARRAY(&p->arena, f->logits, p->width);

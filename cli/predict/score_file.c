@@ -103,7 +103,7 @@ static enum status name_columns(struct score_file *f, struct error *err)
             if (!name) return mem_error(err, "--keep", strlen(spec->keep[i]));
             taken = is_score_column(f, name) || is_among(name, spec->keep, spec->n_keep) || is_among(name, keep_as, i);
         }
-        f->columns[i] = (struct row_column){keep_as[i] = name, .type = ROW_TEXT};
+        f->columns[i] = (struct row_column){keep_as[i] = name, .type = row_form_kept_type(&spec->form)};
     }
     return ST_OK;
 }

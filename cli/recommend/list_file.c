@@ -74,7 +74,10 @@ static enum status name_columns(struct listing *l, struct error *err)
     ARENA_ARRAY(&l->arena, c, spec->n_keep + n_scores + 3);
     TRY(arena_status(&l->arena, "the names of columns", err));
     l->table = (struct row_table){spec->form, .columns = c};
-    for (size_t k = 0; k < spec->n_keep; k++) *c++ = (struct row_column){spec->keep[k], .type = ROW_TEXT};
+    l->table.form.input = spec->users;
+    l->table.form.copied = spec->keep;
+    for (size_t k = 0; k < spec->n_keep; k++)
+        *c++ = (struct row_column){spec->keep[k], .type = row_form_kept_type(&spec->form)};
     *c++ = (struct row_column){l->item_name, .type = ROW_TEXT};
     *c++ = (struct row_column){unused_name(l, "rank"), .type = ROW_COUNT};
     for (size_t k = 0; k < n_scores; k++)
@@ -252,6 +255,7 @@ static enum status list_users(struct listing *l, struct error *err)
                                          .n_keep = spec->n_keep,
                                          .keep_option = "--keep",
                                          .keeps_written = true,
+                                         .keeps_exact = row_form_kept_type(&spec->form) == ROW_COPY,
                                          .model = spec->model,
                                          .vectors = &side,
                                          .values = true,

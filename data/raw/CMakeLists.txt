@@ -30,7 +30,7 @@ mtps_library(raw
     listing/storage_changes.c listing/storage_objects.c
     objects/name_guess.c objects/object_patience.c objects/object_reader.c objects/object_tree.c
     objects/prefix_plan.c objects/prefix_watch.c
-    parquet/arrow_rows.c parquet/parquet_decoder.c
+    parquet/arrow_rows.c parquet/exact_value.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/parquet_sparse.c parquet/raw_parquet.c
     vectors/vector_changes.c vectors/vector_reader.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::remote mtps::arrow

@@ -55,6 +55,8 @@ struct raw_kind {
     void (*locate)(const void *self, size_t i, uint64_t *line, uint64_t *column);
     /* Guesses the text of wanted column i in a later row, for prefetching (raw_reader_peek()). It may be NULL. */
     struct text (*peek)(void *self, size_t i);
+    /* Gives wanted column i of the current row as an exact value, for raw_written(). It may be NULL. */
+    struct text (*exact)(void *self, size_t i);
     double (*done)(const void *self);
     enum status (*finish)(void *self, struct raw_range_end *out, struct error *err);
 };

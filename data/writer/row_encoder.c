@@ -9,6 +9,7 @@
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/io/source_gzip.h"
+#include "data/raw/parquet/exact_value.h"
 
 struct column_buffers {
     struct buffer ends, values;
@@ -182,9 +183,12 @@ static void end_value(struct row_encoder *e)
 void row_encoder_text(struct row_encoder *e, struct text value)
 {
     const enum row_type type = begin_value(e)->type;
-    assert(type == ROW_TEXT || type == ROW_ID);
+    assert(type == ROW_TEXT || type == ROW_ID || type == ROW_COPY);
     if (format_of(e) == ROWS_PARQUET) {
-        add_utf8(e, value);
+        if (type == ROW_COPY && exact_value_is(value))
+            add_to_array(e, value.s, value.n);
+        else
+            add_utf8(e, value);
         add_end(e, 1);
     } else {
         put_text(e, value, type);

@@ -10,6 +10,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/store/output.h"
 #include "data/raw/parquet/parquet_decoder.h"
+#include "data/raw/parquet/raw_parquet.h"
 
 struct row_file {
     const struct row_table *table;
@@ -62,23 +63,30 @@ static void put_bytes(void *buffer, const char *bytes, size_t n)
 
 static enum status open_parquet(struct row_file *f, struct error *err)
 {
-    static const char *const types[] = {[ROW_TEXT] = "string", [ROW_ID] = "string",     [ROW_COUNT] = "int64",
-                                        [ROW_KEY] = "uint64",  [ROW_FLOAT] = "float32", [ROW_VECTOR] = "vector"};
+    static const char *const types[] = {
+        [ROW_TEXT] = "string",   [ROW_ID] = "string",     [ROW_COUNT] = "int64", [ROW_KEY] = "uint64",
+        [ROW_FLOAT] = "float32", [ROW_VECTOR] = "vector", [ROW_COPY] = "copy"};
     const struct row_table *t = f->table;
     struct buffer request = {0};
+    size_t n_copies = 0;
     buffer_puts(&request, "{\"write\": [");
     for (size_t i = 0; i < t->n_columns; i++) {
         buffer_puts(&request, i ? ", [" : "[");
         (void)json_quote(raw_text_of(t->columns[i].name), JSON_QUOTE_VALID, put_bytes, &request);
         buffer_printf(&request, ", \"%s\"]", types[t->columns[i].type]);
+        n_copies += t->columns[i].type == ROW_COPY;
     }
-    buffer_puts(&request, "]}");
-    const enum status st = request.failed
-                               ? mem_error(err, "columns", request.n)
-                               : parquet_decoder_ask(fileno(output_stream(f->output)),
-                                                     (struct text){request.text, request.n}, &f->parquet, err);
+    buffer_puts(&request, "], \"types\": \"");
+    enum status st = n_copies ? raw_parquet_put_types(t->form.input, t->form.copied, n_copies, &request, err) : ST_OK;
+    buffer_puts(&request, "\"}");
+    if (st == ST_OK && request.failed) st = mem_error(err, "columns", request.n);
+    if (st == ST_OK) {
+        st = parquet_decoder_ask(fileno(output_stream(f->output)), (struct text){request.text, request.n}, &f->parquet,
+                                 err);
+        if (st != ST_OK) error_wrap(err, st, "%s", t->form.path);
+    }
     buffer_close(&request);
-    return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", t->form.path);
+    return st;
 }
 
 static enum status parquet_failed(const struct row_file *f, struct text why, struct error *err)

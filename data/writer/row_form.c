@@ -73,6 +73,11 @@ bool row_form_names_format(const char *path)
     return row_form_complete(&form, &unused) != ST_OK || form.format != ROWS_CSV || form.compression != ROWS_PLAIN;
 }
 
+enum row_type row_form_kept_type(const struct row_form *form)
+{
+    return form->format == ROWS_PARQUET && !form->is_bare ? ROW_COPY : ROW_TEXT;
+}
+
 bool row_form_is_delimited(const struct row_form *form)
 {
     return form->format == ROWS_CSV || form->format == ROWS_TSV;

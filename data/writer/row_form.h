@@ -21,6 +21,9 @@ struct row_form {
      * converted. The Python package asks for that with the ending .mtps-blocks, since it needs no pyarrow to read
      * them. */
     bool is_bare;
+    /* The files from which a table's leading columns of ROW_COPY come, and their names there. */
+    const struct source_cfg *input;
+    const char *const *copied;
 };
 
 /* Sets the compression from the path's ending, and the format too if it is ROWS_AS_NAMED. A name without a known
@@ -36,11 +39,15 @@ bool row_form_is_delimited(const struct row_form *form);
 enum row_type {
     ROW_TEXT,
     ROW_ID,    /* a text whose outer spaces count, so that CSV and TSV quote it */
+    ROW_COPY,  /* for Parquet only: an input's cell, as a text or an exact value (data/raw/parquet/exact_value.h) */
     ROW_COUNT, /* int64, and not negative */
     ROW_KEY,   /* uint64 */
     ROW_FLOAT, /* float32; one that is not finite is written as a missing value */
     ROW_VECTOR /* a list of ROW_FLOAT, or in CSV and TSV a column for each */
 };
+
+/* Returns the type of the columns that --keep copies from the input. */
+enum row_type row_form_kept_type(const struct row_form *form);
 
 struct row_column {
     const char *name;

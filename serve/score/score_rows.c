@@ -15,6 +15,7 @@
 #include "data/counters/warnings.h"
 #include "data/prepared/rows/row_labels.h"
 #include "data/raw/join/join_warnings.h"
+#include "data/raw/parquet/exact_value.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 #include "serve/score/score_rows_impl.h"
@@ -246,7 +247,8 @@ static enum status keep_cell(struct row_scoring *s, const struct raw_row *row, s
 {
     if (!row || column == SIZE_MAX) return keep_text(s, (struct text){0}, to, err);
     const struct text written = s->spec->keeps_written ? raw_written(s->raw, column) : (struct text){0};
-    return written.s ? keep_text(s, written, to, err) : keep_field(s, &row->fields[column], to, err);
+    const bool is_wanted = written.s && (s->spec->keeps_exact || !exact_value_is(written));
+    return is_wanted ? keep_text(s, written, to, err) : keep_field(s, &row->fields[column], to, err);
 }
 
 static enum status keep_value(struct row_scoring *s, struct mtps_value *v, struct error *err)

@@ -48,6 +48,7 @@ struct score_rows_spec {
     size_t n_keep;
     const char *keep_option; /* who asks for them: "--keep" */
     bool keeps_written;      /* these texts have the spelling of their file, and not that of the model */
+    bool keeps_exact;        /* and those from Parquet may be exact values (data/raw/parquet/exact_value.h) */
     struct mtps_model *model;
     /* The vectors of this side in place of scores, or NULL. The files need only that side's columns. */
     const enum model_side *vectors;

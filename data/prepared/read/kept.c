@@ -4,6 +4,7 @@
 
 #include "common/base/text/nearest.h"
 #include "data/prepared/read/cursor.h"
+#include "data/raw/parquet/exact_value.h"
 
 /* Returns the index of a raw column among those that are kept as text, or SIZE_MAX. It may have been requested in
  * other capitals (known_spelling()). */
@@ -28,12 +29,13 @@ static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
 
 /* Returns a cell's text as it was written in the raw file, before its decimal sign or date format was converted. If
  * the cached page does not store that form, it returns the converted text. */
-static struct text written_at(const struct cursor *c, size_t kept, size_t cell)
+static struct text written_at(const struct kept_reader *r, size_t kept, size_t cell)
 {
+    const struct cursor *c = r->cursor;
     const struct layout *l = c->page.layout;
     const bool has_written = kept + 1 < l->n_kept && l->kept[kept + 1].as_written;
     const struct text t = text_at(c, kept + has_written, cell);
-    return t.n ? t : text_at(c, kept, cell);
+    return t.n && (r->gives_exact || !exact_value_is(t)) ? t : text_at(c, kept, cell);
 }
 
 static enum status need_cursor(struct kept_reader *r, struct error *err)
@@ -56,7 +58,7 @@ static enum status read_cell(struct kept_reader *r, const char *column, uint64_t
     TRY(need_cursor(r, err));
     struct cursor *c = r->cursor;
     TRY(cursor_seek(c, row, err));
-    *out = (as_written ? written_at : text_at)(c, kept, row - c->first_row);
+    *out = as_written ? written_at(r, kept, row - c->first_row) : text_at(c, kept, row - c->first_row);
     return ST_OK;
 }
 
@@ -107,7 +109,7 @@ enum status kept_skipped_text(struct kept_reader *r, const char *column, size_t 
     struct cursor *c = r->cursor;
     TRY(cursor_seek_skipped(c, i, err));
     /* In a page, the texts of the skipped rows follow those of the accepted ones. */
-    *out = written_at(c, kept, c->page.n_rows + i - c->first_skipped);
+    *out = written_at(r, kept, c->page.n_rows + i - c->first_skipped);
     return ST_OK;
 }
 

@@ -10,6 +10,7 @@
 struct kept_reader {
     const struct dataset *data;
     struct cursor *cursor;
+    bool gives_exact; /* may be set too; texts from Parquet can then be exact values (data/raw/parquet/exact_value.h) */
 };
 void kept_close(struct kept_reader *r);
 

@@ -14,7 +14,7 @@
 #include "data/prepared/rows/shown_columns.h"
 #include "data/raw/raw.h"
 
-enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4, AS_WRITTEN = 8 };
+enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4, AS_WRITTEN = 16 };
 
 /* The state of choosing which raw columns of a source the prepared rows keep as text. */
 struct choice {

@@ -8,6 +8,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/raw/format/raw_cells.h"
 #include "data/raw/parquet/arrow_datum.h"
+#include "data/raw/parquet/exact_value.h"
 
 /* One distinct name among the requested columns, and how it is read from the current batch. */
 struct cell {
@@ -16,7 +17,8 @@ struct cell {
     float *of_half;                    /* [65536] the value of each float16 that has occurred, or 0 */
     uint64_t *keys;                    /* the key of each entry of the batch's dictionary; 0 if it is read as text */
     size_t keys_capacity;
-    struct buffer dictionary; /* the offsets and strings from which `keys` were computed */
+    struct buffer dictionary;  /* the offsets and strings from which `keys` were computed */
+    struct arrow_value of_key; /* the current row's value, if the name is a map's key */
 };
 
 /* A column that is read on the fast path, with all the pointers that reading a row needs. That path takes the
@@ -38,7 +40,8 @@ struct arrow_rows {
     struct cell *v;         /* [cells.names.n] how each requested column is read */
     struct raw_names outer; /* the structs and maps that may contain a requested column, as "a" does for "a.b" */
     struct arrow_reading reading;
-    struct buffer name; /* the dotted name of the column or member at hand */
+    struct buffer name;  /* the dotted name of the column or member at hand */
+    struct buffer exact; /* the result of arrow_rows_exact() */
     /* The batch's nested columns whose members can differ from row to row, such as maps. The requested names must be
      * looked up in each of their rows. */
     struct varying_column {
@@ -106,6 +109,7 @@ void arrow_rows_destroy(struct arrow_rows *r)
     raw_cells_close(&r->cells);
     raw_names_close(&r->outer);
     buffer_close(&r->name);
+    buffer_close(&r->exact);
     mem_free(r);
 }
 
@@ -143,6 +147,7 @@ static bool may_have_members(const struct arrow_column *c)
 
 static enum status memory_status(const struct arrow_rows *r, struct error *err)
 {
+    if (r->exact.failed) return mem_error(err, "a kept value", r->exact.n);
     return r->name.failed ? mem_error(err, "the names of columns", r->name.n) : raw_cells_status(&r->cells, err);
 }
 
@@ -395,6 +400,7 @@ static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
     struct raw_cells *cells = &r->cells;
     struct cell *cell = &r->v[index];
     struct datum d;
+    cell->of_key = v;
     r->reading.has_weights = cell->form->pair != NULL;
     r->reading.bytes = 0;
     r->reading.why = NULL;
@@ -509,4 +515,26 @@ enum status arrow_rows_get(struct arrow_rows *r, size_t row, const struct raw_fi
     }
     *fields = fault->why[0] ? NULL : r->cells.fields;
     return memory_status(r, err);
+}
+
+static bool is_spelt_exactly(const struct raw_field *f, struct arrow_value v)
+{
+    if (f->n != 1) return false;
+    if (v.column->type == ARROW_FLOAT) {
+        const double size = fabs(arrow_float(v));
+        return size > 0 && size < 0x1p53 && f->v[0].n && !memchr(f->v[0].s, ',', f->v[0].n);
+    }
+    if (v.column->type != ARROW_STRING) return v.column->type == ARROW_INT;
+    const struct text stored = arrow_bytes(v);
+    return stored.n && stored.n == f->v[0].n && !memcmp(stored.s, f->v[0].s, stored.n);
+}
+
+struct text arrow_rows_exact(struct arrow_rows *r, size_t row, size_t i)
+{
+    const struct cell *cell = &r->v[raw_names_find(&r->cells.names, raw_text_of(r->cells.want.names[i]))];
+    const struct arrow_value v = cell->column ? value_in_row(cell->column, row) : cell->of_key;
+    if (!v.column || is_spelt_exactly(&r->cells.fields[i], v)) return (struct text){0};
+    r->exact.n = 0;
+    exact_value_put(v, &r->exact);
+    return r->exact.failed ? (struct text){0} : (struct text){r->exact.text, r->exact.n};
 }

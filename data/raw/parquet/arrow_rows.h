@@ -23,6 +23,9 @@ size_t arrow_rows_absent(const struct arrow_rows *r, const char **out);
  * NULL, and *fault says why. */
 enum status arrow_rows_get(struct arrow_rows *r, size_t row, const struct raw_field **fields, struct raw_fault *fault,
                            struct error *err) MUST_USE;
+/* Gives wanted column i of the row just read as an exact value (exact_value.h), which is valid until the next call.
+ * Its `s` is NULL for a null, and for a number or a string that the field's text spells exactly. */
+struct text arrow_rows_exact(struct arrow_rows *r, size_t row, size_t i);
 
 /* Adds the names of a batch's columns, including the keys of its maps. */
 enum status arrow_rows_names(struct arrow_rows *r, const struct arrow_batch *batch, struct raw_names *out,

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
 DICTIONARY_BYTES = 12  # for each row of a batch
+EXACT_MARK = b"\xff\x01="  # begins a value of exact_value.h
 GROUP_BYTES = 32 << 20  # of a row group that is written
 KEPT_SAMPLES = 256
 NEXT = b"n"
@@ -36,6 +37,7 @@ SPANS = 6  # the kind of message
 SPAN_BYTES = 32 << 20  # of a sparse file at a time, unless one row group has more
 SPAN_GAP = 4 << 10  # so many bytes cost less than another request
 SPAN_PADDING = 100  # old versions of parquet-mr understate a chunk by the header of its dictionary
+TYPES = 7  # the kind of message
 
 
 def prefixes(names: list[str]) -> set[str]:
@@ -133,6 +135,20 @@ class File:
         wanted, outer = set(names), prefixes(names)
         members = self._members(self.schema)
         return [name for name, kind in members if name in wanted or (name in outer and self.types.is_map(kind))]
+
+    def describe_types(self, names: list[str]) -> bytes:
+        """The body of a TYPES message. A name that the file lacks has the type null."""
+        import pyarrow as pa
+
+        members = dict(self._members(self.schema))
+        in_any_case = {name.lower(): kind for name, kind in members.items()}
+
+        def type_of(name: str) -> Any:
+            maps = (members[outer].item_type for outer in prefixes([name]).intersection(self.maps()))
+            maps = (kind for kind in maps if not pa.types.is_struct(kind) and not pa.types.is_map(kind))
+            return members.get(name, in_any_case.get(name.lower(), next(maps, pa.null())))
+
+        return bytes(pa.schema([(name, type_of(name)) for name in names]).serialize()).hex().encode() + b" "
 
     def _plan(self, used: list[int], group: int) -> tuple[int, list[int]]:
         """The rows of a batch, and the string columns whose dictionary is small enough to go with each batch."""
@@ -294,6 +310,90 @@ def send_rows(to: Connection, file: File, chosen: list[str], groups: range, requ
             to.wait()
 
 
+def common_type(name: str, kinds: list[Any]) -> Any:
+    """The type that holds a column's values from all files, in which it has these types."""
+    import pyarrow as pa
+
+    kinds = [kind for kind in kinds if kind != pa.null()] or [pa.string()]
+    if all(map(pa.types.is_dictionary, kinds)):  # the order of the categories is not known
+        index = kinds[0].index_type if len(kinds) == 1 else pa.int32()
+        return pa.dictionary(index, common_type(name, [kind.value_type for kind in kinds]))
+    kinds = list(dict.fromkeys(kind.value_type if pa.types.is_dictionary(kind) else kind for kind in kinds))
+    if len(kinds) == 1:
+        return kinds[0]
+    with contextlib.suppress(pa.ArrowException):
+        return pa.unify_schemas([pa.schema([(name, kind)]) for kind in kinds], promote_options="permissive").types[0]
+    if any(pa.types.is_nested(kind) or pa.types.is_temporal(kind) for kind in kinds):
+        raise ValueError(f"--keep {name} is {kinds[0]} in one file and {kinds[1]} in another; write CSV instead")
+    return pa.string()
+
+
+def of_items(items: Any, kind: Any, depth: int) -> Any:
+    """Turns a binary array with the items of exact_value.h into an array of this type."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    types = pa.types
+    if kind == pa.null():
+        return pa.nulls(len(items))
+    if hasattr(kind, "storage_type"):
+        return pa.ExtensionArray.from_storage(kind, of_items(items, kind.storage_type, depth))
+    if types.is_dictionary(kind):
+        return of_items(items, kind.value_type, depth).dictionary_encode().cast(kind)
+    is_null = pc.invert(pc.starts_with(items, "=")).fill_null(True)
+    if types.is_nested(kind):
+        return of_nested(pc.split_pattern(items.fill_null(b""), bytes([0xFF, ord("A") + depth])), is_null, kind, depth)
+    bodies = pc.if_else(is_null, pa.nulls(len(items), items.type), pc.binary_replace_slice(items, 0, 1, b""))
+    if "string" in str(kind) or "binary" in str(kind):
+        values = pc.replace_substring(bodies, b"\xff\xfe", b"\xff")
+        return (values.view(pa.string()) if "string" in str(kind) else values).cast(kind)
+    texts = bodies.view(pa.string())
+    if not types.is_temporal(kind):
+        return (texts.cast(pa.float32()) if kind == pa.float16() else texts).cast(kind)
+    scale = 3 * ["s", "ms", "us", "ns"].index(getattr(kind, "unit", "s"))
+    ticks = texts.cast(pa.decimal128(38, scale)).view(pa.decimal128(38, 0)).cast(pa.int64())
+    counted = pa.date32() if types.is_date(kind) else kind
+    return ticks.cast(pa.int32() if counted.bit_width == 32 else pa.int64()).view(counted).cast(kind)
+
+
+def of_nested(parts: Any, is_null: Any, kind: Any, depth: int) -> Any:
+    """Makes lists, maps or structs. Each list of `parts` has the start of such a value, and then its items."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    lists = pc.list_slice(parts, 1)
+    if not pa.types.is_map(kind) and not pa.types.is_struct(kind):
+        items = of_items(lists.values, kind.value_type, depth + 1)
+        return pa.ListArray.from_arrays(lists.offsets, items, mask=is_null).cast(kind)
+    offsets, keys, values = pc.divide(lists.offsets, 2).cast(pa.int32()), lists.values[::2], lists.values[1::2]
+    if pa.types.is_map(kind):
+        keys, values = of_items(keys, kind.key_type, depth + 1), of_items(values, kind.item_type, depth + 1)
+        gaps = pa.concat_arrays([is_null, pa.array([False])])
+        return pa.MapArray.from_arrays(pc.if_else(gaps, None, offsets), keys, values).cast(kind)
+    by_name = pa.MapArray.from_arrays(offsets, keys, values)
+    found = (pc.map_lookup(by_name, pa.scalar(f"={member.name}".encode()), "first") for member in kind)
+    # A required member needs some value even in a null struct.
+    filled = (items if kind[i].nullable else items.fill_null(b"=0") for i, items in enumerate(found))
+    members = [of_items(items, kind[i].type, depth + 1) for i, items in enumerate(filled)]
+    return pa.StructArray.from_arrays(members, fields=list(kind), mask=is_null)
+
+
+def of_copies(cells: Any, kind: Any) -> Any:
+    """Restores a column of --keep. A cell is an exact value, or else the value's text, which is empty for a null."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    is_exact, is_empty = pc.starts_with(cells, EXACT_MARK), pc.equal(pc.binary_length(cells), 0)
+    marked = pc.if_else(is_empty, cells, pc.binary_replace_slice(cells, 0, 0, b"="))
+    items = pc.if_else(is_exact, pc.binary_replace_slice(cells, 0, len(EXACT_MARK) - 1, b""), marked)
+    is_text = pc.invert(pc.or_(is_exact, is_empty))
+    if not pa.types.is_temporal(kind) or not pc.any(is_text).as_py():
+        return of_items(items, kind, 0)
+    # A time from the name of a partition's folder is in ISO 8601.
+    times = pc.if_else(is_text, cells, None).view(pa.string()).cast(kind)
+    return pc.coalesce(times, of_items(pc.if_else(is_text, None, items), kind, 0))
+
+
 def received_batches(source: Connection, schema: Any) -> Iterator[Any]:
     """Turns the blocks of row_encoder.h into record batches."""
     import pyarrow as pa
@@ -305,7 +405,7 @@ def received_batches(source: Connection, schema: Any) -> Iterator[Any]:
 
     def column(kind: Any, rows: int, has_missing: bool) -> Any:
         offsets, values = pa.py_buffer(bytes(4) + source.receive_buffer()), pa.py_buffer(source.receive_buffer())
-        if kind == pa.string():
+        if kind in (pa.string(), pa.binary()):
             return pa.Array.from_buffers(kind, rows, [None, offsets, values])
         element = getattr(kind, "value_type", kind)
         array = pa.Array.from_buffers(element, 8 * values.size // element.bit_width, [None, values])
@@ -317,27 +417,39 @@ def received_batches(source: Connection, schema: Any) -> Iterator[Any]:
         yield pa.RecordBatch.from_arrays([column(kind, *head) for kind in schema.types], schema=schema)
 
 
-def write(source: Connection, descriptor: int, columns: list[list[str]]) -> None:
+def write(source: Connection, descriptor: int, columns: list[list[str]], described_types: str) -> None:
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    vector = pa.list_(pa.float32())
-    schema = pa.schema([(name, vector if kind == "vector" else pa.type_for_alias(kind)) for name, kind in columns])
-    batches, texts = received_batches(source, schema), [name for name, kind in columns if kind == "string"]
+    inputs = [pa.ipc.read_schema(pa.py_buffer(bytes.fromhex(word))) for word in described_types.split()]
+    n_copies = len(inputs[0]) if inputs else 0
+    own = {"vector": pa.list_(pa.float32()), "copy": pa.binary() if inputs else pa.string()}
+    schema = pa.schema([(name, own[kind] if kind in own else pa.type_for_alias(kind)) for name, kind in columns])
+    batches, texts = received_batches(source, schema), [name for name, kind in columns if kind in ("string", "copy")]
     # The floats of a vector do not shrink, and nobody selects rows by their range.
     scalars = [name for name, kind in columns if kind != "vector"]
-    options = {"use_dictionary": texts, "compression": dict.fromkeys(scalars, "snappy"), "write_statistics": scalars}
+    compression = dict.fromkeys(scalars, "snappy") if len(scalars) < len(columns) else "snappy"
+    options = {"use_dictionary": texts, "compression": compression, "write_statistics": scalars}
     try:
+        for i in range(n_copies):
+            kind = common_type(inputs[0].names[i], [file.types[i] for file in inputs])
+            schema = schema.set(i, schema.field(i).with_type(kind))
+
+        def restored(group: list[Any]) -> Any:
+            table = pa.Table.from_batches(group)
+            copies = [of_copies(table.column(i).combine_chunks(), schema.types[i]) for i in range(n_copies)]
+            return pa.Table.from_arrays(copies + table.columns[n_copies:], schema=schema)
+
         with open(descriptor, "wb", closefd=False) as out, pq.ParquetWriter(out, schema, **options) as file:
             group, size = [], 0
             for batch in batches:
                 group.append(batch)
                 size += batch.get_total_buffer_size()
                 if size >= GROUP_BYTES:
-                    file.write_table(pa.Table.from_batches(group))
+                    file.write_table(restored(group))
                     group, size = [], 0
             if group:
-                file.write_table(pa.Table.from_batches(group))
+                file.write_table(restored(group))
     finally:  # mtps hears of an error only after its last block
         for _ in batches:
             pass
@@ -345,7 +457,7 @@ def write(source: Connection, descriptor: int, columns: list[list[str]]) -> None
 
 def answer(to: Connection, descriptor: int, request: dict[str, Any]) -> None:
     if "write" in request:
-        write(to, descriptor, request["write"])
+        write(to, descriptor, request["write"], request["types"])
         return
     info = os.fstat(descriptor)
     version = (info.st_dev, info.st_ino, info.st_size, info.st_ctime_ns)
@@ -353,6 +465,9 @@ def answer(to: Connection, descriptor: int, request: dict[str, Any]) -> None:
         to.send(BATCH, to.samples[version])
         return
     file = File(f"/proc/self/fd/{descriptor}")
+    if "types" in request:
+        to.send(TYPES, [file.describe_types(request["types"])])
+        return
     groups = range(len(file.rows))[request["begin"] : request["end"]]
     if "sample" in request:
         empty = list(encode(file.empty()))

@@ -9,12 +9,14 @@
  *   "columns": [...]  GROUPS, then batches with the columns that these names need;
  *                     with "marks_empty", a row that is null in all columns of the file is null
  *   "sample": N       an empty batch with all columns, then about N rows of the maps
+ *   "types": [...]    TYPES
  *
  * With "sparse": true the file has only its footer. MESSAGE_SPANS then says which bytes the next
  * batches need, and the decoder reads them once it is asked for another message.
  *
  * The request "write": [[NAME, TYPE], ...] makes it write the file instead, from the blocks of
- * data/writer/row_encoder.h. It answers after a block without rows.
+ * data/writer/row_encoder.h. It answers after a block without rows. With "types": TEXT, the bodies of TYPES
+ * for all input files, the leading columns of the type "copy" get those types.
  *
  * Requests go over a socket. The decoder prepares one message ahead, and copies it into
  * shared memory when it is asked for it. Different threads may use different connections. */
@@ -34,7 +36,8 @@ enum parquet_message_kind {
     MESSAGE_ERROR,  /* a line of text */
     MESSAGE_GROUPS, /* the number of rows before the first selected row group, then a parquet_group for each */
     MESSAGE_NO_LIBRARY,
-    MESSAGE_SPANS /* the byte ranges that the next batches need, as parquet_span in ascending order */
+    MESSAGE_SPANS, /* the byte ranges that the next batches need, as parquet_span in ascending order */
+    MESSAGE_TYPES  /* an Arrow schema of the named columns in hexadecimal digits, and a space */
 };
 enum { MESSAGE_FROM_FRAME = 1 };
 

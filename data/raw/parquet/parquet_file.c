@@ -119,7 +119,7 @@ static enum status ask(struct parquet_file *f, const struct parquet_selection *s
     if (s->sample) {
         buffer_printf(&b, ",\"sample\":%" PRIu64, s->sample);
     } else if (!s->only_groups) {
-        buffer_puts(&b, ",\"columns\":[");
+        buffer_puts(&b, s->types ? ",\"types\":[" : ",\"columns\":[");
         for (size_t i = 0; i < s->n_columns; i++) {
             if (i) buffer_puts(&b, ",");
             json_quote(raw_text_of(s->columns[i]), JSON_QUOTE_LOSSLESS, add_bytes, &b);
@@ -155,6 +155,16 @@ static enum status receive_groups(struct parquet_file *f, struct error *err)
         if (g->begin > g->end) g->begin = g->end;
     }
     return ST_OK;
+}
+
+static enum status read_types(struct parquet_file *f, const struct parquet_selection *s, struct error *err)
+{
+    struct parquet_message m;
+    TRY(ask(f, s, err));
+    TRY(receive(f, &m, err));
+    if (m.kind != MESSAGE_TYPES) return unexpected(f, err);
+    buffer_add(s->types, f->message, m.bytes);
+    return receive(f, &m, err);
 }
 
 /* ---- both ---- */
@@ -193,6 +203,7 @@ enum status parquet_file_open(struct parquet_file *f, const char *path, const st
     leave(f);
     TRY(open_file(f, path, err));
     if (!f->guard.bytes) return ST_OK;
+    if (selection->types) return f->is_frame ? ST_OK : read_types(f, selection, err);
     f->sample = selection->sample;
     TRY(f->is_frame ? list_frame(f, selection, err) : ask(f, selection, err));
     if (!f->is_frame && !f->sample) TRY(receive_groups(f, err));

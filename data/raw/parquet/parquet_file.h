@@ -7,6 +7,7 @@
 #ifndef MTPS_DATA_RAW_PARQUET_PARQUET_FILE_H
 #define MTPS_DATA_RAW_PARQUET_PARQUET_FILE_H
 
+#include "common/base/containers/buffer.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_hash.h"
 #include "data/raw/parquet/arrow_batch.h"
@@ -26,6 +27,8 @@ struct parquet_selection {
     /* If this is not 0, the file is only sampled, to learn its columns. The batches then have the names of all
      * columns, and about this many rows of the columns that are maps. */
     uint64_t sample;
+    /* If this is not NULL, no rows are read. It gets the decoder's description of the types of `columns`. */
+    struct buffer *types;
 };
 
 /* A reader of one file's batches. A zeroed struct is closed. It keeps its memory from file to file. */

@@ -232,6 +232,12 @@ static void locate(const void *self, size_t i UNUSED, uint64_t *line, uint64_t *
     *column = 0;
 }
 
+static struct text exact(void *self, size_t i)
+{
+    struct parquet_rows *r = self;
+    return r->file.is_frame ? (struct text){0} : arrow_rows_exact(r->rows, r->next - 1, i);
+}
+
 static double done(const void *self)
 {
     const struct parquet_rows *r = self;
@@ -254,8 +260,30 @@ const struct raw_kind raw_parquet_kind = {.split = split,
                                           .take = take,
                                           .next = next,
                                           .locate = locate,
+                                          .exact = exact,
                                           .done = done,
                                           .finish = finish};
+
+/* ---- the types of columns ---- */
+
+enum status raw_parquet_put_types(const struct source_cfg *source, const char *const *names, size_t n_names,
+                                  struct buffer *out, struct error *err)
+{
+    const struct parquet_selection types = {.columns = names, .n_columns = n_names, .types = out};
+    struct parquet_file f = {0};
+    struct raw_form form;
+    const char **files;
+    size_t n;
+    TRY(raw_expand(source, &files, &n, err));
+    enum status st = raw_convert_form(source, files, n, &form, err);
+    for (size_t i = 0; st == ST_OK && form.parquet && i < n; i++) {
+        st = raw_convert_check(&form, files[i], err);
+        if (st == ST_OK) st = parquet_file_open(&f, files[i], &types, err);
+    }
+    parquet_file_close(&f);
+    mem_free((void *)files);
+    return st;
+}
 
 /* ---- a sample for init ---- */
 

@@ -21,6 +21,11 @@ extern const struct raw_kind raw_parquet_kind;
  * of them is read. */
 bool raw_parquet_names_are_complete(size_t n_files);
 
+/* Appends the types that these columns have in each Parquet file of a source, for the request to write a file
+ * (parquet_decoder.h). It appends nothing for other formats. */
+enum status raw_parquet_put_types(const struct source_cfg *source, const char *const *names, size_t n_names,
+                                  struct buffer *out, struct error *err) MUST_USE;
+
 /* Appends about n_rows rows of the source's map columns as JSON Lines, so that `init` can
  * tell maps of ids to weights from maps of named values. */
 enum status raw_parquet_sample_maps(const char *const *files, size_t n_files, size_t n_rows, struct buffer *out,

@@ -118,6 +118,9 @@ def used_columns(store):
     for i, (how, words) in enumerate(runs.items()):
         got = fetched(store, same_model(store, f"Parquet, {how}", f"parquet{i}", job, *words), "wide.parquet")
         check("  only the used columns and the two ends are fetched", used <= got < used + 150000, got, used)
+    mtps(store, "predict", "-q", "parquet0-0", f"{store.address}/in/wide.parquet", "--keep", "user,time", "-o", "kept.parquet")
+    kept, stored = (pyarrow.parquet.read_table(path, columns=["user", "time"]) for path in ("kept.parquet", "in/wide.parquet"))
+    check("kept columns have the types of the object", kept.equals(stored), kept.schema)
 
 
 def changing_object(store):

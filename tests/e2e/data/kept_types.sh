@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# Columns that --keep copies from Parquet to Parquet have the types, values and nulls of the input.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+python=$(python_with pyarrow) || skip "no Python has pyarrow (launch/install.sh test)"
+export MTPS_PYTHON=$python
+
+cat >kept.py <<'PY'
+import csv, datetime, decimal, os, subprocess
+import pyarrow as pa, pyarrow.parquet as pq
+
+N = 1100  # more than a block
+pair = pa.struct([("id", pa.int64()), pa.field("n", pa.int8(), nullable=False), ("tags", pa.list_(pa.string()))])
+CYCLES = {
+    "small": (pa.int8(), [-128, -1, 0]),
+    "unsigned": (pa.uint64(), [2**64 - 1, 0]),
+    "real": (pa.float64(), [0.1, -0.0, 5.0, float("nan"), float("-inf"), 5e-324, 1e300]),
+    "single": (pa.float32(), [0.7, 3e38]),
+    "member": (pa.bool_(), [True, False]),
+    "money": (pa.decimal128(30, 4), [decimal.Decimal("-1.5"), decimal.Decimal(10**25), decimal.Decimal(0)]),
+    "coupon": (pa.string(), ["", " a ", "NA", "e\u0301", "=A1", "a\0b", "c7"]),
+    "long_text": (pa.large_string(), ["", "x"]),
+    "blob": (pa.binary(), [b"", b"\xff\x01=", b"\xffA\xff\xfe"]),
+    "digest": (pa.binary(2), [b"\xff\0", b"ab"]),
+    "day": (pa.date32(), [19800, -1]),
+    "instant": (pa.timestamp("ns", "Europe/Berlin"), [1700000000123456789, -1, 0]),
+    "local": (pa.timestamp("ms"), [1700000000000, 2**50]),
+    "clock": (pa.time32("ms"), [0, 86399999]),
+    "length": (pa.duration("us"), [-1500000, 7]),
+    "kind": (pa.dictionary(pa.int32(), pa.string()), ["a", ""]),
+    "history": (pa.list_(pa.int32()), [[], [None], [1, 2]]),
+    "vector": (pa.list_(pa.float32()), [[0.1, 2.0]]),
+    "pairs": (pa.list_(pair), [[{"id": 1, "n": 2, "tags": ["", None]}, None], [{"id": None, "n": 3, "tags": None}]]),
+    "maps": (pa.list_(pa.map_(pa.string(), pa.binary())), [[[("k", b"\xffB"), ("", None)], None, []]]),
+}
+columns = {name: pa.array([[*values, None][n % (len(values) + 1)] for n in range(N)], kind) for name, (kind, values) in CYCLES.items()}
+columns["row"] = pa.array(range(N))
+inputs = {"user": [n % 31 for n in range(N)], "item": [f"i{n * n % 53}" for n in range(N)], "click": [n % 3 // 2 for n in range(N)],
+          "price": ["dear" if n == 5 else "1" for n in range(N)]}
+nested = {"about": [{"age": n} if n % 2 else None for n in range(N)], "counts": pa.array([[("a", n)] * (n % 2) for n in range(N)], pa.map_(pa.string(), pa.int16()))}
+pq.write_table(pa.table({**columns, **inputs, **nested}), "log.parquet", row_group_size=700)
+log = pq.read_table("log.parquet")
+
+def mtps(*words):
+    subprocess.run([os.environ["MTPS"], *words, "-q"], check=True, stdout=subprocess.DEVNULL)
+
+def kept(names, *command):
+    mtps(*command, "--keep", ",".join(names), "-o", "out.parquet")
+    return pq.read_table("out.parquet")
+
+def values(column):
+    """NaN equals no NaN, and Python lacks some times."""
+    if pa.types.is_temporal(column.type):
+        column = column.cast(pa.int32() if column.type.bit_width == 32 else pa.int64())
+    return list(map(repr, column.to_pylist()))
+
+def expect(got, want, names):
+    for name in names:
+        assert got[name].type == want[name].type, (name, got[name].type)
+        assert values(got[name]) == values(want[name]), (name, values(got[name])[:9])
+
+mtps("train", "job.yaml", "--run-dir", "run")
+mtps("export", "run", "-o", "bundle")
+for model in "run", "bundle":
+    got = kept([*columns, "user", "about.age", "counts.a"], "predict", model, "log.parquet")
+    expect(got, log, [*columns, "user"])
+    assert got["click"].null_count == 1, "the row that cannot be scored keeps its columns too"
+    odd = [n if n % 2 else None for n in range(N)]
+    expect(got, {"about.age": pa.array(odd), "counts.a": pa.array(odd, pa.int16())}, ["about.age", "counts.a"])
+    expect(kept(columns, "predict", model, "log.parquet", "--where", "row >= 1090"), log[1090:], columns)
+    mtps("predict", model, "log.parquet", "--keep", "day,member,coupon", "-o", "out.csv")
+    assert list(csv.reader(open("out.csv")))[1][:3] == ["2024-03-18", "true", ""]
+
+# The files of a source differ in types, lack columns, and repeat those of their folders.
+days = [datetime.date(2024, 3, 1), datetime.date(2024, 3, 2)]
+parts = [{"id": pa.array([1], pa.int32()), "amount": [2], "code": [7], "at": pa.array([1], pa.timestamp("ms")), "new": [None], "clash": [[1]]},
+         {"id": [2**40], "amount": [2.5], "code": ["x"], "at": pa.array([1], pa.timestamp("us")), "new": [True], "late": [3], "clash": ["1"]}]
+for day, part in zip(days, parts):
+    os.makedirs(f"parts/day={day}")
+    pq.write_table(pa.table({**part, "day": [day], **{name: cells[:1] for name, cells in inputs.items()}}), f"parts/day={day}/0.parquet")
+want = pa.table({"id": [1, 2**40], "amount": [2.0, 2.5], "code": ["7", "x"], "at": pa.array([1000, 1], pa.timestamp("us")),
+                 "new": [None, True], "late": [None, 3], "day": days})
+expect(kept(want.column_names, "predict", "run", "parts"), want, want.column_names)
+refused = subprocess.run([os.environ["MTPS"], "predict", "run", "parts", "--keep", "clash", "-o", "clash.parquet"], capture_output=True, text=True)
+assert refused.returncode and "--keep clash is list" in refused.stderr and not os.path.exists("clash.parquet"), refused.stderr
+
+mtps("train", "feed.yaml", "--run-dir", "feed")
+pq.write_table(log[:4], "users.parquet")
+lists = kept(["user", *columns], "recommend", "feed", "users.parquet", "--top-k", "2", "--keep-seen")
+expect(lists, log.take([0, 0, 1, 1, 2, 2, 3, 3]), ["user", *columns])
+PY
+cat >job.yaml <<'YAML'
+data: {train: {files: log.parquet, missing: ["", NA, "-1"]}}
+features: [user, item, {name: price, kind: dense}]
+tasks: {click: click}
+model: lr
+train: {epochs: 1}
+cluster: {threads: 1}
+YAML
+cat >feed.yaml <<'YAML'
+data: {train: log.parquet, user: user}
+features: [user, item]
+tasks: {next: {retrieve: {item: item}}}
+train: {epochs: 1}
+cluster: {threads: 1}
+YAML
+expect_exit 0 "predict and recommend copy columns of all types" env MTPS="$MTPS" "$python" kept.py
+expect_exit 0 "one process keeps columns" "$MTPS" predict run log.parquet --keep real,pairs -o one.parquet
+expect_exit 0 "  and so do two workers" ranks 3 "$MTPS" predict run log.parquet --keep real,pairs -o ranks.parquet
+same_bytes "  with the same bytes" one.parquet ranks.parquet
+finish
