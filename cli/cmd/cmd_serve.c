@@ -74,14 +74,13 @@ static enum status split_place(char *given, struct server_place *out, struct err
     TRY(address_check(path, err));
     if (equals == given) {
         error_set(err, ST_USAGE, "--bundle '%s': the model name before '=' is empty", given);
-        return error_hint(err, ST_USAGE,
-                          "use NAME=PATH, or only PATH to take the name stored in "
-                          "the bundle");
+        return error_hint(err, ST_USAGE, "use NAME=PATH, or only PATH to take the name stored in "
+                                         "the bundle");
     }
     if (equals && memchr(path, '=', first - (size_t)(path - given))) {
         error_set(err, ST_USAGE, "--bundle '%s': more than one '='", given);
-        return error_hint(err, ST_USAGE, "put './' before a path that contains '=': %.*s./%s", (int)(path - given),
-                          given, path);
+        return error_hint(err, ST_USAGE, "put './' before a path that contains '=': %.*s./%s",
+                                         (int)(path - given), given, path);
     }
     if (equals) *equals = 0;
     *out = (struct server_place){.name = equals ? given : NULL, .path = path};
@@ -99,9 +98,8 @@ static enum status read_token_file(struct cli_parser *p, char *value)
 static const struct cli_option plain_options[] = {
     {"bundle", 'b', "[NAME=]PATH", AS_LIST(given, spec.n_places, "bundles"), .address = true,
      .missing = "--bundle is missing: name a bundle or a folder of versions",
-     .help =
-         "bundle, or folder of versions, to serve, as a path or an address such as s3://bucket/models/my; "
-         "may be repeated; a PATH argument works without '--bundle' (default NAME: the name in the configuration of the newest version at the start)"},
+     .help = "bundle, or folder of versions, to serve, as a path or an address such as s3://bucket/models/my; "
+             "may be repeated; a PATH argument works without '--bundle' (default NAME: the name in the configuration of the newest version at the start)"},
     {"cache", 0, "DIR", AS_TEXT(cache),
      .help = "folder for the versions that are fetched from addresses; with it, the server can restart while "
              "the store is down (default: mtps/bundles in $XDG_CACHE_HOME or ~/.cache)"},
@@ -125,7 +123,8 @@ static const struct cli_option plain_options[] = {
     {"skip-big-checks", AS_FLAG(skip_big_checks),
      .help = "skip the checksums of bundle sections over 16 MiB, so that large bundles open faster"},
     {"mmap", AS_FLAG(mmap), .help = CLI_MMAP_HELP},
-    {"precision", 0, "f32|bf16", AS_CHOICE(spec.open_flags), .codes = cli_precisions, .help = CLI_PRECISION_HELP},
+    {"precision", 0, "f32|bf16", AS_CHOICE(spec.open_flags), .codes = cli_precisions,
+     .help = CLI_PRECISION_HELP},
     {"plain-output", AS_FLAG(spec.plain),
      .help = "for a model with one output, ':predict' returns bare scores without the output's name, as "
              "TensorFlow Serving does"},
@@ -142,11 +141,9 @@ static void fill_options(void)
     for (size_t i = 0; i < n_server_options; i++) {
         const struct server_option *o = &server_options[i];
         snprintf(help[i], sizeof help[i], "%s (default: %llu)", o->help, (unsigned long long)o->usual);
-        options[N_PLAIN + i] =
-            (struct cli_option){o->name,           0,
-                                o->unit,           help[i],
-                                .type = CLI_WHOLE, .at = offsetof(struct args, spec.numbers) + o->place,
-                                .least = o->least, .most = o->most};
+        options[N_PLAIN + i] = (struct cli_option){o->name, 0, o->unit, help[i], .type = CLI_WHOLE,
+                                                   .at = offsetof(struct args, spec.numbers) + o->place,
+                                                   .least = o->least, .most = o->most};
     }
 }
 
@@ -184,8 +181,7 @@ static enum status check_access(const struct model_server_spec *spec, struct err
     if (spec->secrets.tokens || spec->is_open || !sites_is_exposed(spec->address)) return ST_OK;
     error_set(err, ST_USAGE, "--listen %s: without a token, other machines could read any user's scores and history",
               spec->address);
-    return error_hint(err, ST_USAGE,
-                      "add --token-file FILE, or --no-token if a proxy or the network keeps strangers out");
+    return error_hint(err, ST_USAGE, "add --token-file FILE, or --no-token if a proxy or the network keeps strangers out");
 }
 
 static enum status parse_all(int argc, char **argv, struct args *a, struct error *err)
@@ -218,9 +214,7 @@ static enum status fetch_addresses(struct args *a, struct error *err)
     signal(SIGHUP, SIG_IGN);
     for (struct server_place *p = a->places; p < a->places + a->spec.n_places; p++) {
         if (!address_is(p->path)) continue;
-        const struct bucket_watch_spec spec = {.address = p->path,
-                                               .cache = a->cache,
-                                               .say = say,
+        const struct bucket_watch_spec spec = {.address = p->path, .cache = a->cache, .say = say,
                                                .n_versions = a->spec.numbers.versions,
                                                .poll_s = a->spec.numbers.poll};
         TRY(bucket_watch_open(&spec, &p->bucket, err));

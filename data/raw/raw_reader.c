@@ -41,7 +41,8 @@ static enum status refuse_mixed_markers(struct error *err)
     return error_hint(err, ST_USAGE, "score them apart, or give the list of all with --set data.eval.missing=...");
 }
 
-static enum status open_files(struct raw_reader *r, const struct raw_wanted *want, struct error *err)
+static enum status open_files(struct raw_reader *r, const struct raw_wanted *want,
+                              struct error *err)
 {
     size_t n;
     if (want->source->named.mixes_markers) return refuse_mixed_markers(err);
@@ -66,8 +67,8 @@ static enum status open_files(struct raw_reader *r, const struct raw_wanted *wan
 }
 
 /* Completes a reader, or closes it if `st` is a failure. */
-static enum status create_rows(struct raw_reader *r, enum status st, struct bad_rows *bad, struct raw_reader **out,
-                               struct error *err)
+static enum status create_rows(struct raw_reader *r, enum status st, struct bad_rows *bad,
+                               struct raw_reader **out, struct error *err)
 {
     if (st == ST_OK) {
         r->spec.bad = bad;
@@ -82,15 +83,16 @@ static enum status create_rows(struct raw_reader *r, enum status st, struct bad_
     return st;
 }
 
-enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad, struct raw_reader **out,
-                            struct error *err)
+enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad,
+                            struct raw_reader **out, struct error *err)
 {
     struct raw_reader *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw reader", sizeof *r);
     return create_rows(r, open_files(r, want, err), bad, out, err);
 }
 
-enum status raw_reader_set_uses(struct raw_reader *r, const enum column_use *uses, size_t n, struct error *err)
+enum status raw_reader_set_uses(struct raw_reader *r, const enum column_use *uses, size_t n,
+                                struct error *err)
 {
     mem_free(r->uses);
     r->want.uses = r->uses = mem_zeroed(n + 1, sizeof *r->uses);
@@ -107,8 +109,8 @@ void raw_reader_allow_plain(struct raw_reader *r)
     r->want.plain = !r->paths;
 }
 
-enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad, struct raw_reader **out,
-                             struct error *err)
+enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad,
+                             struct raw_reader **out, struct error *err)
 {
     struct raw_reader *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw reader", sizeof *r);
@@ -133,7 +135,8 @@ void raw_reader_close(struct raw_reader *r)
     mem_free(r);
 }
 
-enum status raw_reader_take(struct raw_reader *r, const char *path, const struct raw_range *range, struct error *err)
+enum status raw_reader_take(struct raw_reader *r, const char *path,
+                            const struct raw_range *range, struct error *err)
 {
     r->range = *range;
     r->row.file = path;
@@ -147,7 +150,8 @@ double raw_reader_done(const struct raw_reader *r)
     return r->kind->done(r->rows);
 }
 
-enum status raw_reader_finish(struct raw_reader *r, struct raw_range_end *out, struct error *err)
+enum status raw_reader_finish(struct raw_reader *r, struct raw_range_end *out,
+                              struct error *err)
 {
     return r->kind->finish(r->rows, out, err);
 }
@@ -174,9 +178,11 @@ enum status raw_reader_next(struct raw_reader *r, bool *got, struct error *err)
     return ST_OK;
 }
 
-enum status raw_reader_names(const struct raw_wanted *want, struct raw_names *out, struct error *err)
+enum status raw_reader_names(const struct raw_wanted *want, struct raw_names *out,
+                             struct error *err)
 {
-    struct raw_wanted nothing = {.source = want->source, .slot = want->slot, .collect = out};
+    struct raw_wanted nothing = {
+        .source = want->source, .slot = want->slot, .collect = out};
     struct bad_rows ignored = {.max = INFINITY};
     struct raw_reader *r = NULL;
     TRY(raw_reader_open(&nothing, &ignored, &r, err));
@@ -205,7 +211,8 @@ uint64_t raw_reader_line(const struct raw_reader *r)
     return r->row.line;
 }
 
-void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line, uint64_t *column)
+void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
+                      uint64_t *column)
 {
     *line = r->row.line;
     *column = 0;
@@ -227,8 +234,8 @@ struct text raw_reader_peek(const struct raw_reader *r, size_t i)
     return i != SIZE_MAX && r->kind->peek ? r->kind->peek(r->rows, i) : (struct text){0};
 }
 
-void raw_reader_add_bad(const struct raw_reader *r, struct bad_rows *bad, uint64_t line, uint64_t column,
-                        const char *why, struct text excerpt)
+void raw_reader_add_bad(const struct raw_reader *r, struct bad_rows *bad, uint64_t line,
+                        uint64_t column, const char *why, struct text excerpt)
 {
     const struct source_cfg *rows = r->spec.form->rows;
     if (rows->items.given && bad->n_shown < BAD_ROWS_SHOWN) {

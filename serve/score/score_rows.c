@@ -60,7 +60,8 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
 static enum status open_reader(struct row_scoring *s, struct bad_rows *ledger, struct error *err)
 {
     const struct score_columns *f = &s->files;
-    if (!s->spec->counts) return raw_open(&f->data, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
+    if (!s->spec->counts)
+        return raw_open(&f->data, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
     s->followed = (struct raw_followed){.data = &f->data, .columns = f->columns, .counts = s->spec->counts};
     return raw_open_followed(&s->followed, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
 }
@@ -134,8 +135,8 @@ void score_rows_close(struct row_scoring *s)
     mem_free(s);
 }
 
-enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows *ledger, struct row_scoring **out,
-                            struct error *err)
+enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows *ledger,
+                            struct row_scoring **out, struct error *err)
 {
     struct row_scoring *s = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "scores", sizeof *s);
@@ -151,8 +152,8 @@ enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows 
 
 /* ---- a row ---- */
 
-static enum status is_selected(struct row_scoring *s, const struct raw_row *row, bool *out, size_t *column,
-                               struct error *err)
+static enum status is_selected(struct row_scoring *s, const struct raw_row *row, bool *out,
+                               size_t *column, struct error *err)
 {
     *out = true;
     if (!s->where.expr) return ST_OK;
@@ -179,8 +180,7 @@ static struct mtps_value number_of(struct value v)
 static enum status fill_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
 {
     size_t n = 0;
-    for (size_t i = 0; i < s->n_values; i++)
-        n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n + s->newer[i].dim;
+    for (size_t i = 0; i < s->n_values; i++) n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n + s->newer[i].dim;
     TRY(ARRAY_NEED(s->items, s->max_items, n, "values", err));
     struct mtps_value *next = s->items;
     for (size_t i = 0; i < s->n_values; i++) {
@@ -205,7 +205,8 @@ static enum status fill_row(struct row_scoring *s, const struct raw_row *row, st
 }
 
 /* The labels, and the group in which they are measured. */
-static enum status read_labels(struct row_scoring *s, const struct raw_row *row, size_t *column, struct error *err)
+static enum status read_labels(struct row_scoring *s, const struct raw_row *row, size_t *column,
+                               struct error *err)
 {
     const size_t tasks = s->model->settings->n_tasks, at = s->block.n * tasks;
     for (size_t k = 0, i = at; k < tasks; k++, i++) {
@@ -303,7 +304,9 @@ static enum status score_share(const struct row_scoring *s, struct chunk_share *
         chunk_empty(&scorer->chunk);
         return ST_OK;
     }
-    if (s->spec->vectors) return sides_run_chunk(scorer, *s->spec->vectors, s->vectors + first * s->width, &share->err);
+    if (s->spec->vectors)
+        return sides_run_chunk(scorer, *s->spec->vectors, s->vectors + first * s->width,
+                               &share->err);
     TRY(scorer_run_chunk(scorer, s->scores + first * tasks, &share->err));
     const struct ranking_rows rows = {n, s->scores + first * tasks, tasks, scorer->named.terms};
     if (s->n_named)
@@ -374,7 +377,8 @@ static enum status give_block(struct row_scoring *s, struct error *err)
 
 /* With every_row, gives n bad rows a place in the output, with NaN as their scores. `row` is what
  * could be read of one, or NULL. */
-static enum status skip_rows(struct row_scoring *s, uint64_t n, const struct raw_row *row, struct error *err)
+static enum status skip_rows(struct row_scoring *s, uint64_t n, const struct raw_row *row,
+                             struct error *err)
 {
     size_t tasks = s->model->settings->n_tasks, n_keep = s->spec->n_keep;
     s->n_own_bad += n;
@@ -404,7 +408,8 @@ static size_t column_at_fault(const struct row_scoring *s)
 }
 
 /* Asks about the row that was dealt last. */
-static enum status is_wanted(struct row_scoring *s, const float *labels, bool *out, struct error *err)
+static enum status is_wanted(struct row_scoring *s, const float *labels, bool *out,
+                             struct error *err)
 {
     *out = true;
     if (s->spec->wants) TRY(s->spec->wants(s->spec->arg, s->n_dealt - 1, labels, out, err));
@@ -414,8 +419,8 @@ static enum status is_wanted(struct row_scoring *s, const float *labels, bool *o
 
 /* Parses a row into the open chunk, if `where` and spec.wants select it. After an error, *column is the field
  * at fault, or SIZE_MAX. */
-static enum status take_row(struct row_scoring *s, const struct raw_row *row, bool *selected, size_t *column,
-                            struct error *err)
+static enum status take_row(struct row_scoring *s, const struct raw_row *row, bool *selected,
+                            size_t *column, struct error *err)
 {
     *column = SIZE_MAX;
     if (!open_chunk(s)->n_rows) s->shares[s->filling].first = s->block.n;
@@ -440,8 +445,7 @@ static enum status add_terms(struct row_scoring *s, struct error *err)
     double *terms = s->shares[s->filling].scorer->named.terms;
     size_t n_terms = s->n_named ? s->model->named.ranking->n_terms : 0;
     if (!n_terms) return ST_OK;
-    return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader),
-                                 terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
+    return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader), terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
 }
 
 static enum status next_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
@@ -493,8 +497,7 @@ static void warn_inputs(const struct row_scoring *s)
     for (size_t j = 0; j < s->model->settings->data.n_joins; j++) {
         const bool reads_files = j < data->n_joins && raw_reads_side(s->raw, j);
         if (!reads_files) score_warnings_log_join(&s->warnings, j, what);
-        if (!reads_files || !join_hardly_matches(s->n_matched[j], s->n_read))
-            score_warnings_log_gaps(&s->warnings, j, what);
+        if (!reads_files || !join_hardly_matches(s->n_matched[j], s->n_read)) score_warnings_log_gaps(&s->warnings, j, what);
     }
     score_warnings_log(&s->warnings, what);
 }
@@ -535,7 +538,8 @@ static enum status run(struct row_scoring *s, struct bad_rows *ledger, struct er
     return give_block(s, err);
 }
 
-enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows, struct error *err)
+enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows,
+                       struct error *err)
 {
     struct row_scoring *s = NULL;
     *rows = 0;
@@ -553,8 +557,9 @@ bool score_rows_needs_whole_files(const struct row_scoring *s)
     return raw_has_counters(s->raw);
 }
 
-enum status score_rows_of_slice(const struct row_scoring *opened, const char *path, const struct row_slice *slice,
-                                void *arg, struct slice_end *out, struct error *err)
+enum status score_rows_of_slice(const struct row_scoring *opened, const char *path,
+                                const struct row_slice *slice, void *arg,
+                                struct slice_end *out, struct error *err)
 {
     struct score_rows_spec spec = *opened->spec;
     struct row_scoring s = *opened; /* borrows its columns and its schema */

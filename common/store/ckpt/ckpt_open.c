@@ -33,8 +33,8 @@ struct ckpt {
     char *path;
     struct manifest m;
     struct name_index tables;
-    struct ckpt *base;         /* of an incremental one */
-    struct ckpt_files *files;  /* sparse ones */
+    struct ckpt *base; /* of an incremental one */
+    struct ckpt_files *files; /* sparse ones */
     struct array_list tensors; /* "NAME" */
     struct array_list slots;   /* "SLOT/NAME" */
     struct array_list state;
@@ -69,11 +69,11 @@ static enum status check_name(const struct ckpt *c, struct error *err)
 {
     uint64_t step;
     const char *slash = strrchr(c->path, '/');
-    if (!ckpt_parse_name(slash ? slash + 1 : c->path, &step) || step == c->m.meta.step) return ST_OK;
-    return error_set(err, ST_NOINPUT,
-                     "%s: the folder's name does not match its manifest, which "
-                     "is for step %" PRIu64,
-                     c->path, c->m.meta.step);
+    if (!ckpt_parse_name(slash ? slash + 1 : c->path, &step) || step == c->m.meta.step)
+        return ST_OK;
+    return error_set(err, ST_NOINPUT, "%s: the folder's name does not match its manifest, which "
+                                      "is for step %" PRIu64, c->path,
+                     c->m.meta.step);
 }
 
 static enum status compare_hash(void *arg, UNUSED size_t thread, size_t i, struct error *err)
@@ -97,7 +97,8 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     if (!c->files) return mem_error(err, c->path, c->m.n_sparse);
     if (hashes == STATE_ONLY) return compare_hash(c, 0, c->m.n_sparse + 1, err);
     /* All sizes first: they cost nothing. */
-    for (size_t i = 0; i < c->m.n_files; i++) TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
+    for (size_t i = 0; i < c->m.n_files; i++)
+        TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
     if (hashes == ROWS_ONLY) return ST_OK;
     uint64_t bytes = 0;
     for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
@@ -144,14 +145,10 @@ static enum status base_path(const struct ckpt *c, char out[CKPT_PATH], struct e
     int n = snprintf(out, CKPT_PATH, "%s/../%s", c->path, base);
     if (n <= 0 || n >= CKPT_PATH) return error_set(err, ST_NOINPUT, "%s: the path is too long", c->path);
     if (presence_may_be_dir(out)) return ST_OK;
-    error_set(err, ST_NOINPUT,
-              "%s: this incremental checkpoint needs its base %s, which is not "
-              "in the same folder",
-              c->path, base);
-    return error_hint(err, ST_NOINPUT,
-                      "copy %s into the same folder; `mtps ckpt merge` then "
-                      "combines both into one checkpoint",
-                      base);
+    error_set(err, ST_NOINPUT, "%s: this incremental checkpoint needs its base %s, which is not "
+                               "in the same folder", c->path, base);
+    return error_hint(err, ST_NOINPUT, "copy %s into the same folder; `mtps ckpt merge` then "
+                                       "combines both into one checkpoint", base);
 }
 
 static bool same_table(const struct ckpt_table *a, const struct ckpt_table *b)
@@ -167,14 +164,14 @@ static enum status check_base(const struct ckpt *c, const struct ckpt *base, str
 {
     bool same = c->m.n_tables == base->m.n_tables;
     if (strcmp(base->m.sha256, c->m.meta.base_sha256) != 0)
-        return error_set(err, ST_NOINPUT,
-                         "%s: this is not the base checkpoint that %s was made "
-                         "from",
-                         base->path, c->path);
+        return error_set(err, ST_NOINPUT, "%s: this is not the base checkpoint that %s was made "
+                                          "from", base->path,
+                         c->path);
     for (size_t t = 0; same && t < c->m.n_tables; t++) same = same_table(&c->m.tables[t], &base->m.tables[t]);
     return same ? ST_OK
-                : error_set(err, ST_NOINPUT, "%s: its tables differ from those of its base checkpoint, %s", c->path,
-                            base->path);
+                : error_set(err, ST_NOINPUT,
+                            "%s: its tables differ from those of its base checkpoint, %s",
+                            c->path, base->path);
 }
 
 /* Steps fall from base to base, so this ends. */
@@ -317,7 +314,8 @@ struct ckpt_counts ckpt_count_rows(const struct ckpt *c)
 {
     struct ckpt_counts n = {0, 0};
     for (size_t t = 0; t < c->m.n_tables; t++)
-        if (!ckpt_holds_copies(c, t)) *(c->m.tables[t].dim ? &n.rows : &n.waiting) += c->m.table_rows[t];
+        if (!ckpt_holds_copies(c, t))
+            *(c->m.tables[t].dim ? &n.rows : &n.waiting) += c->m.table_rows[t];
     return n;
 }
 
@@ -329,7 +327,8 @@ size_t ckpt_n_tensors(const struct ckpt *c)
 struct named_array ckpt_tensor_shape(const struct ckpt *c, size_t i)
 {
     const struct manifest_tensor *t = &c->m.tensors[i];
-    return (struct named_array){.name = t->name, .type = DTYPE_F32, .rows = t->rows, .cols = t->cols};
+    return (struct named_array){
+        .name = t->name, .type = DTYPE_F32, .rows = t->rows, .cols = t->cols};
 }
 
 size_t ckpt_n_slots(const struct ckpt *c)
@@ -360,7 +359,8 @@ struct array_reader {
     size_t capacity;
 };
 
-static enum status read_values(struct array_reader *r, struct h5_data *d, struct named_array *a, struct error *err)
+static enum status read_values(struct array_reader *r, struct h5_data *d, struct named_array *a,
+                               struct error *err)
 {
     a->rows = h5_data_rows(d);
     a->cols = a->stride = h5_data_cols(d);
@@ -386,7 +386,8 @@ static enum status add_to_digest(struct array_reader *r, const struct named_arra
     return ST_OK;
 }
 
-static enum status read_array(void *arg, const char *name, enum dtype type, struct h5_data *d, struct error *err)
+static enum status read_array(void *arg, const char *name, enum dtype type, struct h5_data *d,
+                              struct error *err)
 {
     struct array_reader *r = arg;
     const char *own = name + strlen(GROUP_NAMES[r->group]) + 1;
@@ -411,7 +412,8 @@ static enum status read_group(struct array_reader *r, enum array_group group, st
     return st;
 }
 
-static enum status keep_array(void *array_list, UNUSED bool is_slot, struct named_array *a, struct error *err)
+static enum status keep_array(void *array_list, UNUSED bool is_slot, struct named_array *a,
+                              struct error *err)
 {
     struct array_list *l = array_list;
     TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, a->name, err));
@@ -433,7 +435,8 @@ static void finish_list(struct array_list *l, enum status st)
 }
 
 /* Opens a file whose hash has been compared. */
-static enum status open_small(struct ckpt *c, const char *name, const char *format, struct h5 **out, struct error *err)
+static enum status open_small(struct ckpt *c, const char *name, const char *format,
+                              struct h5 **out, struct error *err)
 {
     char path[CKPT_PATH];
     TRY(manifest_path(c->path, name, path, sizeof path, err));
@@ -463,10 +466,11 @@ static enum status read_dense(struct array_reader *r, struct error *err)
     /* Optimisers may share out the tensors, so a tensor need not be in every slot. */
     size_t most = c->m.n_tensors * c->m.n_slots;
     if (r->n_read[TENSORS] == c->m.n_tensors && r->n_read[SLOTS] <= most) return compare_digest(r, err);
-    return error_set(err, ST_NOINPUT,
-                     "%s/dense.h5: found %zu tensors and %zu optimizer slots, but the manifest lists %zu "
-                     "tensors and at most %zu slots",
-                     c->path, r->n_read[TENSORS], r->n_read[SLOTS], c->m.n_tensors, most);
+    return error_set(
+        err, ST_NOINPUT,
+        "%s/dense.h5: found %zu tensors and %zu optimizer slots, but the manifest lists %zu "
+        "tensors and at most %zu slots",
+        c->path, r->n_read[TENSORS], r->n_read[SLOTS], c->m.n_tensors, most);
 }
 
 static enum status read_dense_file(struct array_reader *r, struct error *err)
@@ -499,7 +503,8 @@ static void expect_file(const struct ckpt *c, const char *name, const char *what
         if (!strcmp(ckpt_file(c, i)->name, name)) memory_use_expect(ckpt_file(c, i)->bytes, what, c->path);
 }
 
-enum status ckpt_read_dense(struct ckpt *c, const struct named_array **tensors, size_t *n, struct error *err)
+enum status ckpt_read_dense(struct ckpt *c, const struct named_array **tensors, size_t *n,
+                            struct error *err)
 {
     if (!c->has_dense) {
         expect_file(c, "dense.h5", "the dense network");
@@ -551,7 +556,8 @@ enum status ckpt_walk_state_names(struct ckpt *c, ckpt_name_take *take, void *ar
 {
     struct h5 *file;
     TRY(open_small(c, "train_state.h5", "mtps-state", &file, err));
-    const enum status st = h5_walk(file, GROUP_NAMES[STATE], read_state_name, &(struct name_reader){take, arg}, err);
+    const enum status st =
+        h5_walk(file, GROUP_NAMES[STATE], read_state_name, &(struct name_reader){take, arg}, err);
     const enum status closed = h5_close(file, st == ST_OK ? err : NULL);
     return st != ST_OK ? st : closed;
 }
@@ -572,10 +578,12 @@ const struct named_array *ckpt_find_tensor(struct ckpt *c, const char *name)
     return find(&c->tensors, name);
 }
 
-const struct named_array *ckpt_find_slot(struct ckpt *c, const char *slot, const char *name)
+const struct named_array *ckpt_find_slot(struct ckpt *c, const char *slot,
+                                         const char *name)
 {
     char full[CKPT_NAME];
-    if ((size_t)snprintf(full, sizeof full, "%s/%s", slot, name) >= sizeof full) return NULL;
+    if ((size_t)snprintf(full, sizeof full, "%s/%s", slot, name) >= sizeof full)
+        return NULL;
     return find(&c->slots, full);
 }
 
