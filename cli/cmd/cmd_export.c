@@ -108,8 +108,8 @@ static const struct cli_option options[] = {
      .help = "make 'mtps predict' and 'mtps eval' use the bundle's side tables, as a server does (default: they "
              "read the run's files while those exist)"},
     {"with-counters", AS_FLAG(spec.with_counters),
-     .help = "make 'mtps predict' use the bundle's counters for every row, as a server does (default: it counts "
-             "again if the counters may hold a row's own label)"},
+     .help = "make 'mtps eval --against' use the bundle's counters for every row, as a server does (default: it "
+             "counts again if the counters may hold a row's own label)"},
     {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before),
      .help = "count only the rows before this time, for example to compare served scores with those of later "
              "rows (finished runs only)"},
