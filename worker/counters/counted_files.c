@@ -145,7 +145,8 @@ static enum status glance_at_file(struct comparison *c, struct present_file *f, 
     char pattern[2 * PATH_MAX];
     struct glance g;
     log_file_pattern(f->path, pattern);
-    const struct glance_spec spec = {pattern, reads_all, c->facts.latest + SLOTS_OVERLAP_S, c->facts.earliest_head_end};
+    const struct glance_spec spec = {pattern, reads_all, c->facts.latest - SLOTS_OVERLAP_S,
+                                     c->facts.latest + SLOTS_OVERLAP_S, c->facts.earliest_head_end};
     TRY(glance_at(&c->glancer, spec, &g, err));
     f->now.head = g.heads[g.n_head];
     f->now.n_head = g.n_head;

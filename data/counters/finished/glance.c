@@ -92,6 +92,7 @@ static double add_row(const struct glancing *g, struct counter_reading *reading,
     }
     if (isnan(time)) return time;
     out->n++;
+    out->n_earlier += time < g->spec.from;
     out->n_later += time >= g->spec.until;
     out->n_opening += time <= g->spec.opening;
     out->first = fmin(out->first, time);
@@ -126,6 +127,7 @@ static void add_range(struct sharing *s, const struct glance_rows *rows, bool is
 {
     pthread_mutex_lock(&s->lock);
     s->rows.n += rows->n;
+    s->rows.n_earlier += rows->n_earlier;
     s->rows.n_later += rows->n_later;
     s->rows.n_opening += rows->n_opening;
     s->rows.first = fmin(s->rows.first, rows->first);

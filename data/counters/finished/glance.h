@@ -11,9 +11,9 @@ enum { GLANCE_HEAD_ROWS = 256 };
 struct glance_rows {
     double head_middle; /* the median time of the file's first rows */
     double first, last;
-    uint64_t n, n_later; /* row counts: all, and from glance_spec.until on */
-    uint64_t n_opening;  /* the number of rows whose time is at most glance_spec.opening */
-    uint32_t outcomes;   /* a glance_bit() for each counter whose `where` and value are present in some row */
+    uint64_t n, n_earlier, n_later; /* row counts: all, before glance_spec.from, and from glance_spec.until on */
+    uint64_t n_opening;             /* the number of rows whose time is at most glance_spec.opening */
+    uint32_t outcomes; /* a glance_bit() for each counter whose `where` and value are present in some row */
 };
 
 static inline uint32_t glance_bit(size_t counter)
@@ -32,7 +32,7 @@ struct glance {
 struct glance_spec {
     const char *path; /* one file of data.train, written as a glob pattern */
     bool reads_all;   /* read the whole file, and not only its first rows */
-    double until, opening;
+    double from, until, opening;
 };
 
 /* The context of glance_at(). It keeps the side tables and event logs loaded from one file to the next, while the

@@ -43,7 +43,7 @@ static void expect_all_rows(bool has_quotes)
              path);
     assert_int_equal(settings_parse(config, "test", NULL, 0, &s, &err), ST_OK);
     struct glancer glancer = {&s->data, .finds_outcomes = true};
-    struct glance_spec spec = {path, true, FIRST + 8500, FIRST};
+    struct glance_spec spec = {path, true, FIRST + 1000, FIRST + 8500, FIRST};
     const enum status of_all = glance_at(&glancer, spec, &all, &err);
     spec.reads_all = false;
     const enum status of_head = glance_at(&glancer, spec, &head, &err);
@@ -51,6 +51,7 @@ static void expect_all_rows(bool has_quotes)
     unlink(path);
     assert_true(of_all == ST_OK && of_head == ST_OK);
     assert_int_equal(all.rows.n, ROWS);
+    assert_int_equal(all.rows.n_earlier, 1000);
     assert_int_equal(all.rows.n_later, ROWS - 8500);
     assert_true(all.rows.first == FIRST && all.rows.last == FIRST + ROWS - 1);
     assert_int_equal(all.rows.outcomes, 1);
