@@ -34,7 +34,7 @@ mtps_library(worker
     judge/arrival.c judge/evidence.c judge/judge.c judge/sample.c
     report/data_file.c report/decisions_file.c report/old_tasks.c
     learnt/added_features.c learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/new_rows.c
-    learnt/apply_uses.c learnt/comparison.c learnt/hidden_rows.c learnt/label_checks.c learnt/label_rule.c
+    learnt/apply_uses.c learnt/comparison.c learnt/hidden_rows.c learnt/label_checks.c learnt/learning_rule.c
     learnt/one_pass_rows.c learnt/row_report.c learnt/source_reading.c learnt/source_record.c learnt/source_tasks.c
     learnt/start_facts.c learnt/task_rows.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c

@@ -1,4 +1,4 @@
-/* Refuses labels that would ruin a task of a hot start, and that the rule of label_rule.h cannot set aside. All
+/* Refuses labels that would ruin a task of a hot start, and that the rule of learning_rule.h cannot set aside. All
  * functions fail with ST_DATA. */
 #ifndef MTPS_WORKER_LEARNT_LABEL_CHECKS_H
 #define MTPS_WORKER_LEARNT_LABEL_CHECKS_H

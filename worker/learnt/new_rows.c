@@ -19,8 +19,8 @@ struct choice {
     struct row_notes *notes;
     struct settings *then; /* the source's settings; NULL in the resume of a run that has taken no step */
     bool keeps_model;      /* the run loads the source's whole model, and at most adds or removes parts */
-    struct rule_facts facts;
-    struct rule_verdict verdict;
+    struct learning_facts facts;
+    struct learning_verdict verdict;
     uint64_t comparable;  /* as in start_facts_count() */
     const char *obstacle; /* why the source cannot score the rows, or NULL */
 };
@@ -93,15 +93,15 @@ static enum status apply_rule(struct choice *c, struct error *err)
     TRY(choose_split(c, err));
     TRY(start_facts_count(rows, c->then, &c->facts, &c->comparable, err));
     c->facts.needs_old_labels = needs_old_labels;
-    label_rule_decide(&c->facts, &c->verdict);
+    learning_rule_decide(&c->facts, &c->verdict);
     correct_statistics(c, rows->session->train->uses);
     if (needs_plan(c)) TRY(start_facts_plan(rows, &c->facts, err));
-    label_rule_decide(&c->facts, &c->verdict);
+    learning_rule_decide(&c->facts, &c->verdict);
     if (teaches(c)) TRY(source_reading_obstacle(rows->session, &c->obstacle, err));
     c->facts.source_can_score = !c->obstacle;
     /* A resume has no plan of a hot start, which could freeze the old weights, so the old tasks hold them in place. */
     c->facts.needs_old_labels |= !c->then && c->verdict.outcome == START_FREEZES;
-    label_rule_decide(&c->facts, &c->verdict);
+    learning_rule_decide(&c->facts, &c->verdict);
     return ST_OK;
 }
 

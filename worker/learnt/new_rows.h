@@ -1,4 +1,4 @@
-/* Chooses the rows of a run, and what each task of a hot start learns from them (label_rule.h). Checkpoints record
+/* Chooses the rows of a run, and what each task of a hot start learns from them (learning_rule.h). Checkpoints record
  * which periods (days or files) the earlier runs had learnt, and what the rule has decided. So a resume chooses the
  * same without the source. */
 #ifndef MTPS_WORKER_LEARNT_NEW_ROWS_H

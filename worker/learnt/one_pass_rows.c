@@ -55,11 +55,11 @@ static enum status choose_learners(struct row_comparison *c, const struct settin
     const struct hot_start_cfg *h = &settings->hot_start;
     const uint64_t added = source_tasks_added(s),
                    n_rows = c->verdict.n_rows - (c->plan->skips ? c->verdict.n_skipped : 0);
-    struct rule_facts facts;
-    struct rule_verdict verdict;
+    struct learning_facts facts;
+    struct learning_verdict verdict;
     uint64_t comparable, harmed = 0, n_new = 0;
     TRY(start_facts_count(c, then, &facts, &comparable, err));
-    label_rule_decide(&facts, &verdict);
+    learning_rule_decide(&facts, &verdict);
     for (size_t k = 0; k < facts.n_tasks && k < settings->n_ranking_tasks; k++) {
         const enum label_flaw flaw = verdict.tasks[k].flaw;
         if (!facts.tasks[k].is_added && facts.tasks[k].n_new > n_new) n_new = facts.tasks[k].n_new;

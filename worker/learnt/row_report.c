@@ -61,7 +61,7 @@ static const char *how_to_lift(const struct settings *s, const struct task_cfg *
     return text ? text : "set hot_start.relearn: true";
 }
 
-enum status row_report_refuse(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
+enum status row_report_refuse(const struct settings *s, const struct learning_verdict *v, const char *obstacle,
                               struct error *err)
 {
     const struct task_cfg *t = &s->tasks[v->culprit];
@@ -82,7 +82,7 @@ enum status row_report_refuse(const struct settings *s, const struct rule_verdic
     return error_hint(err, ST_DATA, "add the missing rows or labels; if they are right, %s", how_to_lift(s, t));
 }
 
-void row_report_verdict(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
+void row_report_verdict(const struct settings *s, const struct learning_verdict *v, const char *obstacle,
                         struct row_notes *notes)
 {
     struct buffer untaught = {0};

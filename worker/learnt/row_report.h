@@ -3,7 +3,7 @@
 #define MTPS_WORKER_LEARNT_ROW_REPORT_H
 
 #include "worker/learnt/comparison.h"
-#include "worker/learnt/label_rule.h"
+#include "worker/learnt/learning_rule.h"
 
 /* What choosing the rows has found. It waits until the model is made, because a retraining may still give up its hot
  * start, and train from scratch. A zeroed one is empty. */
@@ -19,9 +19,9 @@ enum status row_notes_check(const struct settings *s, const struct row_notes *no
 
 /* In both, `obstacle` says why the source cannot score the rows, or is NULL. The first fails with ST_DATA, for a
  * verdict that refuses. The second notes the warnings of any other. */
-enum status row_report_refuse(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
+enum status row_report_refuse(const struct settings *s, const struct learning_verdict *v, const char *obstacle,
                               struct error *err) MUST_USE;
-void row_report_verdict(const struct settings *s, const struct rule_verdict *v, const char *obstacle,
+void row_report_verdict(const struct settings *s, const struct learning_verdict *v, const char *obstacle,
                         struct row_notes *notes);
 /* Reports the rows that have been chosen. `may_skip` says whether the run has looked for rows to skip. */
 void row_report_choice(const struct row_comparison *c, bool may_skip, struct row_notes *notes);

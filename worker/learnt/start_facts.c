@@ -65,7 +65,7 @@ static enum status add_rate(const struct row_comparison *c, size_t task, struct 
     double mean_positive = 1; /* a label between 0 and 1 counts partly as positive, partly as negative */
     if (!loss_is_binary(cfg->loss) || !(c->tally.tested & learnt_task_bit(task))) return ST_OK;
     t->rate = cfg->row_weight.text ? recorded_rate(&c->before, task) : source_task_rates(s, task)[1];
-    if (label_rule_lacking_class(t->rate, t->n_labels, t->n_positive) == FLAW_NO_NEGATIVES)
+    if (learning_rule_lacking_class(t->rate, t->n_labels, t->n_positive) == FLAW_NO_NEGATIVES)
         TRY(soft_labels_mean(s->train, task, &mean_positive, err));
     t->n_positive *= mean_positive;
     return ST_OK;
@@ -82,12 +82,12 @@ static bool is_added(const struct row_comparison *c, const struct settings *then
     return is_new || !source_task_rates(c->session, task);
 }
 
-enum status start_facts_count(struct row_comparison *c, const struct settings *then, struct rule_facts *out,
+enum status start_facts_count(struct row_comparison *c, const struct settings *then, struct learning_facts *out,
                               uint64_t *comparable, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
     const struct learnt_verdict *v = &c->partial;
-    *out = (struct rule_facts){.n_tasks = smaller(s->n_tasks, MOST_RULED_TASKS), .source_can_score = true};
+    *out = (struct learning_facts){.n_tasks = smaller(s->n_tasks, MOST_RULED_TASKS), .source_can_score = true};
     *comparable = 0;
     for (size_t k = 0; k < out->n_tasks; k++) {
         struct task_facts *t = &out->tasks[k];
@@ -116,7 +116,8 @@ enum status start_facts_count(struct row_comparison *c, const struct settings *t
 /* ---- the plan ---- */
 
 /* `trial` is a copy of the session, which has statistics of its own, and gets its own changes and model. */
-static enum status read_plan(struct session *trial, enum model_change change, struct rule_facts *f, struct error *err)
+static enum status read_plan(struct session *trial, enum model_change change, struct learning_facts *f,
+                             struct error *err)
 {
     const struct settings *s = trial->spec.settings;
     TRY(assemble_settle_units(s, trial->tables->graph, trial->fit, err));
@@ -137,7 +138,7 @@ static enum status read_plan(struct session *trial, enum model_change change, st
     return st;
 }
 
-enum status start_facts_plan(const struct row_comparison *c, struct rule_facts *f, struct error *err)
+enum status start_facts_plan(const struct row_comparison *c, struct learning_facts *f, struct error *err)
 {
     struct session trial = *c->session;
     struct hot_past past = {trial.spec.settings, trial.hot};

@@ -81,7 +81,7 @@ struct learnt_plan {
     uint64_t is_idle;    /* set if there are no new rows, so the run takes no step */
     uint64_t is_unsplit; /* no training rows go to validation */
 };
-/* What the rule of a hot start (worker/learnt/label_rule.h) has decided, with a learnt_task_bit() for each task. A
+/* What the rule of a hot start (worker/learnt/learning_rule.h) has decided, with a learnt_task_bit() for each task. A
  * resume applies it again. In a zeroed one, each task skips its learnt rows if the plan skips any, and learns the
  * others. */
 struct learnt_uses {

@@ -1,5 +1,5 @@
 /* What each task of a hot start learns from each training row: its label, the score that the source model has given
- * the row, or nothing. worker/learnt/label_rule.h decides that, and this module applies it to the rows that training
+ * the row, or nothing. worker/learnt/learning_rule.h decides that, and this module applies it to the rows that training
  * reads. Every other reader sees the true labels. Any thread may use it once it is filled. */
 #ifndef MTPS_DATA_PREPARED_READ_LABEL_USES_H
 #define MTPS_DATA_PREPARED_READ_LABEL_USES_H

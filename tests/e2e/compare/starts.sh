@@ -124,7 +124,10 @@ has_starts gone "$usual"
 
 cut -d, -f1-4,6 new.csv >likes.csv
 compare frozen --from base --add-task like --data likes.csv
-has_starts frozen "all,none on old+new,all on old+new"
+has_starts frozen "$usual,none on old+new,all on old+new"
+
+compare idle --from base --load all --vary train.optimizer.adam.lr=0.01,0.02
+check "  says that nothing was learnt" grep -q 'No variant took a step' "$out"
 
 sed 1d new.csv | cat old.csv - >grown.csv
 compare grown --from base --add-task like --data grown.csv

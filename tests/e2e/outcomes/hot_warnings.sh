@@ -60,9 +60,9 @@ says 1 'warning: --set: train.epochs is ignored with --follow'
 
 train part train.epochs=0.2
 train after-part hot_start.from=part
-says 0 'rows is new\|a second time'
+says 0 'takes no step\|a second time'
 train after-all hot_start.from=first
-says 1 'none of the 2000 training rows is new'
+says 1 'has learnt all 2000 training rows, so the run takes no step'
 
 night=("$MTPS" retrain job.yaml --hot --test test.csv --publish served)
 day 2 >log/2.csv && day 4 >test.csv
@@ -75,6 +75,6 @@ says 1 'so a model is trained from scratch'
 says 0 'are learnt a second time\|left out of the metrics'
 day 4 >log/4.csv && day 5 >test.csv
 expect_exit 0 "a night that stays a hot start" "${night[@]}" --force --set model.bottom.activation=tanh --set data.valid.fraction=0.4
-says 1 'are learnt a second time'
+says 1 "task click: .* [1-9][0-9]* with the source's scores"
 says 1 'data.valid: .* left out of the metrics'
 finish

@@ -42,11 +42,16 @@ quiet relearnt --from base --add-task like --set hot_start.relearn=true
 decided relearnt 'hot_start.frozen.loaded parts' none
 quiet new-rows --from base --add-task like --data 2.csv
 decided new-rows 'hot_start.frozen.loaded parts' none
-quiet clicked --from base --add-task like --data 1.csv --data clicked.csv
+train clicked --from base --add-task like --data 1.csv --data clicked.csv
+check "  warns of the lacking class" grep -q 'no negative label of task click.*present: true' "$err"
 keeps_click clicked base
 awk -F, 'NR == 1 || $5' 3.csv >clicked-later.csv
-quiet clicked-later --from clicked --data clicked-later.csv
-keeps_click clicked-later base
+train clicked-later --from clicked --data clicked-later.csv
+check "  only like learns, and click keeps its scale" \
+    jq -e '.task_rows | .click.labels == 0 and .like.labels > 0' clicked-later/result.json
+check "  by its pcoc" jq -e '.eval.click.pcoc - 1 | fabs < 0.1' clicked-later/result.json
+quiet lifted --from clicked --data 1.csv --data clicked.csv --set tasks.click.present=true
+same "  learns the rows that were unusable" "$(($(wc -l <clicked.csv) - 1))" "$(jq .task_rows.click.labels lifted/result.json)"
 quiet in-a-file job.yaml --set hot_start.from=base --set tasks='[click, like]' --set data.one_pass=true
 keeps_click in-a-file base
 for type in lr deepfm; do
@@ -55,14 +60,14 @@ for type in lr deepfm; do
     keeps_click $type-like $type
     learns_like $type-like
 done
-refused 65 'a new network would overfit' --from base --add-task like --load embeddings
 cut -d, -f1-4,6 2.csv >likes.csv
-refused 65 'no label of task click' job.yaml --from base --add-task like --data likes.csv --set 'model.bottom.layers=[6]'
+quiet narrow job.yaml --from base --add-task like --data likes.csv --set 'model.bottom.layers=[6]'
+decided narrow rows.scores.click 3000
+refused 65 'no label of task click' --from base --data likes.csv
 refused 65 'no negative label of task click' --from base --data clicked.csv
 awk -F, -v OFS=, 'NR > 1 { $5 = 0 } 1' 2.csv >no-clicks.csv
 refused 65 'no positive label of task click' --from base --data no-clicks.csv
-quiet lost-clicks --from new-rows --data no-clicks.csv --set 'data.train.where=time > 0'
-keeps_click lost-clicks new-rows
+refused 65 'no positive label of task click' --from new-rows --data no-clicks.csv --set 'data.train.where=time > 0'
 
 # A soft label is always above 0, and teaches all the same.
 soft=(--set 'tasks.click={label: "0.1 + 0.8 * click", loss: bce}')
@@ -88,14 +93,16 @@ decided hour rows.trained 3000
 quiet user --from items "${both[@]}" --set 'features=[item, user]'
 decided user rows.trained 6000
 deeper=(--from base --data 1.csv --data 3.csv --data 2.csv --set 'model.bottom.layers=[8, 8]' --set 'data.train.where=time < 1700190000')
-refused 65 'a second time' "${deeper[@]}"
-train deeper "${deeper[@]}" --set hot_start.relearn=true
+quiet deeper "${deeper[@]}"
+decided deeper rows.scores.click 3000
 
 train untimed job.yaml --set data.time=null
 { head -1 1.csv && tail -qn +2 1.csv 2.csv | sort -t, -k4,4; } >sorted.csv
 refused 65 'learnt rows in another order' --from untimed --data sorted.csv
 quiet next-day --from untimed --data 2.csv
-quiet sorted-like --from untimed --data sorted.csv --add-task like
+refused 65 'learnt rows in another order' --from untimed --data sorted.csv --add-task like
+{ head -1 1.csv && tail -n +2 1.csv | sort -t, -k4,4; } >reordered.csv
+quiet sorted-like --from untimed --data reordered.csv --add-task like
 keeps_click sorted-like untimed
 { head -1 1.csv && { tail -n 2400 1.csv && tail -n 600 2.csv; } | sort -t, -k4,4; } >rolling.csv
 refused 65 'learnt rows in another order' --from untimed --data rolling.csv

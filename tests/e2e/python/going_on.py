@@ -1,6 +1,7 @@
 """The cases of going_on.sh."""
 
 import enum
+import json
 import os
 import pathlib
 import pickle
@@ -49,7 +50,8 @@ def program(*words):
 
 
 def knows_its_rows(run):
-    return any("have learnt these rows" in log.read_text() for log in pathlib.Path(run, "logs").iterdir())
+    table = json.loads(pathlib.Path(run, "result.json").read_text())["task_rows"]
+    return any(task["labels"] == 0 and task["skipped"] > 0 for task in table.values())
 
 
 def test_its_temporary_folders_close_no_run():
@@ -86,6 +88,21 @@ def test_it_learns_the_next_day_as_the_command_does():
     program("forget", "by-hand", f"--id=video={days[1].video.iloc[0]}")
     mtps.Run("by-hand").export("bundles")
     refuses(mtps.Error, "ids of video that were erased", model.export, "bundles")
+
+
+def test_partial_fit_repeats_only_if_no_row_is_new():
+    old, new = day(0, 20), day(20, 40)
+    model = mtps.Estimator(config(["video"])).fit(old[["video"]], old.click)
+    before = model.predict_proba(old)
+    with warnings.catch_warnings(record=True) as said:
+        warnings.simplefilter("always")
+        model.partial_fit(old[["video"]], old.click)
+    (text,) = (str(warning.message) for warning in said)
+    assert "no row is new" in text and (model.predict_proba(old) != before).any(), text
+    both = pd.concat([old, new])
+    model.partial_fit(both[["video"]], both.click, run_dir="grown")
+    learnt = json.loads(pathlib.Path("grown/result.json").read_text())["task_rows"]["click"]
+    assert learnt == {"labels": len(new), "scores": 0, "skipped": len(old)}, learnt
 
 
 def test_todays_side_tables():
@@ -313,6 +330,7 @@ def test_counters_that_go_on():
 
 test_its_temporary_folders_close_no_run()
 test_it_learns_the_next_day_as_the_command_does()
+test_partial_fit_repeats_only_if_no_row_is_new()
 test_todays_side_tables()
 test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()

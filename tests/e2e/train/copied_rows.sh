@@ -22,7 +22,7 @@ train() { # SENTENCE RUN KEY=VALUE...
     expect_exit 0 "$sentence" "${launcher[@]}" "$MTPS" train -c m.yaml --run-dir "$dir" "${@/#/--set=}"
 }
 says() { check "  says: $1" grep -q "$1" "$err"; }
-skips_none() { same "  skips no row" 0 "$(grep -c 'are skipped' "$err")"; }
+skips_none() { same "  skips no row" 0 "$(grep -c ' [1-9][0-9]* skipped' "$err")"; }
 state_bytes() { cat "$1"/checkpoints/step-*/train_state.h5 | wc -c; }
 learnt() { # RUN FILE
     "$MTPS" eval "$@" --json 2>/dev/null |
@@ -47,7 +47,7 @@ for time in null 'floor(time / 86400)' time; do
     # The export cuts the only day in two. A sample cannot prove that the rest is learnt.
     [[ $time != floor* ]] || says 'about 3000 of the 4000 training rows are learnt a second time'
 done
-says '3000 of the 4000 training rows are skipped'
+says 'task click: 1000 rows with labels, .* 3000 skipped'
 same "  gives the same model" "$(digest alone)" "$(digest window)"
 same "rows with times are known in any order" 3000 "$(learnt first sorted.csv)"
 same "  and after a hot start" 4000 "$(learnt alone sorted.csv)"
@@ -90,9 +90,9 @@ same "  which bring no embedding back" 59 "$("$MTPS" ckpt dump after --table use
 train "hot_start.relearn" again "${hot[@]}" hot_start.relearn=true
 skips_none
 train "a new task" wider "${hot[@]}" tasks.like.label=like
-says '3000 rows are learnt again'
-expect_error 65 '3000 of the 4000 training rows would be learnt a second time' "new dense layers on mostly learnt rows" \
-    "$MTPS" train -c m.yaml --run-dir refused "${hot[@]/#/--set=}" --set hot_start.mode=sparse
+says 'task like: 4000 rows with labels'
+train "new dense layers on mostly learnt rows" taught "${hot[@]}" hot_start.mode=sparse
+says "task click: 1000 rows with labels, 3000 with the source's scores"
 part 3001 7000 >newer.csv
 train "  and on mostly new ones" dense "${hot[@]}" hot_start.mode=sparse data.train=newer.csv
 skips_none
@@ -104,7 +104,7 @@ newest=('data.holdout=newest(time, 0.1)' 'data.valid.where=newest(time, 0.1)')
 part 1 4200 >grown.csv
 train "a run that holds out its newest rows" monday "${newest[@]}"
 train "  and a hot start after the log has grown a little" tuesday "${hot[@]}" "${newest[@]}" hot_start.from=monday data.train=grown.csv
-same "  trains twice on new rows alone" 2 "$(grep -c 'are skipped' "$err")"
+same "  trains twice on new rows alone" true "$(jq -s 'all(.task_rows.click.skipped > 3000)' tuesday/{holdout/,}result.json)"
 same "  and validates on new ones" 0 "$(grep -c 'data.valid: .*learnt' "$err")"
 
 hot+=(data.valid.fraction=0.2 train.epochs=2)

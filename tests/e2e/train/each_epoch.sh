@@ -89,7 +89,7 @@ expect_exit 0 "and five at once" "${hot[@]}" --run-dir five --set train.epochs=5
 same "give the same bits" "$(digest five)" "$(digest hot)"
 expect_exit 75 "without a new task" "${hot[@]}" --run-dir same-tasks --set tasks.high=null --until 33 \
     --set hot_start.relearn=null
-same "it knows that no row is new" 1 "$(grep -c 'none of the 1024 training rows is new.*id < 512' "$err")"
+same "it knows that no row is new" 1 "$(grep -c '0 rows with labels, 1024 with the source.s scores' "$err")"
 n=$(scaled_by 1 same-tasks)
 check "the rows return to the loaded values" test "$n" -ge 960 -a "$n" -lt 1024
 

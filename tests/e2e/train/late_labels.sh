@@ -115,7 +115,7 @@ rm log/b.csv
 # ---- exports
 
 log 1000 $old >log/a.csv
-trains $((old - 1000)) "by default, a part of the learnt rows" first --set hot_start.relearn=null
+trains 0 "by default, a part of the learnt rows" first --set hot_start.relearn=null
 log 1000 $all >log/a.csv
 trains $((day + 20)) "an export that begins within a slot" first
 train "  with other validation rows" next "$(from share)" $share
@@ -173,7 +173,8 @@ log 0 $old 'if (n == 2800) like = !like' >log/a.csv
 touch -r times log/a.csv
 for run in once job; do
     cp -r $run $run-copy
-    trains $old "a repair that keeps the file's time, and a later copy of '$run'" $run-copy
+    expect_error 65 'cannot be told from the new ones' "a repair that keeps the file's time, and a later copy of '$run'" \
+        "$MTPS" train m.yaml --fresh --run-dir next "$(from $run-copy)"
 done
 
 # ---- one pass with counters and a catalogue, which also read the skipped rows

@@ -48,8 +48,8 @@ train "one without times" untimed "${follow[@]}" data.time=null
 { cat copy.csv && day 4 500 4 | tail -n +2; } >export.csv
 day 4 500 4 >new.csv
 for run in once job; do
-    hot "a sorted export after the run '$run', which has no checksums" "after-$run" $run data.train=export.csv
-    says 'about 3000 of the 3500 training rows are learnt a second time'
+    expect_error 65 'cannot be told from the new ones' "a sorted export after the run '$run', which has no checksums" \
+        "$MTPS" train -c m.yaml --run-dir "after-$run" --from $run --set data.train=export.csv
     hot "  its own files and a new one" "same-$run" $run 'data.train.files=[log, new.csv]'
     has_trained "same-$run" 500
 done

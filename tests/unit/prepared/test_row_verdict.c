@@ -29,6 +29,7 @@ static const struct story {
     {"10: nothing has changed", {0}, {0, 0}, TODAY},
     {"10: the rows have another order", {.is_reversed = true}, {0, 0}, TODAY},
     {"10: a file without times comes again", {0}, {0, 0}, TODAY, true},
+    {"16: it has another order", {.is_reversed = true}, {0, 0}, TODAY, true},
     {"11: a day is added", {.new_days = 1}, {DAY, DAY}, TODAY},
     {"11: an export rolls on", {DAY, .new_days = 1}, {DAY, DAY}, TODAY},
     {"11: it cuts a slot", {DAY + 6, .new_days = 1}, {DAY + 4, DAY + 4}, TODAY},
@@ -100,7 +101,7 @@ static void run(const struct data_sample *s, struct learnt_slots *record, bool i
     tally_choose_features(s->schema, record);
     struct tally t = {record, is_appended ? listed : NULL, .chunk_level = tally_chunk_level(s->data, record)};
     assert_int_equal(tally_take(s->data, &t, NULL), ST_OK);
-    if (is_stale) assert_int_equal(stale_sums_replace(&t, record, NULL), ST_OK);
+    if (is_stale) assert_int_equal(stale_sums_replace(&t, record, &(uint64_t){0}, NULL), ST_OK);
     for (size_t k = CLICK; k <= LIKE; k++) {
         assert_int_equal(learnt_verdict_make(s->data, &t, false, learnt_task_bit(k), &v, NULL), ST_OK);
         learnt[k] = (int)(v.n_rows - v.n_skipped);

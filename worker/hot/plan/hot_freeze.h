@@ -1,4 +1,4 @@
-/* Says which tasks of a hot start train alone, because the others have nothing to learn (worker/learnt/label_rule.h).
+/* Says which tasks of a hot start train alone, because the others have nothing to learn (worker/learnt/learning_rule.h).
  * The plan of the hot start then freezes all other loaded weights for the whole run. */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_FREEZE_H
 #define MTPS_WORKER_HOT_PLAN_HOT_FREEZE_H

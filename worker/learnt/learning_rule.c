@@ -1,4 +1,4 @@
-#include "worker/learnt/label_rule.h"
+#include "worker/learnt/learning_rule.h"
 
 enum {
     LEAST_DUE = 50, /* so many expected labels of a class do not fail to appear by chance */
@@ -10,7 +10,7 @@ static bool lacks(double n_due, double n)
     return n_due >= LEAST_DUE && FAR_FEWER * n < n_due;
 }
 
-enum label_flaw label_rule_lacking_class(double rate, double n, double n_positive)
+enum label_flaw learning_rule_lacking_class(double rate, double n, double n_positive)
 {
     if (lacks(n * (1 - rate), n - n_positive)) return FLAW_NO_NEGATIVES;
     return lacks(n * rate, n_positive) ? FLAW_NO_POSITIVES : FLAW_NONE;
@@ -28,22 +28,22 @@ static bool is_old(const struct task_facts *t)
 }
 
 /* A later step of a funnel may be empty where the step before did not happen, and counts as 0 there. */
-static double count_labels(const struct rule_facts *f, const struct task_facts *t)
+static double count_labels(const struct learning_facts *f, const struct task_facts *t)
 {
     const struct task_facts *first = t;
     while (first->follows) first = &f->tasks[first->follows - 1];
     return first->n_new == t->n_new && first->n_labels > t->n_labels ? first->n_labels : t->n_labels;
 }
 
-static enum label_flaw own_flaw(const struct rule_facts *f, const struct task_facts *t)
+static enum label_flaw own_flaw(const struct learning_facts *f, const struct task_facts *t)
 {
     if (t->is_added || !t->n_new) return FLAW_NONE;
     /* A task that retrieves has labels only in its positive rows, so a few rows may lack them by chance. */
     if (t->n_labels == 0) return t->retrieves && t->n_new < LEAST_DUE ? FLAW_NONE : FLAW_NO_LABELS;
-    return label_rule_lacking_class(t->rate, count_labels(f, t), t->n_positive);
+    return learning_rule_lacking_class(t->rate, count_labels(f, t), t->n_positive);
 }
 
-static void find_flaws(const struct rule_facts *f, bool adds_task, struct rule_verdict *out)
+static void find_flaws(const struct learning_facts *f, bool adds_task, struct learning_verdict *out)
 {
     bool is_selected = false;
     for (size_t k = 0; k < f->n_tasks; k++) {
@@ -59,7 +59,7 @@ static void find_flaws(const struct rule_facts *f, bool adds_task, struct rule_v
     }
 }
 
-static void choose_uses(const struct rule_facts *f, const struct task_facts *t, struct task_verdict *v)
+static void choose_uses(const struct learning_facts *f, const struct task_facts *t, struct task_verdict *v)
 {
     const bool is_taught = !t->remains.is_intact && t->remains.suits_scores;
     const enum label_use instead = is_taught && f->source_can_score ? LEARNS_SCORE : LEARNS_NOTHING;
@@ -75,7 +75,7 @@ static bool has_work(const struct task_facts *t, const struct task_verdict *v)
     return n_of_learnt[v->of_learnt] || (t->n_new && v->of_new != LEARNS_NOTHING);
 }
 
-static enum start_outcome choose_outcome(const struct rule_facts *f, bool adds_task, struct rule_verdict *out)
+static enum start_outcome choose_outcome(const struct learning_facts *f, bool adds_task, struct learning_verdict *out)
 {
     bool has_old = false, are_intact = true, some_learn = f->later_tasks_learn, some_use_new = some_learn;
     size_t flawed = SIZE_MAX, untaught = SIZE_MAX;
@@ -99,10 +99,10 @@ static enum start_outcome choose_outcome(const struct rule_facts *f, bool adds_t
     return has_old && are_intact ? START_FREEZES : START_TRAINS;
 }
 
-void label_rule_decide(const struct rule_facts *f, struct rule_verdict *out)
+void learning_rule_decide(const struct learning_facts *f, struct learning_verdict *out)
 {
     bool adds_task = false;
-    *out = (struct rule_verdict){0};
+    *out = (struct learning_verdict){0};
     for (size_t k = 0; k < f->n_tasks; k++) adds_task |= f->tasks[k].is_added && f->tasks[k].is_active;
     find_flaws(f, adds_task, out);
     for (size_t k = 0; k < f->n_tasks; k++)

@@ -10,8 +10,8 @@
  * An embedding has memorised the labels that it has learnt, so a network that meets them again trusts it too much. The
  * source's score of such a row holds no news of its label. The last line needs no decision, and label_uses.h applies
  * it. */
-#ifndef MTPS_WORKER_LEARNT_LABEL_RULE_H
-#define MTPS_WORKER_LEARNT_LABEL_RULE_H
+#ifndef MTPS_WORKER_LEARNT_LEARNING_RULE_H
+#define MTPS_WORKER_LEARNT_LEARNING_RULE_H
 
 #include "data/prepared/read/label_uses.h"
 #include "worker/hot/plan/hot_intact.h"
@@ -30,7 +30,7 @@ struct task_facts {
     double rate; /* the source's share of positive labels; NaN if the labels are not tested for a lacking class */
 };
 
-struct rule_facts {
+struct learning_facts {
     struct task_facts tasks[MOST_RULED_TASKS];
     size_t n_tasks;
     bool later_tasks_learn; /* a task beyond MOST_RULED_TASKS has new rows */
@@ -54,7 +54,7 @@ enum start_outcome {
     START_LACKS_TEACHER /* refused: a task has new weights, and neither labels nor scores */
 };
 
-struct rule_verdict {
+struct learning_verdict {
     enum start_outcome outcome;
     size_t culprit; /* the task that a refusal names */
     struct task_verdict {
@@ -64,10 +64,10 @@ struct rule_verdict {
     } tasks[MOST_RULED_TASKS];
 };
 
-void label_rule_decide(const struct rule_facts *f, struct rule_verdict *out);
+void learning_rule_decide(const struct learning_facts *f, struct learning_verdict *out);
 
 /* Returns the class that n labels, of which n_positive are positive, lack by this rate; or FLAW_NONE. */
-enum label_flaw label_rule_lacking_class(double rate, double n, double n_positive);
+enum label_flaw learning_rule_lacking_class(double rate, double n, double n_positive);
 /* Returns what the labels lack, such as "next to no positive label". */
 const char *label_flaw_words(enum label_flaw flaw);
 
