@@ -54,6 +54,7 @@ static enum status plan_on_first_file(struct settings *s, struct run_start *star
     size_t n;
     if (raw_expand(&s->data.train, &files, &n, err) != ST_OK) return ST_OK;
     s->data.train.files = (struct list_cfg){files, 1, s->data.train.files.at};
+    s->hot_start.relearn = true; /* a followed job has its own rules for learnt rows */
     struct job j = decide_alone(s, 1);
     enum status st = n ? decide_steps(&j, start, err) : ST_NOINPUT;
     if (st == ST_OK) st = decide_model(&j, start, err);

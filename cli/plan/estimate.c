@@ -20,6 +20,7 @@
 #include "data/prepared/retrieval/catalogue.h"
 #include "ps/table/table.h"
 #include "worker/hot/hot_coverage.h"
+#include "worker/learnt/task_rows.h"
 #include "worker/report/decisions_file.h"
 
 enum {
@@ -250,6 +251,7 @@ void estimate_json(const struct estimate *e, const struct peak_memory *peak, siz
     json_object_update(doc, more);
     json_decref(more);
     json_object_set_new(doc, "peak_memory", peak_memory_json(peak, e));
+    task_rows_add_json(s->spec.settings, doc);
     json_object_set_new(doc, "decisions", decisions_file_json(s->spec.settings));
     cli_print_json(doc, JSON_REAL_PRECISION(DECISIONS_DIGITS), NULL);
 }

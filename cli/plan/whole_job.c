@@ -116,6 +116,7 @@ enum status whole_job_measure(struct whole_job *w, struct session *run, size_t h
     const struct settings *s = run->spec.settings;
     w->lacks_tests = !open_test(run) || s->data.valid.source.files.n;
     w->own = training_of(run);
+    source_scores_forgo(run);
     w->temporary_bytes = scratch_peak_bytes();
     memory_facts_add(&w->facts, run);
     TRY(measure_earlier(w, s->holdout, s, hosts, err));

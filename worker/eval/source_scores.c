@@ -267,6 +267,11 @@ enum status source_scores_open(struct session *run, struct error *err)
     return open_file_sha256(file->fd, path, file->sha256, err);
 }
 
+void source_scores_forgo(const struct session *run)
+{
+    if (source_scores_are_needed(run)) run->train->uses->changed = run->train->uses->taught = 0;
+}
+
 void source_scores_discard(const char *run_dir)
 {
     char path[PATH_MAX];

@@ -24,6 +24,8 @@ enum status source_scores_write(const struct session *run, const struct scorer_s
 enum status source_scores_restore(const struct session *run, struct ckpt *resumed, struct error *err) MUST_USE;
 /* Opens the file for the run's training and checkpoints. */
 enum status source_scores_open(struct session *run, struct error *err) MUST_USE;
+/* Lets the run read its true labels instead, for timing steps without the file. */
+void source_scores_forgo(const struct session *run);
 /* Removes the file from the run directory, once no worker trains any more. */
 void source_scores_discard(const char *run_dir);
 

@@ -307,7 +307,6 @@ class Estimator(Routing, Shorthands):
                 setup, _ = _weighted_setup(config, {**changes, **again}, rows, weight_column)
                 run = train_in(folder, setup, self.progress, advice.for_fitting, True, split, workers, is_scratch)
             model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
-            whole = with_changes(whole, dict.fromkeys(again)) if again else whole
             whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole
             settings = settings_of(whole)
             checkpoint = saving.read_folder(models.checkpoint_of(run.folder))

@@ -14,6 +14,7 @@ expect_exit 0 "(the training)" train planned $(shape ple) --set hot_start.from=r
 check "the run directory holds the same report, and the same decisions about it" python3 -c 'import json, sys
 plan, report, run = (json.load(open(path)) for path in sys.argv[1:])
 assert plan.pop("decisions")["hot_start.loaded"] == run["decisions"]["hot_start.loaded"]
+assert plan.pop("task_rows")["like"]["labels"] == 4000  # a run without steps chooses no rows
 assert plan == report' dry.json runs/planned/{hot_start,decisions}.json
 expect_exit 0 "as lines" plan $(shape ple) --from runs/ple --set hot_start.mode=all
 check "every part is there" grep -q '^initialised  tower/like .* new task$' "$out"

@@ -44,7 +44,7 @@ check "  overfits" jq -es '.[0].eval.click.logloss > .[1].eval.click.logloss + 0
 train grown --from base "${start[@]}" "${both[@]}"
 learns grown click 4000 16000 0
 expect_exit 0 "a dry run" "$MTPS" train --from base "${start[@]}" "${both[@]}" --dry-run --json
-same "  has the same figures" "$(jq -c .task_rows grown/result.json)" "$(jq -c '[.. | .task_rows? // empty][0]' "$out")"
+same "  has the same figures" "$(jq -c .task_rows grown/result.json)" "$(jq -c .task_rows "$out")"
 expect_exit 0 "a plan" "$MTPS" plan grown/config.yaml --set run_dir=planned --json
 check "  counts the scoring" jq -e '[.. | .teach_s? // empty][0] > 0' "$out"
 train intact --from base --add-task like "${both[@]}"
@@ -87,13 +87,13 @@ is_taught amount seconds pcoc 0.06 --set 'tasks=[click, {name: seconds, loss: lo
 is_taught funnel buy pcoc 0.12 --set 'tasks=[click, buy]' --set 'model={type: esmm, funnel: [click, buy]}'
 is_taught sampled click pcoc 0.06 --set data.negatives.keep=0.4
 is_taught counted click logloss 0.004 --set 'data.counters=[{name: views, of: item}]' --set 'features=[user, item, views]'
-is_taught calibrated click logloss 0.004 --set data.valid.fraction=0.2 --set calibration.method=platt
+is_taught calibrated click logloss 0.004 --set data.valid.fraction=0.2 --set 'calibration={}'
 train epochs --from base "${start[@]}" --set train.epochs=3
 is_near epochs base click logloss 0.004
 
 # The source reads a column in which some rows are bad, and the new model does not.
 awk -F, -v OFS=, 'NR % 4000 == 7 { $4 = "x" } 1' 1.csv >bad.csv
-train priced job.yaml --set data.train=bad.csv --set 'features=[user, item, {name: price, kind: dense}]' --set data.bad_rows=skip
+train priced job.yaml --set data.train=bad.csv --set 'features=[user, item, {name: price, kind: dense}]'
 train unpriced --from priced "${start[@]}" --set 'features=[user, item]'
 is_near unpriced priced click logloss 0.006
 

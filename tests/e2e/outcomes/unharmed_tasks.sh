@@ -50,7 +50,7 @@ train clicked-later --from clicked --data clicked-later.csv
 check "  only like learns, and click keeps its scale" \
     jq -e '.task_rows | .click.labels == 0 and .like.labels > 0' clicked-later/result.json
 check "  by its pcoc" jq -e '.eval.click.pcoc - 1 | fabs < 0.1' clicked-later/result.json
-quiet lifted --from clicked --data 1.csv --data clicked.csv --set tasks.click.present=true
+train lifted --from clicked --data 1.csv --data clicked.csv --set tasks.click.present=true
 same "  learns the rows that were unusable" "$(($(wc -l <clicked.csv) - 1))" "$(jq .task_rows.click.labels lifted/result.json)"
 quiet in-a-file job.yaml --set hot_start.from=base --set tasks='[click, like]' --set data.one_pass=true
 keeps_click in-a-file base
@@ -63,7 +63,6 @@ done
 cut -d, -f1-4,6 2.csv >likes.csv
 quiet narrow job.yaml --from base --add-task like --data likes.csv --set 'model.bottom.layers=[6]'
 decided narrow rows.scores.click 3000
-refused 65 'no label of task click' --from base --data likes.csv
 refused 65 'no negative label of task click' --from base --data clicked.csv
 awk -F, -v OFS=, 'NR > 1 { $5 = 0 } 1' 2.csv >no-clicks.csv
 refused 65 'no positive label of task click' --from base --data no-clicks.csv
@@ -93,7 +92,7 @@ decided hour rows.trained 3000
 quiet user --from items "${both[@]}" --set 'features=[item, user]'
 decided user rows.trained 6000
 deeper=(--from base --data 1.csv --data 3.csv --data 2.csv --set 'model.bottom.layers=[8, 8]' --set 'data.train.where=time < 1700190000')
-quiet deeper "${deeper[@]}"
+train deeper "${deeper[@]}"
 decided deeper rows.scores.click 3000
 
 train untimed job.yaml --set data.time=null

@@ -51,8 +51,9 @@ same "  also without a warning" "$(grep -cE 'has no column|has a label' "$err" |
 expect_exit 0 "old tasks without labels and with a new network" \
     train --from runs/small --add-task like --data likes --load embeddings --run-dir taught
 check "  learn the source's scores" jq -e '.task_rows.click | .labels == 0 and .scores > 0' taught/result.json
-expect_error 65 "no label of task click" "  but not without an added task" \
-    train small.yaml --from runs/small --data likes --set hot_start.mode=sparse --run-dir untaught
+expect_exit 0 "  also where a file chooses what is loaded" \
+    train small.yaml --from runs/small --data likes --set hot_start.mode=sparse --run-dir taught-by-file
+check "  with the same table" jq -es '.[0].task_rows.click.labels == .[1].task_rows.click.labels' taught{,-by-file}/result.json
 
 check "Python adds the same task" env PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 MTPS_PROGRAM="$MTPS" \
     python3 -c 'import mtps; mtps.Run("runs/small").add_task("like", "likes", run_dir="python", workers=1)'
