@@ -125,6 +125,10 @@ static const struct cli_option options[] = {
     {"columns", 0, "NAME,...", AS_NAMES(columns.v, columns.n, VALUES),
      .help = "column names, for files without a header line"},
     {"encoding", 0, "utf-8|latin1|utf-16|cp1252|cp1250|cp1251|gbk|big5|shift-jis|euc-kr", AS_CHOICE(q.encoding),
+     .choices = "utf-8|latin1|utf-16|cp1252|cp1250|cp1251|gbk|cp936|big5|shift-jis|euc-kr",
+     .codes =
+         (const int[]){ENCODING_UTF8, ENCODING_LATIN1, ENCODING_UTF16, ENCODING_CP1252, ENCODING_CP1250,
+                       ENCODING_CP1251, ENCODING_GBK, ENCODING_GBK, ENCODING_BIG5, ENCODING_SHIFT_JIS, ENCODING_EUC_KR},
      .help = "the encoding of text files that are not UTF-8 and have no byte order mark"},
     {"ids", 0, "NAME,...", AS_NAMES(ids.v, ids.n, VALUES),
      .help = "treat these columns as categorical ids, even if their values look like numbers or timestamps"},

@@ -6,7 +6,7 @@
 
 static const char *const formats[] = {"csv", "tsv", "slot", "jsonl", "libsvm", "libffm", "vw", "aliccp", NULL};
 static const char *const encodings[] = {"utf-8", "latin1", "utf-16",    "cp1252", "cp1250", "cp1251",
-                                        "gbk",   "big5",   "shift-jis", "euc-kr", NULL};
+                                        "gbk",   "big5",   "shift-jis", "euc-kr", "cp936",  NULL};
 static const char *const readings[] = {"as_written", "normalized", NULL};
 static const char *const decimals[] = {"open", "point", "comma", NULL};
 static const char *const date_orders[] = {"open", "day_first", "month_first", NULL};
@@ -41,7 +41,7 @@ static const struct option reading_rows[] = {
      .help = "Removes leading and trailing whitespace from every value of csv, tsv and slot."},
     {"encoding", OPTION_ENUM, .def = "utf-8", .names = encodings, AT(source_cfg, encoding),
      .help = "Character encoding. UTF-16 with a byte order mark is detected regardless of this "
-             "key. CSV files from Excel are usually cp1252 in western locales and gbk in China."},
+             "key. CSV files from Excel are usually cp1252 in western locales and gbk, or cp936, in China."},
     {"quotes", OPTION_ENUM, .def = "double", .names = quote_styles, AT(source_cfg, quotes), .needs = {NEED_CSV_FILES},
      .help = "Quoting in csv and tsv. double: a value may be enclosed in double quotes. none: "
              "a quote is an ordinary character, as in Hive and MySQL exports and in most logs."},

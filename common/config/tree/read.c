@@ -158,9 +158,10 @@ static enum status read_enum(const struct reading *r, const struct node *value, 
 {
     if (value->kind != NODE_SCALAR) return wrong(r, value);
     const char *const *names = r->o->names;
+    const char *word = !strcmp(value->text, "cp936") ? "gbk" : value->text; /* one encoding with two names */
     size_t n = 0;
     for (; names[n]; n++)
-        if (!strcmp(names[n], value->text)) {
+        if (!strcmp(names[n], word)) {
             *out = (int)n;
             return ST_OK;
         }

@@ -14,7 +14,7 @@
 enum { SEGMENT_VERSION = 1 };
 /* The version of the rules for parsing rows. Raise it when the same raw rows give other values or warnings. It
  * invalidates only the cache, and not the passes that a followed job has stored. */
-enum { SEGMENT_EXPRESSIONS = 2 };
+enum { SEGMENT_EXPRESSIONS = 3 };
 
 /* ---- writing ---- */
 

@@ -15,6 +15,7 @@ struct source_decode {
     size_t n; /* bytes not decoded yet */
     bool at_end;
     size_t width;     /* bytes of a code unit */
+    bool has_euro;    /* the byte 0x80 is the euro sign, as in code page 936; GB18030 leaves it unused */
     bool needs_order; /* the text is UTF-16, and its first bytes have not yet shown the byte order */
 };
 
@@ -31,6 +32,7 @@ enum status source_decode_open(enum encoding from, struct source_decode **out, s
     if (!d) return mem_error(err, "text decoder", sizeof *d);
     d->width = from == ENCODING_UTF16 ? 2 : 1;
     d->needs_order = from == ENCODING_UTF16;
+    d->has_euro = from == ENCODING_GBK;
     d->converter = iconv_open("UTF-8", names[from]);
     if ((intptr_t)d->converter != -1) {
         *out = d;
@@ -89,11 +91,13 @@ size_t source_decode_take(struct source_decode *d, char *to, size_t capacity)
         if (iconv(d->converter, &in, &in_left, &out, &out_left) != (size_t)-1 || errno == E2BIG) break;
         if (errno == EINVAL && !d->at_end) break; /* the character continues in the next block */
         size_t skip = d->width < in_left ? d->width : in_left;
-        if (!out_left) break;
+        const char *instead = d->has_euro && *in == '\x80' ? "\xe2\x82\xac" : "\xff";
+        const size_t n = strlen(instead);
+        if (out_left < n) break;
         in += skip;
         in_left -= skip;
-        *out++ = (char)0xff;
-        out_left--;
+        out = mempcpy(out, instead, n);
+        out_left -= n;
     }
     memmove(d->block, in, in_left);
     d->n = in_left;

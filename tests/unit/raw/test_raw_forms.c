@@ -60,6 +60,9 @@ static void test_encodings(void **state)
         assert_string_equal(raw_sample_read(s, "a,b"), "K\xc3\xb6ln|\xe2\x82\xac\n");
     }
     s->source->encoding = ENCODING_GBK;
+    /* 0x80 is the euro, except as the second byte of a letter. GB18030's own euro and its letters of four bytes stay. */
+    raw_sample_file(s, "a.in", "a,b\n\x80\x81\x80\xa2\xe3\x81\x30\x84\x36,\x80");
+    assert_string_equal(raw_sample_read(s, "a,b"), "€亐€¥|€\n");
     raw_sample_file(s, "a.in", "a,b\n\xb1\xb1\xbe\xa9,1\n");
     assert_string_equal(raw_sample_read(s, "a,b"), "\xe5\x8c\x97\xe4\xba\xac|1\n");
     s->source->encoding = ENCODING_UTF8;
