@@ -11,7 +11,7 @@ mtps_library(feature
     expr/expr_range.c expr/expr_stack.c expr/expr_vector.c expr/expr_watch.c
     ranking/ranking.c ranking/ranking_compute.c
     values/values.c values/values_compose.c values/values_items.c values/values_missing.c values/values_time.c
-    values/datum.c values/digit_times.c values/spelling.c values/values_typed.c values/values_vector.c
+    values/currency.c values/datum.c values/digit_times.c values/spelling.c values/values_typed.c values/values_vector.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE mtps::math_core)
 # Their loops become vector code only at -O3.

@@ -1,6 +1,7 @@
 #include "data/feature/cell_parts.h"
 
 #include "data/feature/item_weights.h"
+#include "data/feature/values/currency.h"
 #include "data/feature/values/spelling.h"
 
 /* Returns the separator of a list's items, or NULL if data.decimal does not apply to the cell, as for a list in
@@ -15,7 +16,7 @@ static const char *separator_of(const struct feature_cfg *f, struct text cell)
 
 struct cell_parts cell_parts_of(const struct column_kind *kind, struct text cell)
 {
-    if (!kind->list) return (struct cell_parts){.rest = cell};
+    if (!kind->list) return (struct cell_parts){.rest = kind->has_currency ? currency_digits_of(cell) : cell};
     const char *split = separator_of(kind->list, cell);
     return (struct cell_parts){{cell.s, split ? cell.n : 0}, split, kind->list->weight_split};
 }

@@ -18,7 +18,8 @@ struct cell_parts {
     const char *split, *pair; /* separators of list items and of their weights; NULL: no list; no weights */
 };
 /* Begins to iterate over the pieces of a cell to which the decimal sign of data.decimal applies: the whole text, the
- * items of a list, or their weights. A list in brackets gives no pieces, because that setting does not apply to it. */
+ * digits of an amount, the items of a list, or their weights. A list in brackets gives no pieces, because that setting
+ * does not apply to it. */
 struct cell_parts cell_parts_of(const struct column_kind *kind, struct text cell);
 bool cell_parts_next(struct cell_parts *i, struct text *out);
 

@@ -28,8 +28,16 @@ static size_t note(struct survey *s, const char *name, struct column_kind kind)
     s->kinds[i].time |= kind.time;
     s->kinds[i].is_cut |= kind.is_cut;
     s->kinds[i].has_comma_items |= kind.has_comma_items;
+    s->kinds[i].has_currency |= kind.has_currency;
     if (kind.list) s->kinds[i].list = kind.list;
     return i;
+}
+
+static bool strips_currency(const struct expr *e, size_t column)
+{
+    for (const struct expr_instr *c = e->code; c + 2 < e->code + e->n_code; c++)
+        if (c[0].op == OP_COLUMN && c[0].arg == column && c[2].op == OP_STRIP_CURRENCY) return true;
+    return false;
 }
 
 /* Records how an expression reads its columns: as ids, numbers, times or lists. If it passes a column's text on as
@@ -47,6 +55,7 @@ static void note_expression(struct survey *s, const struct text_cfg *text, struc
     for (size_t i = 0; i < expr_n_columns(e); i++) {
         const struct text split = expr_column_split(e, i);
         note(s, expr_column(e, i), (struct column_kind){.has_comma_items = split.s && memchr(split.s, ',', split.n)});
+        note(s, expr_column(e, i), (struct column_kind){.has_currency = strips_currency(e, i)});
         if (expr_is_column(e) || expr_column_is_string(e, i))
             note(s, expr_column(e, i), of_text);
         else

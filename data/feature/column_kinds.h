@@ -12,6 +12,7 @@ struct column_kind {
     bool id, number, time;          /* how the cell, or each item of its list, is read */
     bool is_cut;                    /* an expression takes the column's text apart */
     bool has_comma_items;           /* commas separate the items of the column's list */
+    bool has_currency;              /* strip_currency() reads the column */
     const struct feature_cfg *list; /* a feature that reads it as a list or a vector, or NULL */
 };
 

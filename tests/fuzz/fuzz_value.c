@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/currency.h"
 #include "data/feature/values/datum.h"
 #include "data/feature/values/spelling.h"
 #include "tests/fuzz/fuzz.h"
@@ -37,11 +38,21 @@ static void read_value(const struct values_cfg *cfg, struct text t)
     for (size_t i = 0; vector.result == VALUES_OK && i < vector.n && i < WIDTH; i++) FUZZ_CHECK(!isinf(x[i]));
 }
 
+/* Removing an amount's sign keeps its digits. */
+static void strip_sign(struct text t)
+{
+    char *room = malloc(t.n);
+    const struct text sign = currency_sign_of(t), rest = currency_strip(t, sign, room);
+    FUZZ_CHECK(rest.n <= t.n && raw_text_equal(currency_digits_of(rest), currency_digits_of(t)));
+    free(room);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct text t = {(const char *)data, n};
     struct values_cfg cfg = {.reading = READ_NORMALIZED, .hex_ids = true, .typed = true};
     if (!n) return 0;
+    strip_sign(t);
     read_value(&cfg, t);
     cfg.decimal = DECIMAL_COMMA;
     read_value(&cfg, t);

@@ -70,6 +70,7 @@ enum expr_op {
     OP_EQUALS_ITEM, /* the same with the list on its right */
     OP_CONTAINS,
     OP_CONCAT,
+    OP_STRIP_CURRENCY,
     OP_LOWER,
     OP_SUBSTR,
     OP_HASH,
@@ -281,10 +282,9 @@ uint64_t expr_steps_of(const struct expr *e, const struct expr_instr *at, const 
 /* ---- functions on strings and times (expr_text.c, expr_time.c) ---- */
 
 /* args: the n arguments, none missing. False when out of memory. */
-bool expr_text_concat(struct expr_scratch *s, const struct expr_cell *args, size_t n,
-                      struct expr_cell *out) MUST_USE;
-bool expr_text_lower(struct expr_scratch *s, const struct expr_cell *arg,
-                     struct expr_cell *out) MUST_USE;
+bool expr_text_concat(struct expr_scratch *s, const struct expr_cell *args, size_t n, struct expr_cell *out) MUST_USE;
+bool expr_text_lower(struct expr_scratch *s, const struct expr_cell *arg, struct expr_cell *out) MUST_USE;
+bool expr_text_strip_currency(struct expr_scratch *s, const struct expr_cell *args, struct expr_cell *out) MUST_USE;
 struct expr_cell expr_text_n_items(const struct expr_cell *args);
 struct expr_cell expr_text_item(const struct expr_cell *args);
 /* The same two of values that are normalized: item == NULL counts. */

@@ -295,6 +295,7 @@ static bool on_texts(const struct expr *e, enum expr_op op, struct expr_scratch 
     if ((op == OP_N_ITEMS || op == OP_ITEM) && values_normalized(e->values))
         return expr_text_list(scratch, a, op == OP_ITEM ? &a[2] : NULL, a);
     if (op == OP_CONCAT) return expr_text_concat(scratch, a, n, a);
+    if (op == OP_STRIP_CURRENCY) return expr_text_strip_currency(scratch, a, a);
     if (op == OP_LOWER) return expr_text_lower(scratch, a, a);
     assert(expr_op_looks_inside(op) || op == OP_HASH);
     if (op == OP_N_ITEMS) *a = expr_text_n_items(a);

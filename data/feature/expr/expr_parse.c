@@ -66,6 +66,7 @@ static const struct function {
     {"contains", "ss", TYPE_NUMBER, OP_CONTAINS},
     {"concat", "a*", TYPE_STRING, OP_CONCAT},
     {"lower", "s", TYPE_STRING, OP_LOWER},
+    {"strip_currency", "ss", TYPE_STRING, OP_STRIP_CURRENCY},
     {"substr", "sn?n", TYPE_STRING, OP_SUBSTR},
     {"hash", "a", TYPE_NUMBER, OP_HASH},
     {"hour", "t?n", TYPE_NUMBER, OP_HOUR},

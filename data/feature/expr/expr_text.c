@@ -6,6 +6,7 @@
 #include "data/feature/expr/expr_code.h"
 #include "data/feature/expr/expr_watch.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/currency.h"
 #include "data/feature/values/values.h"
 
 enum { FIRST_BLOCK = 4096 };
@@ -135,6 +136,15 @@ bool expr_text_lower(struct expr_scratch *s, const struct expr_cell *arg,
 static struct text text_of(const struct expr_cell *c)
 {
     return (struct text){c->u.s, c->n};
+}
+
+bool expr_text_strip_currency(struct expr_scratch *s, const struct expr_cell *args, struct expr_cell *out)
+{
+    char *room = expr_text_take(s, args->n);
+    if (!room) return false;
+    const struct text t = currency_strip(text_of(&args[0]), text_of(&args[1]), room);
+    *out = expr_cell_string(t.s, t.n);
+    return true;
 }
 
 /* First place of `part`, or NULL; an empty part is nowhere. */
