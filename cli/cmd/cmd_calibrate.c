@@ -280,7 +280,7 @@ static enum status calibrate(const struct args *a, struct job *j, struct model_c
 {
     const struct session_spec data = {.settings = m->settings, .net = j->net, .uses = m->uses, .calibrates = true};
     j->settings = m->settings;
-    TRY(job_data(j, &data, err));
+    TRY(scoring_data(j, &data, m->from, err));
     TRY(scoring_check_rows(j, m->from, a->n_files ? "the given files" : NULL, err));
     TRY(scoring_load(j, m->from, m->from, NULL, err));
     return j->is_server ? ST_OK : fit_and_write(a, j, m, err);

@@ -197,7 +197,7 @@ static enum status run(const struct args *a, struct job *j, const char *path,
     }
     st = job_agree(j, st, "--by", err);
     if (st == ST_OK) {
-        st = job_data(j, &data, err);
+        st = scoring_data(j, &data, path, err);
         if (st == ST_USAGE && lacks_first_training(a, j->settings))
             st = hint_at_first_training(a, path, j->settings, err);
     }

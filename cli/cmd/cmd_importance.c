@@ -393,9 +393,8 @@ static enum status run(const struct args *a, struct job *j, const char *path,
                        struct error *err)
 {
     struct groups groups = {0};
-    struct session_spec data = {
-        .settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
-    TRY(job_data(j, &data, err));
+    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
+    TRY(scoring_data(j, &data, path, err));
     TRY(scoring_check_rows(j, path, NULL, err));
     enum status st = scoring_load(j, path, a->scoring.ckpt, NULL, err);
     if (st == ST_OK && !j->is_server) {

@@ -92,6 +92,7 @@ static enum status settle_feature(struct settling *x, const char *name, struct e
 {
     struct guess_column *c = guess_find(x->guess, name);
     if (c && identifies(x->s, name)) c->said = SAID_TOKEN;
+    const char *expr = c && !c->said ? c->stripped : NULL;
     struct plain_reading r =
         c ? plain_column_feature(x->guess, c) : plain_column_counter(x->guess, counter_named(&x->s->data, name));
     const char *buckets = guess_print(x->guess, "{bucketize: %d}", PLAIN_BUCKETS);
@@ -102,7 +103,8 @@ static enum status settle_feature(struct settling *x, const char *name, struct e
     if (x->n_names[r.kind]++ < NAMES_SHOWN)
         buffer_printf(&x->names[r.kind], "%s%s", x->names[r.kind].n ? ", " : "", name);
     TRY(open_keys_note_feature(x->s, name, r.keys, r.reason, err));
-    return r.kind == PLAIN_ID_AND_NUMBER ? open_keys_note_number(x->s, name, buckets, err) : ST_OK;
+    if (expr) TRY(open_keys_note_amounts(x->s, expr, err));
+    return r.kind == PLAIN_ID_AND_NUMBER ? open_keys_note_number(x->s, name, buckets, expr, err) : ST_OK;
 }
 
 static void tell_features(struct settling *x)
@@ -265,6 +267,19 @@ static enum status allow_lists(struct settling *x, struct error *err)
     return ST_OK;
 }
 
+/* Reads the sample. If a column has numbers such as 3,456 and another proves the decimal point, the sample is read
+ * again with that sign, so that the first column is seen to hold numbers. */
+static enum status profile(struct settling *x, struct row_sample *sample, struct error *err)
+{
+    struct guess *g = x->guess;
+    TRY(guess_profile_sample(g, sample, err));
+    if (!open_keys_has_decimal(x->s) || x->s->follow.enabled || x->s->hot_start.from) return ST_OK;
+    if (g->data.values.decimal != DECIMAL_OPEN || !plain_columns_need_point(g)) return ST_OK;
+    g->data.values.decimal = DECIMAL_POINT;
+    TRY(open_keys_note_decimal(x->s, DECIMAL_POINT, err));
+    return guess_profile_sample(g, sample, err);
+}
+
 static enum status read_sample(struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
@@ -278,7 +293,7 @@ static enum status read_sample(struct settling *x, struct error *err)
     TRY(want_columns(x, err));
     if (!x->guess->n_columns) return ST_OK;
     struct row_sample sample = sample_of(s, LEAST_ROWS + MOST_CELLS / x->guess->n_columns);
-    enum status st = guess_profile_sample(x->guess, &sample, err);
+    enum status st = profile(x, &sample, err);
     if (!s->data.train.where.text || (st == ST_OK ? sample.n_rows > 0 : st != ST_USAGE)) return st;
     /* data.train.where is invalid or has passed no sampled row, so the sample is read again without it. Training
      * will report such a filter. */
@@ -288,7 +303,7 @@ static enum status read_sample(struct settling *x, struct error *err)
                  "check them %s",
                  log_remedy("SEE_CONFIG", "with mtps config show"));
     sample.filters = false;
-    return guess_profile_sample(x->guess, &sample, err);
+    return profile(x, &sample, err);
 }
 
 static enum status note_findings(struct settling *x, struct error *err)
@@ -449,10 +464,11 @@ static enum status settle_decimal(struct settings *s, bool tells, struct error *
 {
     struct error why;
     bool needs_comma = false;
+    if (s->data.values.decimal == DECIMAL_POINT) return ST_OK;
     if (!open_keys_has_decimal(s) || !schema_can_read_header(s, &s->data.train)) return ST_OK;
     if (raw_spelling_needs_comma(&s->data.train, &needs_comma, &why) != ST_OK || !needs_comma) return ST_OK;
     if (tells) log_line(LOG_INFO, "config", "the rows have decimal commas, so a new model gets data.decimal: comma");
-    TRY(open_keys_note_comma(s, err));
+    TRY(open_keys_note_decimal(s, DECIMAL_COMMA, err));
     return settings_inherit(s, NULL, INHERIT_RUN, err);
 }
 

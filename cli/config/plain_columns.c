@@ -174,6 +174,23 @@ struct plain_reading plain_column_feature(struct guess *g, struct guess_column *
     return r;
 }
 
+bool plain_columns_need_point(const struct guess *g)
+{
+    bool has_thousands = false, has_proof = false;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        const struct guess_profile *p = c->profile;
+        const enum comma_meaning commas = commas_meaning(c);
+        if (commas == COMMAS_LIST || 20 * p->forms[FORM_OTHER] > p->values) continue;
+        /* With the point, cells such as 101,205 that may be lists would become numbers. */
+        if (commas == COMMAS_UNCLEAR || (commas && p->commas.triples == p->commas.cells)) return false;
+        if (guess_hints(c->name) & (HINT_ID | HINT_USER | HINT_ITEM | HINT_ROW)) continue;
+        if (p->forms[FORM_COMMA]) return false;
+        has_thousands |= p->forms[FORM_COMMA_OPEN] && commas == COMMAS_NUMBER;
+        has_proof |= p->forms[FORM_POINT] > 0;
+    }
+    return has_thousands && has_proof;
+}
+
 struct plain_reading plain_column_counter(struct guess *g, const struct counter_cfg *counter)
 {
     if (!counter) return as_id("the first rows do not have it");

@@ -34,6 +34,9 @@ struct plain_reading {
 struct plain_reading plain_column_feature(struct guess *g, struct guess_column *c);
 struct plain_reading plain_column_loss(struct guess *g, const struct guess_column *c, const char *task);
 
+/* Whether the sampled columns need `data.decimal: point` to read their thousands separators, and prove that sign. */
+bool plain_columns_need_point(const struct guess *g);
+
 /* Chooses how a counter is read as a feature. `counter` is NULL for a name that the first rows of a sparse text
  * format do not have. */
 struct plain_reading plain_column_counter(struct guess *g, const struct counter_cfg *counter);

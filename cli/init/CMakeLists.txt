@@ -7,7 +7,7 @@ mtps_library(init
     columns/guess_split.c columns/guess_tally.c columns/guess_task.c columns/guess_vocabulary.c
     columns/guess_commas.c columns/guess_vectors.c columns/guess_words.c columns/vector_survey.c
     columns/dropped_columns.c columns/guess_currency.c columns/wrapped_columns.c
-    columns/marked_lists.c columns/nested_cells.c
+    columns/list_padding.c columns/marked_lists.c columns/nested_cells.c
     impressions/counters.c impressions/list_weights.c impressions/survey.c
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_entries.c import/easyrec_inputs.c import/easyrec_networks.c import/easyrec_sequences.c

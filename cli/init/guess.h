@@ -97,10 +97,12 @@ struct guess_column {
     const char *formula;                   /* the expression that stands for the column */
     const char *placeholder, *unread_time; /* a value that the formula hides; one that is no time */
     bool has_parts, is_time_part;          /* the formula reads other columns; this is one of those */
-    bool read; /* by the expression of a label */
-    const char *doubt; /* why it may be known only after the label; NULL: no such sign */
-    const char *leak;  /* that doubt, if the values prove it */
-    bool of_path; /* in the names of folders */
+    const char *stripped;                  /* the expression that removes the currency sign of its amounts, or NULL */
+    const char *padding;                   /* GUESS_LIST: the item that fills its lists up to one length, or NULL */
+    bool read;                             /* by the expression of a label */
+    const char *doubt;                     /* why it may be known only after the label; NULL: no such sign */
+    const char *leak;                      /* that doubt, if the values prove it */
+    bool of_path;                          /* in the names of folders */
     bool has_missing;
     bool unsure;       /* GUESS_ID: whole numbers that may be amounts */
     bool log;          /* GUESS_NUMBER: not negative and far from even */

@@ -30,6 +30,7 @@
 #include "cli/init/guess.h"
 #include "cli/init/columns/guess_commas.h"
 #include "cli/init/columns/guess_tally.h"
+#include "cli/init/columns/list_padding.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
 #include "data/raw/row_sample.h"
@@ -80,6 +81,7 @@ struct list_profile {
     uint64_t shared;   /* words that came in a second distinct cell */
     uint64_t moved[2]; /* of these, those at another position there: from the start, and from the end */
     struct value_tally tally;
+    struct padding_profile padding;
 };
 
 struct guess_profile {
@@ -105,6 +107,8 @@ struct guess_profile {
     } words[PROFILE_WORDS];
     uint64_t markers; /* values among these that stand for a missing number */
     uint64_t signed_numbers; /* numbers with a sign of a currency or of percent */
+    const char *currency;    /* the first of those signs */
+    uint64_t other_signs;    /* numbers with another one */
     uint64_t arrays;         /* values like ["a", "b"] or [3, 17] */
     /* The usual width of vectors of floats, and its lead over other texts in a vote. */
     size_t width;

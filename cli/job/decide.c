@@ -10,6 +10,7 @@
 #include "cli/job/kept_erasures.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job_shape.h"
+#include "cli/job/new_data.h"
 #include "cli/job/own_files.h"
 #include "cli/job/vectors/vector_start.h"
 #include "common/base/mem.h"
@@ -87,18 +88,23 @@ static enum status open_origin(struct job *j, struct run_start *start, struct ca
 
 /* ---- the data ---- */
 
-static enum status open_listed(struct job *j, void *run_start, struct error *err)
+static enum status open_session(struct job *j, struct run_start *start, unsigned more_uses, struct error *err)
 {
-    struct run_start *start = run_start;
     struct carried *carried = NULL;
     TRY(job_agree(j, open_origin(j, start, &carried, err), "opening the checkpoint", err));
     const struct data_cfg *cfg = &j->settings->data;
     struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_TRAIN, .carried = carried};
+    data.uses |= more_uses;
     if (!start->skips_test_files || !cfg->valid.source.files.n) data.uses |= SESSION_VALID;
     if (!start->skips_test_files && cfg->eval.files.n) data.uses |= SESSION_EVAL;
     session_close(j->session);
     j->session = NULL;
     return job_data(j, &data, err);
+}
+
+static enum status open_listed(struct job *j, void *run_start, struct error *err)
+{
+    return open_session(j, run_start, 0, err);
 }
 
 static bool is_at_remote(const struct source_cfg *source)
@@ -180,12 +186,13 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK && start->lists_counted_files) st = own_files_share(j, err);
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
+    if (st == ST_OK && has_begun) st = new_data_keep_rows(j, start, open_session, err);
     ckpt_close(of_first);
     /* Opens all files that the configuration lists, instead of those that a checkpoint records, in two cases. Either
      * the run is new, or its only checkpoint is from the first training of data.holdout and does not match the
      * files. That training reports the mismatch later, since its own settings may be the cause. */
     const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
-    return opens_all ? open_listed(j, start, err) : st;
+    return opens_all ? new_data_open(j, start, open_session, err) : st;
 }
 
 /* With data.holdout, a run trains twice: first without the test rows, and then with them. The first training must

@@ -60,7 +60,8 @@ void named_files_describe(const struct settings *s, struct source_cfg *source)
     const struct data_cfg *d = &s->data;
     const size_t n_trained = count_common(source, &d->train), n_tested = count_common(source, &d->eval);
     const size_t n_own = n_trained > n_tested ? n_trained : n_tested;
-    source->named = (struct named_files){.decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
+    /* With `given`, the count below includes the copies that the run has left out. */
+    source->named = (struct named_files){.given = true, .decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
     /* If all files on the command line are among the model's training or test files, their numbers and dates are
      * parsed as in training, unless the command line sets data.decimal or data.dates. */
     source->named.given = d->eval.named.given || !n_own || n_own < count_common(source, source);

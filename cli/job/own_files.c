@@ -9,6 +9,7 @@
 #include "common/config/print/diff.h"
 #include "common/store/earlier_run.h"
 #include "data/prepared/cache/digest.h"
+#include "data/prepared/learnt/unread_copies.h"
 #include "data/raw/listing/left_out.h"
 
 /* The most guesses at which files are new. Each lists the data files again, so a resume that will be refused must
@@ -375,18 +376,35 @@ static enum status try_all(struct job *j, struct search *s, struct error *err)
     }
 }
 
-enum status own_files_open(struct job *j, const struct own_files_spec *spec, struct error *err)
+/* Searches for the run's files. If *drops_copies is set, copies are left out, and it stays set if there are some. */
+static enum status search_files(struct job *j, const struct own_files_spec *spec, bool *drops_copies, struct error *err)
 {
     char *before = mem_strdup(left_out_list());
-    struct search s = {.spec = spec, .earlier = before};
     enum status st = before ? ST_OK : mem_error(err, "new files", strlen(left_out_list()));
+    if (st == ST_OK && j->leader && *drops_copies)
+        st = unread_copies_leave_out(j->settings, spec->ckpt, drops_copies, err);
+    char *earlier = mem_strdup(left_out_list());
+    struct search s = {.spec = spec, .earlier = earlier};
+    if (st == ST_OK && !earlier) st = mem_error(err, "new files", strlen(left_out_list()));
     st = job_agree(j, st, "listing the files", err);
+    if (st == ST_OK) st = job_tell_flag(j, drops_copies, err);
     if (st == ST_OK) st = try_all(j, &s, err);
     if (st == ST_OK && j->leader) stale_inputs_warn(&s.files, spec->stale);
     /* After a failure, restores the list of left-out files from before the search. The job may go on to train
      * another run, which must not lack the files that were guessed to be new. */
     if (st != ST_OK && before && left_out_set(before, NULL) != ST_OK) st = ST_NOMEM;
     run_files_close(&s.files);
+    mem_free(earlier);
     mem_free(before);
     return st;
+}
+
+enum status own_files_open(struct job *j, const struct own_files_spec *spec, struct error *err)
+{
+    bool drops_copies = true;
+    const enum status st = search_files(j, spec, &drops_copies, err);
+    if (st != ST_MISMATCH || !drops_copies) return st;
+    /* The record may be too old or too short to tell that the run has read a copy. */
+    drops_copies = false;
+    return search_files(j, spec, &drops_copies, err);
 }

@@ -161,6 +161,18 @@ enum status run_files_match_record(struct run_files *f, bool *out, struct error 
     return ST_OK;
 }
 
+enum status run_files_recorded_rows(struct ckpt *ckpt, uint64_t *out, struct error *err)
+{
+    struct run_files f = {0};
+    TRY(learnt_create(&f.record, err));
+    const enum status st = learnt_read(f.record, ckpt, LEARNT_ARRAY, err);
+    *out = 0;
+    for (size_t i = 0; st == ST_OK && i < count_entries(&f); i++)
+        if (first_entry(&f)[i].end_row != LEARNT_UNCOUNTED) *out += first_entry(&f)[i].end_row;
+    learnt_destroy(f.record);
+    return st;
+}
+
 enum status run_files_open(const struct settings *now, struct ckpt *ckpt, struct run_files *out, struct error *err)
 {
     char manifest[PATH_MAX];

@@ -56,6 +56,9 @@ bool run_files_lack_recorded(const struct run_files *f);
 /* Whether the training files are exactly those that the checkpoint records, by their sizes and sampled contents. */
 enum status run_files_match_record(struct run_files *f, bool *out, struct error *err) MUST_USE;
 
+/* Gives the rows that the run has parsed of its training files, or 0 if the checkpoint does not record them. */
+enum status run_files_recorded_rows(struct ckpt *ckpt, uint64_t *out, struct error *err) MUST_USE;
+
 /* Gives ST_MISMATCH if a moved file is now in another partition folder, such as day=2, and the settings read that
  * folder's column. */
 enum status run_files_check_partitions(const struct run_files *f, struct error *err) MUST_USE;

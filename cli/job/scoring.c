@@ -19,11 +19,14 @@
 #include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/launcher.h"
+#include "common/config/config.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/shape.h"
 #include "common/store/output.h"
 #include "data/prepared/fit/trained_model.h"
 #include "data/prepared/learnt/stand_in.h"
+#include "data/prepared/learnt/unread_copies.h"
+#include "data/raw/listing/former_paths.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/listing/private_logs.h"
 #include "data/raw/raw.h"
@@ -138,6 +141,7 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
         settings_from(a, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), ckpt, out, err);
     if (st == ST_OK && !a->common.config) st = run_home_anchor(*out, *path, err);
     if (st == ST_OK) st = trained_model_attach_features(*out, ckpt, err);
+    if (st == ST_OK && counters_read_earlier_rows(&(*out)->data)) st = unread_copies_leave_out(*out, ckpt, NULL, err);
     if (st == ST_OK) st = stand_in_attach(*out, ckpt, err);
     ckpt_close(ckpt);
     return st;
@@ -281,10 +285,31 @@ static enum status load_needed(struct job *j, struct ckpt *ckpt, const char *giv
     return st;
 }
 
-enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
-                         const char *given, struct error *err)
+/* Leaves out the copies that the run has not read, if the rows to score are split off its training files. */
+static enum status leave_out_copies(const struct settings *s, unsigned uses, const char *path, struct error *err)
 {
-    TRY(job_data(j, data, err));
+    const struct data_cfg *data = &s->data;
+    const bool splits_valid = uses & SESSION_VALID && data->valid.given && !data->valid.source.files.n;
+    const bool splits_eval = uses & SESSION_EVAL && former_patterns_are_same(&data->eval.files, &data->train.files);
+    struct ckpt *ckpt;
+    if (!splits_valid && !splits_eval) return ST_OK;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    const enum status st = unread_copies_leave_out(s, ckpt, NULL, err);
+    ckpt_close(ckpt);
+    return st;
+}
+
+enum status scoring_data(struct job *j, const struct session_spec *data, const char *path, struct error *err)
+{
+    const enum status st = j->is_server ? ST_OK : leave_out_copies(data->settings, data->uses, path, err);
+    TRY(job_agree(j, st, "listing the files", err));
+    return job_data(j, data, err);
+}
+
+enum status scoring_open(struct job *j, const struct session_spec *data, const char *path, const char *given,
+                         struct error *err)
+{
+    TRY(scoring_data(j, data, path, err));
     return scoring_load(j, path, given, NULL, err);
 }
 

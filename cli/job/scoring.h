@@ -70,9 +70,11 @@ enum status scoring_check_output(const char *output, const struct common_args *c
 /* Data, model and tables of the checkpoint at `path`, up to ready clients. On
  * server ranks returns when the job is over. given: the user's path, where an older checkpoint is
  * looked for when this one turns out to be damaged. */
-enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
-                         const char *given, struct error *err) MUST_USE;
-/* Its second half, after job_data. A command that scores nothing but one of the session's data sets
+enum status scoring_open(struct job *j, const struct session_spec *data, const char *path, const char *given,
+                         struct error *err) MUST_USE;
+/* Its first half: job_data() without the copies of training files that the checkpoint's run has left out. */
+enum status scoring_data(struct job *j, const struct session_spec *data, const char *path, struct error *err) MUST_USE;
+/* Its second half, after scoring_data. A command that scores nothing but one of the session's data sets
  * names it as `only`, since the other embedding rows then need not be loaded; others give NULL. */
 enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only,
                          struct error *err) MUST_USE;

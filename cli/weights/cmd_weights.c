@@ -165,7 +165,7 @@ static enum status get_rows(struct weights *w, struct job *j, bool *scored, stru
     const struct session_spec data = {.settings = w->settings, .net = j->net, .uses = SESSION_VALID | SESSION_EVAL};
     char *missing = NULL;
     w->n_splits = j->settings->data.eval.files.n ? N_SPLITS : 1;
-    TRY(job_data(j, &data, err));
+    TRY(scoring_data(j, &data, w->ckpt, err));
     TRY(scoring_check_rows(j, w->ckpt, NULL, err));
     enum status st = job_agree(j, open_rows(w, j, &missing, err), "reading scores", err);
     if (st == ST_OK) st = job_tell(j, &missing, err);

@@ -83,7 +83,7 @@ static enum status check_unlearnt(const struct feed *f, const struct session *s,
 static enum status check_rows(struct feed *f, struct job *j, struct error *err)
 {
     const struct session_spec data = {.settings = f->settings, .net = j->net, .uses = SESSION_EVAL};
-    TRY(job_data(j, &data, err));
+    TRY(scoring_data(j, &data, f->ckpt, err));
     TRY(scoring_check_rows(j, f->ckpt, NULL, err));
     TRY(job_agree(j, j->leader ? check_unlearnt(f, j->session, err) : ST_OK, "checking the rows", err));
     if (!j->leader) return ST_OK;

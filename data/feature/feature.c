@@ -420,13 +420,52 @@ static enum status any_numbers(const struct schema *s, size_t feature,
     return ST_OK;
 }
 
+/* Whether feature i reads single ids from the same column, or by the same expression, as the numeric feature. */
+static bool reads_as_id(const struct schema *s, size_t i, size_t numeric, size_t column)
+{
+    const struct feature_plan *p = &s->plan->features[i];
+    const char *own = s->features[numeric].cfg->expr.text;
+    if (p->store != STORE_SINGLE && p->store != STORE_ONE_HOT) return false;
+    if (p->from == FROM_COLUMN) return p->column == column;
+    return p->from == FROM_EXPR && own && !strcmp(own, s->features[i].cfg->expr.text);
+}
+
+/* Whether the text that a numeric feature has failed to read is a word, which another feature reads as an id. */
+static bool is_id_word(const struct schema *s, size_t feature, const struct raw_field *fields,
+                       struct feature_scratch *x)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    const size_t column = x->bad_column != SIZE_MAX ? x->bad_column : column_at_fault(p);
+    struct value v;
+    struct error unused;
+    if (p->width != 1 || column == SIZE_MAX || fields[column].n != 1 || fields[column].typed) return false;
+    bool is_id = false;
+    for (size_t i = 0; i < s->n_features && !is_id; i++) is_id = reads_as_id(s, i, feature, column);
+    if (!is_id) return false;
+    const bool has_text = p->from == FROM_EXPR && feature_evaluate(s, &p->expr, fields, x, &v, &unused) == ST_OK &&
+                          v.kind == VALUE_STRING;
+    const struct text t = has_text ? v.s : fields[column].v[0];
+    const enum values_result fit = values_number(values_of(s), t, &v);
+    return fit == VALUES_INVALID || (fit == VALUES_OK && values_is_hex_number(t));
+}
+
+/* Reads any numbers. For an id such as `guest` in a column that is also read as ids, the number is missing. */
+static enum status numbers_or_word(const struct schema *s, size_t feature, const struct raw_field *fields,
+                                   struct feature_scratch *x, float *out, struct error *err)
+{
+    const enum status st = any_numbers(s, feature, fields, x, out, err);
+    if (st != ST_DATA || s->plan->refuses_id_words || !is_id_word(s, feature, fields, x)) return st;
+    *out = NAN;
+    return ST_OK;
+}
+
 /* Most numbers are a column with a few digits, or are missing. */
 enum status feature_numbers(const struct schema *s, size_t feature,
                             const struct raw_field *fields, struct feature_scratch *x,
                             float *out, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[feature];
-    if (p->from != FROM_COLUMN || p->width != 1) return any_numbers(s, feature, fields, x, out, err);
+    if (p->from != FROM_COLUMN || p->width != 1) return numbers_or_word(s, feature, fields, x, out, err);
     const struct raw_field *f = &fields[p->column];
     int64_t digits;
     if (!f->n)
@@ -438,7 +477,7 @@ enum status feature_numbers(const struct schema *s, size_t feature,
     else if (f->n == 1 && values_digits(f->v[0], &digits))
         *out = (float)(double)digits;
     else
-        return any_numbers(s, feature, fields, x, out, err);
+        return numbers_or_word(s, feature, fields, x, out, err);
     return ST_OK;
 }
 

@@ -59,6 +59,8 @@ struct schema_plan {
     struct task_plan *tasks;       /* [n_tasks] */
     struct schema_column *columns;
     size_t n_columns, max_columns;
+    /* A word in a column that is read as an id and as a number makes a bad row, as it did when the resumed run began. */
+    bool refuses_id_words;
     size_t n_single, n_multi, n_one_hot, n_number;
     size_t *single;           /* [S] indices of the single-valued id features */
     size_t *multi;            /* [M] indices of the multi-valued ones */

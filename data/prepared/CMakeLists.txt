@@ -17,7 +17,7 @@ mtps_library(prepared
     fit/trained_model.c
     fit/carried_team.c fit/extremes.c fit/overview.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
-    follow/file_rows.c follow/intake.c follow/known_files.c identity/log_file.c
+    follow/file_rows.c follow/intake.c follow/known_files.c identity/copied_files.c identity/log_file.c
     follow/pass_file.c follow/pass_maker.c follow/watch.c
     follow/watch_order.c
     follow/joins/join_state.c follow/joins/patience.c follow/joins/waiting.c
@@ -30,7 +30,7 @@ mtps_library(prepared
     learnt/census.c learnt/changed.c learnt/copies.c learnt/fingerprint.c learnt/match.c learnt/overlap.c
     learnt/chunks.c learnt/file_classes.c learnt/label_counts.c learnt/late_rows.c learnt/stand_in.c
     learnt/passes.c learnt/record.c learnt/sample.c learnt/slots.c learnt/stale_sums.c learnt/tally.c
-    learnt/min_hashes.c learnt/soft_labels.c learnt/tested_rows.c learnt/twin_files.c learnt/verdict.c
+    learnt/min_hashes.c learnt/soft_labels.c learnt/tested_rows.c learnt/unread_copies.c learnt/verdict.c
     stream/ahead.c stream/deal.c stream/mixing.c stream/passes.c stream/shuffle.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)

@@ -8,6 +8,7 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/raw/ambiguous_rows.h"
 #include "data/prepared/rows/parser.h"
 #include "data/prepared/read/label_uses.h"
 
@@ -84,7 +85,10 @@ static enum status fill(struct dataset *d, struct error *err)
     TRY(inputs_open(&d->spec, &d->inputs, err));
     TRY(find_sampled(d, err));
     TRY(team_agree(team, make_arrays(d, err), err));
-    TRY(d->spec.one_pass ? dataset_sample(d, err) : dataset_prepare(d, err));
+    const enum status st = d->spec.one_pass ? dataset_sample(d, err) : dataset_prepare(d, err);
+    if (d->spec.refuses_ambiguous && (st == ST_OK || st == ST_DATA))
+        TRY(bad_rows_refuse_ambiguous(&d->report.bad, err));
+    TRY(st);
     TRY(bad_rows_check(&d->report.bad, true, err));
     if (!d->spec.one_pass && !team_self(team)) catalog_add(d);
     return dataset_select(d, err);

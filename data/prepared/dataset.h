@@ -37,6 +37,8 @@ struct dataset_spec {
     /* Nothing is cached. The data set is a sample, in memory, from all over the source. It
      * gives the statistics, and a stream over it parses the whole source. */
     bool one_pass;
+    /* A row with a number such as 3,456 fails the data set, instead of being skipped (data/raw/ambiguous_rows.h). */
+    bool refuses_ambiguous;
     bool force;           /* parse also what is in the cache */
     uint64_t range_bytes; /* for tests; 0 chooses the size of ranges */
     /* Called about once a second, by one thread at a time, with this worker's bytes. */

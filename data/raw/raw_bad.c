@@ -6,6 +6,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/id_advice.h"
 #include "data/feature/values/values.h"
+#include "data/raw/ambiguous_rows.h"
 #include "data/raw/bad_row_paths.h"
 #include "data/raw/raw.h"
 #include "data/raw/format/raw_cells.h"
@@ -32,8 +33,37 @@ static const char *shown_path(const char *file)
     return n < 180 ? file : file + n - 180;
 }
 
-void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
-                  const char *why, struct text excerpt)
+bool bad_row_is_ambiguous(const char *shown)
+{
+    return strstr(shown, values_why(VALUES_AMBIGUOUS, false)) != NULL;
+}
+
+static const char *find_ambiguous(const struct bad_rows *b)
+{
+    for (size_t i = 0; i < b->n_shown; i++)
+        if (bad_row_is_ambiguous(b->shown[i])) return b->shown[i];
+    return NULL;
+}
+
+enum status bad_rows_refuse_ambiguous(const struct bad_rows *b, struct error *err)
+{
+    const char *row = find_ambiguous(b);
+    if (!row) return ST_OK;
+    error_set(err, ST_DATA, "%s", row);
+    return error_hint(err, ST_DATA,
+                      "if 1,234 is a whole number, add --set data.decimal=point; "
+                      "if it is a fraction, add --set data.decimal=comma");
+}
+
+/* Whether the ledger has room to show another row. The first ambiguous one takes the place of the last. */
+static bool make_room(struct bad_rows *b, const char *why)
+{
+    if (b->n_shown == BAD_ROWS_SHOWN && bad_row_is_ambiguous(why) && !find_ambiguous(b)) b->n_shown--;
+    return b->n_shown < BAD_ROWS_SHOWN;
+}
+
+void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column, const char *why,
+                  struct text excerpt)
 {
     bad_rows_add_after(b, file, 0, line, column, why, excerpt);
 }
@@ -42,7 +72,7 @@ void bad_rows_add_after(struct bad_rows *b, const char *file, uint64_t offset, u
                         uint64_t column, const char *why, struct text excerpt)
 {
     if (!b->n_bad++) b->n_before = b->n_good;
-    if (b->n_shown == BAD_ROWS_SHOWN) return;
+    if (!make_room(b, why)) return;
     char place[32] = "", text[4 * EXCERPT_COLUMNS + 8] = "";
     if (column) snprintf(place, sizeof place, ":%llu", (unsigned long long)column);
     if (excerpt.s) raw_text_print(excerpt, EXCERPT_COLUMNS, text, sizeof text);
@@ -113,8 +143,8 @@ enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more, struc
     uint64_t good = b->n_good;
     bool first = !b->n_bad && more->n_bad;
     if (first) b->n_before = good + more->n_before;
-    for (size_t i = 0; i < more->n_shown && b->n_shown < BAD_ROWS_SHOWN; i++)
-        memcpy(b->shown[b->n_shown++], more->shown[i], sizeof b->shown[0]);
+    for (size_t i = 0; i < more->n_shown; i++)
+        if (make_room(b, more->shown[i])) memcpy(b->shown[b->n_shown++], more->shown[i], sizeof b->shown[0]);
     b->n_bad += more->n_bad;
     b->n_good += more->n_good;
     if (!more->n_bad || bad_rows_check(b, false, NULL) == ST_OK) return ST_OK;

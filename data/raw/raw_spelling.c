@@ -351,6 +351,17 @@ bool raw_spelling_has_other_sign(const struct source_cfg *source)
     return proven_sign(&e) != DECIMAL_OPEN && proven_sign(&e) != source->values->decimal;
 }
 
+enum decimal_sign raw_spelling_proven_sign(const struct source_cfg *source, const char *path)
+{
+    struct raw_form form;
+    struct evidence e;
+    struct error ignored;
+    if (raw_convert_form(source, &path, 1, &form, &ignored) != ST_OK || !is_table(&form)) return DECIMAL_OPEN;
+    form.source.named.given = true; /* such a file is read until it gives proof */
+    const struct raw_kind_spec spec = {.want = &(struct raw_wanted){.source = &form.source}, .form = &form};
+    return probe(&spec, DECIMALS, form.first, &e, &ignored) == ST_OK ? proven_sign(&e) : DECIMAL_OPEN;
+}
+
 /* ---- the spelling of a file ---- */
 
 /* Whether it is plausible that this file has another decimal sign than data.decimal. That is so if the setting was
@@ -362,7 +373,9 @@ static bool may_differ(const struct raw_spelling *s)
     const struct settings *cfg = source_settings(source);
     if (!is_table(s->spec->form) && source->named.given) return true;
     if (source->named.given) return source->named.doubts_decimal;
-    return cfg && open_keys_is_found(cfg, "data.decimal") && !is_separated_by(s->spec->form, s->rows, ";");
+    const bool suggests_comma = is_separated_by(s->spec->form, s->rows, ";");
+    return cfg && open_keys_is_found(cfg, "data.decimal") &&
+           suggests_comma != (s->configured->decimal == DECIMAL_COMMA);
 }
 
 /* Whether the file probably has another decimal sign than the training files, judging by the commas that separate

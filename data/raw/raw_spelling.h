@@ -36,6 +36,9 @@ struct text raw_spelling_written(const struct raw_spelling *s, size_t column);
  * whose cells are separated by semicolons, some value must also depend on the setting, such as 1.234 or the id 4,0.
  * It reads only local files, and the source must not be a stream. */
 enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
+/* Returns the decimal sign that the numbers of one of the source's files prove, or else DECIMAL_OPEN. It may read the
+ * whole file. */
+enum decimal_sign raw_spelling_proven_sign(const struct source_cfg *source, const char *path);
 /* Whether the source's first file proves another sign than data.decimal names. False if it is not local or cannot be
  * read. The source must be no stream. */
 bool raw_spelling_has_other_sign(const struct source_cfg *source);

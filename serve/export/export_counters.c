@@ -18,6 +18,7 @@
 #include "data/counters/finished/history.h"
 #include "data/prepared/learnt/changed.h"
 #include "data/prepared/learnt/stand_in.h"
+#include "data/prepared/learnt/unread_copies.h"
 #include "data/raw/same_stream.h"
 #include "serve/export/export_impl.h"
 #include "serve/export/packing_team.h"
@@ -465,6 +466,7 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     TRY(carried_read(c, e->ckpt, err));
     drop_lost_sources(e, &rows);
     rows.packs = stored.packs = are_packed(e, c->after.snapshots, like);
+    TRY(unread_copies_leave_out(e->settings, e->ckpt, NULL, err));
     TRY(learnt_find_own_files(e->ckpt, &data->train, c->arena, &own, err));
     if (e->spec->skips_newer_files) own.newer.n = 0;
     struct source_cfg newer = data->train;

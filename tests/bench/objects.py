@@ -31,12 +31,13 @@ MODELS: dict[str, tuple[dict[str, object], int]] = {
 
 
 def make_log(folder: Path, rows: int, files: int) -> None:
-    """The files are copies of one, which makes no difference to a reader."""
+    """The files have the same rows, which makes no difference to a reader. Each ends with one of them again, so that it is no copy."""
     shape = ["--tasks=1", "--id-features=26", "--ids=100000", "--dense=13", "--eval-rows=1"]
     subprocess.run([MTPS, "data", "synth", "tasks", "-q", f"--rows={rows}", *shape, "-o", folder], check=True, capture_output=True)
     (folder / "log").mkdir()
-    for i in range(files):
-        shutil.copy(folder / "train.csv", folder / f"log/{i:03}.csv")
+    text = (folder / "train.csv").read_bytes()
+    for i, row in enumerate(text.split(b"\n", files + 1)[1 : files + 1]):
+        (folder / f"log/{i:03}.csv").write_bytes(text + row + b"\n")
 
 
 def timed_pass(store: Store, folder: Path, files: list[str], model: dict[str, object], cores: list[int]) -> float:

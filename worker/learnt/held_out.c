@@ -168,10 +168,6 @@ void held_out_warn(const struct session *s)
 {
     if (!s->held_out) return;
     row_notes_warn(&s->held_out->notes);
-    if (s->learnt) {
-        if (!s->spec.settings->split_by) twin_files_warn(s->learnt->twins);
-        s->learnt->twins.n = 0;
-    }
     tell(s, &s->held_out->valid);
     tell(s, &s->held_out->eval);
 }

@@ -16,6 +16,8 @@
 #include "worker/state/parts.h"
 
 enum session_use { SESSION_TRAIN = 1, SESSION_VALID = 2, SESSION_EVAL = 4, SESSION_INPUT = 8 };
+/* Further flags of `uses`. They set dataset_spec.refuses_ambiguous and schema_plan.refuses_id_words. */
+enum { SESSION_UNAMBIGUOUS = 16, SESSION_REFUSES_ID_WORDS = 32 };
 
 struct session_spec {
     const struct settings *settings; /* borrowed, as everything here */

@@ -213,6 +213,8 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
                                 .stop = on_stop,
                                 .arg = s};
     spec.one_pass = data->one_pass && spec.source == &data->train && use != USE_INPUT;
+    /* With data.one_pass, the test rows are read after training, when it is too late to refuse. */
+    spec.refuses_ambiguous = s->spec.uses & SESSION_UNAMBIGUOUS && !(data->one_pass && use == USE_EVAL);
     if (use == USE_EVAL || use == USE_INPUT)
         spec.keep = (struct keep_request){s->spec.keep, s->spec.n_keep, s->spec.keep_option, s->spec.n_shown};
     struct bad_rows bad;
@@ -303,6 +305,7 @@ static enum status build_schema(struct session *s, struct error *err)
         return error_set(err, ST_USAGE, "%s is not set: list its files in the configuration",
                          use_name(s, uses & (SESSION_TRAIN | SESSION_VALID) ? USE_TRAIN : USE_EVAL));
     TRY(session_schema(s->spec.settings, source, use == USE_INPUT, s->team, &s->schema, err));
+    s->schema->plan->refuses_id_words = uses & SESSION_REFUSES_ID_WORDS;
     /* Builds the model's graph only to check it early: the features' name patterns are resolved now, and no row has
      * been read yet. */
     struct graph *graph;

@@ -6,6 +6,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/times/times.h"
 #include "common/base/log.h"
+#include "common/base/text/raw_text.h"
 #include "common/base/os/control_group.h"
 #include "data/feature/values/values.h"
 
@@ -47,6 +48,7 @@ static bool fits(const struct guess *g, const struct guess_column *c, struct tex
     }
     enum values_result result = is_time(c) ? values_time(cfg, t, &seconds) : values_number(cfg, t, &number);
     if (result == VALUES_OK) return number.kind == VALUE_INT || fabs(number.f) <= (double)FLT_MAX;
+    if (result == VALUES_INVALID && !c->read && guess_is_embedded(g, c)) return true; /* a word is an id */
     return result == VALUES_NONE || (c->read && values_truth(t) >= 0);
 }
 
@@ -103,9 +105,13 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
         if (c->n_bad && k->n_warnings++ < MOST_WARNINGS)
             log_line(LOG_WARN, "init",
                      "%s: column '%s' is not %s in %llu of %llu inspected rows, for example "
-                     "'%s'; training skips such rows",
+                     "'%s'; %s",
                      owner->files.v[0], c->c->name, expected(g, c->c), (unsigned long long)c->n_bad,
-                     (unsigned long long)sample.n_rows, c->example);
+                     (unsigned long long)sample.n_rows, c->example,
+                     g->data.values.decimal == DECIMAL_OPEN &&
+                             spelling_of_number(raw_text_of(c->example)) == FORM_COMMA_OPEN
+                         ? "set data.decimal to point or comma"
+                         : "training skips such rows");
         c->n_bad = 0;
     }
     return ST_OK;

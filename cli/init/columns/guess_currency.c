@@ -3,74 +3,46 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/currency.h"
 
-static bool is_digit(char c)
+void guess_currency_add(struct guess *g, struct guess_profile *p, struct text t)
 {
-    return c >= '0' && c <= '9';
+    const struct text sign = currency_sign_of(t);
+    if (!sign.n) return;
+    if (!p->signed_numbers++) p->currency = guess_keep(g, sign);
+    p->other_signs += !raw_text_equal(sign, raw_text_of(p->currency));
 }
 
-static struct text from(struct text t, size_t at)
+static bool is_mostly_signed(const struct guess_profile *p)
 {
-    return (struct text){t.s + at, t.n - at};
+    return !guess_few(p->signed_numbers, p->values) && 2 * (p->signed_numbers + p->numbers) > p->values - p->tokens;
 }
 
-/* Whether the text looks like a number. Any way of grouping digits will do, because the value is not needed. */
-static bool looks_like_number(struct text t)
+/* Whether the column's amounts all have the same currency sign. A zero needs none. */
+static bool has_one_currency(const struct guess_profile *p)
 {
-    for (t = values_trim(t); t.n; t = values_trim(from(t, 1)))
-        if (!is_digit(t.s[0]) && (!t.s[0] || !strchr(".,'", t.s[0]))) return false;
-    return true;
+    if (!p->signed_numbers || p->most > 1 || !strcmp(p->currency, "%") || !strcmp(p->currency, "％")) return false;
+    uint64_t zeros = 0;
+    for (size_t i = 0; i < p->tally.n; i++) zeros += p->tally.v[i].number == 0 ? p->tally.v[i].n : 0;
+    return is_mostly_signed(p) && guess_few(p->other_signs + p->numbers - zeros, p->signed_numbers);
 }
 
-/* Whether the text is a currency symbol after at most two capitals, as in $ and HK$. */
-static bool is_currency_symbol(struct text t)
+bool guess_currency_strip(struct guess *g)
 {
-    for (int i = 0; i < 2 && t.n && t.s[0] >= 'A' && t.s[0] <= 'Z'; i++) t = from(t, 1);
-    const unsigned char *u = (const unsigned char *)t.s;
-    if (t.n == 1) return u[0] == '$';
-    if (t.n == 2) return u[0] == 0xc2 && u[1] >= 0xa2 && u[1] <= 0xa5; /* from ¢ to ¥ */
-    /* Unicode's block of currency symbols begins at U+20A0. */
-    return t.n == 3 && u[0] == 0xe2 && u[1] == 0x82 && u[2] >= 0xa0;
-}
-
-static bool is_sign(struct text t)
-{
-    static const char *const words[] = {"%",   "％",  "￥",  "＄",  "฿",    "元",  "円",  "원",  "zł",  "Kč",  "kr",
-                                        "kr.", "Ft",  "lei", "руб", "руб.", "грн", "Rp",  "Rs",  "Rs.", "USD", "EUR",
-                                        "GBP", "CNY", "RMB", "JPY", "INR",  "CHF", "CAD", "AUD", "NZD", "HKD", "SGD",
-                                        "TWD", "KRW", "BRL", "MXN", "RUB",  "UAH", "PLN", "CZK", "HUF", "SEK", "NOK",
-                                        "DKK", "TRY", "ZAR", "IDR", "THB",  "VND", "AED", "SAR", "ILS"};
-    t = values_trim(t);
-    if (!t.n) return false;
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (words[i][0] == t.s[0] && strlen(words[i]) == t.n && !memcmp(t.s, words[i], t.n)) return true;
-    return is_currency_symbol(t);
-}
-
-bool guess_has_currency(struct text t)
-{
-    if (t.n && (t.s[0] == '-' || t.s[0] == '+')) t = from(t, 1);
-    size_t first = 0, end = t.n;
-    while (first < end && !is_digit(t.s[first])) first++;
-    while (first < end && !is_digit(t.s[end - 1])) end--;
-    if (first == end) return false;
-    struct text before = {t.s, first};
-    const struct text after = from(t, end + (end < t.n && t.s[end] == '.'));
-    /* Capital letters right before a whole number are not taken for a currency code, because ids such as AUD001 and
-     * SAR-7 have that form. */
-    const char last = first ? t.s[first - 1 - (first > 1 && t.s[first - 1] == '-')] : ' ';
-    if (last >= 'A' && last <= 'Z' && !memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n)) return false;
-    /* Skips a sign or a point between the symbol and the digits, as in $-5 and $.50. */
-    while (before.n && before.s[before.n - 1] && strchr(".+-", before.s[before.n - 1])) before.n--;
-    return (before.n ? !after.n && is_sign(before) : is_sign(after)) &&
-           looks_like_number((struct text){t.s + first, end - first});
+    bool has_new = false;
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (c->stripped || c->said || !has_one_currency(c->profile)) continue;
+        c->stripped =
+            guess_print(g, "strip_currency(%s, %s)", guess_quoted(g, c->name), guess_constant(g, c->profile->currency));
+        has_new = true;
+    }
+    return has_new;
 }
 
 static const char *find_example(const struct guess_profile *p)
 {
     for (const struct profile_word *w = p->words; w < p->words + PROFILE_WORDS; w++)
-        if (w->text && guess_has_currency(raw_text_of(w->text))) return w->text;
+        if (w->text && currency_sign_of(raw_text_of(w->text)).n) return w->text;
     return NULL;
 }
 
@@ -79,9 +51,7 @@ const char *guess_currency_warning(struct guess *g, const struct guess_column *c
     const struct guess_profile *p = c->profile;
     /* No warning is needed if only a few values have a currency sign. The column is then read as numbers, and the
      * rows with a sign are reported as bad rows. */
-    if (c->said || c->kind == GUESS_NUMBER || guess_few(p->signed_numbers, p->values) ||
-        2 * (p->signed_numbers + p->numbers) <= p->values - p->tokens)
-        return NULL;
+    if (c->said || c->kind == GUESS_NUMBER || !is_mostly_signed(p)) return NULL;
     const char *example = find_example(p);
     return guess_print(g,
                        "column '%s'%s is not read as numbers, because values%s have a currency or "

@@ -1,12 +1,16 @@
-/* Numbers that are written with a currency or a percent sign. mtps reads them as texts, so a price
- * becomes an id. Drafts and short files warn of that. */
+/* Numbers that are written with a currency or a percent sign. Drafts and short files read a column whose amounts all
+ * have one currency sign through strip_currency(), and warn of the others, which become ids. */
 #ifndef MTPS_CLI_INIT_COLUMNS_GUESS_CURRENCY_H
 #define MTPS_CLI_INIT_COLUMNS_GUESS_CURRENCY_H
 
 #include "cli/init/guess_impl.h"
 
-/* Whether the text is such as $12, -$1,299.00, 12 %, 12,50 € or USD 12. */
-bool guess_has_currency(struct text t);
+/* Counts a value that is no plain number, if it has such a sign. */
+void guess_currency_add(struct guess *g, struct guess_profile *p, struct text t);
+
+/* Sets `stripped` in the columns whose amounts all have one currency sign. Returns true if there is a new one, whose
+ * values must then be sampled again. */
+bool guess_currency_strip(struct guess *g);
 
 /* Returns the warning for a column that is not read as numeric because its values have a currency or percent sign;
  * or NULL. */

@@ -169,7 +169,8 @@ static bool is_list(const struct guess_column *c, size_t separator)
     if (list_separators[separator] == '|' && !l->spaced && varies_in_length(p, l)) return true;
     if (has_moving_words(c, separator)) return true;
     bool combined = l->pieces >= 3 * l->tally.n && l->tally.n < l->cells;
-    bool numbered = all(l->digits, l->pieces) && l->most >= 3 && l->fewest < l->most;
+    const bool varies = l->fewest < l->most || padding_find(&l->padding, l->rows);
+    bool numbered = all(l->digits, l->pieces) && l->most >= 3 && varies;
     return !l->tally.n_more ? combined || numbered : numbered;
 }
 
@@ -193,6 +194,15 @@ static void set_list(struct guess *g, struct guess_column *c, size_t separator)
     c->has_fractions = l->numbers == l->pieces && !guess_few(l->fractions, l->pieces);
 }
 
+static void take_padding(struct guess *g, struct guess_column *c, const struct list_profile *l)
+{
+    const struct padding_end *padded = varies_in_length(c->profile, l) ? NULL : padding_find(&l->padding, l->rows);
+    if (!padded) return;
+    const char *weight = c->weighted ? strrchr(padded->item, ':') : NULL;
+    c->padding = guess_print(g, "%.*s", weight ? (int)(weight - padded->item) : PADDING_BYTES, padded->item);
+    c->per_row -= (double)padded->n_items / (double)c->profile->present;
+}
+
 static bool take_list(struct guess *g, struct guess_column *c)
 {
     for (size_t i = 0; i < LIST_SEPARATORS; i++) {
@@ -202,6 +212,7 @@ static bool take_list(struct guess *g, struct guess_column *c)
         c->weighted = is_weighted(l) || (l->weighted && is_mapping(g, c));
         c->counted = c->weighted && l->large > 0;
         c->capped = l->tally.n_more > 0;
+        take_padding(g, c, l);
         return true;
     }
     return false;

@@ -314,7 +314,7 @@ enum status guess_label(struct guess *g, struct guess_column *c, struct guess_ta
     const struct guess_profile *p = c->profile;
     c->kind = GUESS_LABEL;
     c->read = true;
-    t->label = c->name;
+    t->label = c->stripped ? c->stripped : c->name;
     if (!p->present || p->most != 1)
         return error_set(err, ST_USAGE, "label '%s': %s", c->name,
                          p->present ? "a row has several values, but a label needs exactly one"

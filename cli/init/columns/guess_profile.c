@@ -191,6 +191,7 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     l->spaced += memchr(t.s, ' ', t.n) != NULL;
     l->cells += fresh;
     if (fresh) place_words(l, from_start, r->room, n);
+    if (l->fewest == l->most) padding_add(&l->padding, from_start, r->room);
     return ST_OK;
 }
 
@@ -229,7 +230,7 @@ static void add_word(struct guess *g, struct guess_profile *p, struct text t)
         w->n++;
         break;
     }
-    p->signed_numbers += guess_has_currency(t);
+    guess_currency_add(g, p, t);
     struct values_vector v = values_vector(&g->data.values, t, 0, NULL);
     if (v.result == VALUES_OK && !v.n) return;
     /* Boyer and Moore's majority vote. Whole numbers may be ids, and do not vote. */
@@ -411,7 +412,7 @@ static enum status summarize(void *guess, UNUSED size_t thread, size_t column, s
     return st;
 }
 
-enum status guess_profile_sample(struct guess *g, struct row_sample *sample, struct error *err)
+static enum status profile_once(struct guess *g, struct row_sample *sample, struct error *err)
 {
     const size_t n = g->n_columns, threads = sample->consumers.threads;
     sample->columns = g->names;
@@ -421,6 +422,12 @@ enum status guess_profile_sample(struct guess *g, struct row_sample *sample, str
     forget(g);
     TRY(guess_status(g, times_sample(g, &g->data, sample, NULL, err), err));
     return parallel_on(LEND_THREADS(guess_threads(sample->n_rows) > 1 ? threads : 1), n, summarize, g, err);
+}
+
+enum status guess_profile_sample(struct guess *g, struct row_sample *sample, struct error *err)
+{
+    TRY(profile_once(g, sample, err));
+    return guess_currency_strip(g) ? profile_once(g, sample, err) : ST_OK;
 }
 
 enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err)

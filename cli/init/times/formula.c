@@ -1,5 +1,5 @@
-/* Reads rows with the values of the expressions that replace time columns (formulas, see times.h), and of other
- * expressions, as training will compute them. */
+/* Reads rows with the values of the expressions that replace time columns (formulas, see times.h) or amounts, and of
+ * other expressions, as training will compute them. */
 #include <math.h>
 #include <string.h>
 
@@ -101,8 +101,8 @@ static enum status open_formulas(struct formula_pass *p, size_t reader, struct e
     for (size_t i = 0; i < h->n_columns; i++) r->names[r->n_names++] = h->columns[i];
     for (size_t i = 0; i < h->n_columns; i++) {
         const struct guess_column *c = guess_find(g, r->names[i]);
-        if (c && c->formula && !p->more->keeps_cells)
-            TRY(add_formula(r, g, c->formula, (struct formula){.column = i}, err));
+        const char *formula = !c || p->more->keeps_cells ? NULL : c->formula ? c->formula : c->stripped;
+        if (formula) TRY(add_formula(r, g, formula, (struct formula){.column = i}, err));
     }
     for (size_t i = 0; i < p->more->n; i++) {
         const struct formula f = {.number = &numbers[i]};

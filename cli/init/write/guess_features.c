@@ -109,7 +109,16 @@ static void write_name(struct guess *g, const struct guess_column *c, const char
     const char *name = guess_feature_name(g, c);
     if (suffix) name = guess_free_name(g, guess_print(g, "%s_%s", name, suffix));
     text_entry(b, "  - {name: ", name, "");
-    if (name != c->name) text_entry(b, ", column: ", c->name, "");
+    if (c->stripped)
+        text_entry(b, ", expr: ", c->stripped, "");
+    else if (name != c->name)
+        text_entry(b, ", column: ", c->name, "");
+}
+
+/* Whether the column's feature can be one of several in `names:`. */
+static bool needs_only_name(const struct guess_column *c)
+{
+    return guess_is_simple_name(c->name) && !c->stripped;
 }
 
 /* ---- features ---- */
@@ -121,7 +130,7 @@ typedef bool (*choose_fn)(const struct guess *g, const struct guess_column *c,
 static void write_entry(struct guess *g, const struct guess_column *const *v, size_t n,
                         const char *keys, struct buffer *b)
 {
-    const bool is_simple = guess_is_simple_name(v[0]->name);
+    const bool is_simple = needs_only_name(v[0]);
     if (is_simple)
         write_names(g, v, n, b);
     else
@@ -140,11 +149,11 @@ static void write_group(struct guess *g, choose_fn choose, unsigned way,
     size_t n = 0;
     for (int simple = 1; v && simple >= 0; simple--)
         for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++)
-            if (choose(g, c, way) && guess_is_simple_name(c->name) == simple) v[n++] = c;
+            if (choose(g, c, way) && needs_only_name(c) == simple) v[n++] = c;
     if (n) text_comment(b, 2, "%s", comment);
     for (size_t first = 0, end; first < n; first = end) {
         end = first + 1;
-        while (end < n && guess_is_simple_name(v[end]->name)) end++;
+        while (end < n && needs_only_name(v[end])) end++;
         write_entry(g, v + first, end - first, keys, b);
     }
 }
@@ -324,6 +333,18 @@ void guess_warn_of_long_lists(const struct guess *g)
                      c->name, c->per_row, (unsigned long long)c->most, LONG_LIST);
 }
 
+/* Writes the feature's `missing`. It replaces the source's, so it repeats those markers. */
+static void write_padding(struct guess *g, const struct guess_column *c, struct buffer *b)
+{
+    const struct list_cfg *usual = c->join ? &c->join->source.missing : &g->data.train.missing;
+    struct list_cfg missing = {.v = arena_take(g->arena, usual->n + 1, sizeof *missing.v)};
+    if (!missing.v) return;
+    missing.v[missing.n++] = c->padding;
+    for (size_t i = 0; i < usual->n; i++)
+        if (*usual->v[i] && strcmp(usual->v[i], c->padding) != 0) missing.v[missing.n++] = usual->v[i];
+    text_list(b, ", missing: ", &missing, 6, "");
+}
+
 static void write_lists(struct guess *g, struct buffer *b)
 {
     for (size_t i = 0; i < g->n_columns; i++)
@@ -351,8 +372,12 @@ static void write_lists(struct guess *g, struct buffer *b)
                          "All items are used, and the longest list has %llu. To train faster on the newest ones, "
                          "add `max_len: %d, keep: last`, or `keep: first` if the lists begin with the newest item.",
                          (unsigned long long)c->most, LONG_LIST);
+        const bool skips_padding = c->padding && !has_numbers;
+        if (skips_padding)
+            text_comment(b, 2, "The lists are padded to one length with '%s', which `missing` skips.", c->padding);
         write_name(g, c, NULL, b);
         buffer_printf(b, ", split: %s", guess_split_text(g, c->split));
+        if (skips_padding) write_padding(g, c, b);
         if (has_numbers) buffer_puts(b, ", bucketize: 32");
         if (c->weighted) buffer_puts(b, ", weight_split: \":\"");
         buffer_puts(b, c->weighted && !c->counted ? ", pool: sum" : ", pool: mean");
@@ -421,8 +446,8 @@ static void write_indicators(struct guess *g, struct buffer *b)
         introduce(&first_gap, "Indicators of missing values.", b);
         const char *name = guess_print(g, "%s_missing", guess_feature_name(g, c));
         text_entry(b, "  - {name: ", guess_free_name(g, name), ", kind: dense");
-        text_entry(b, ", expr: ",
-                   guess_print(g, "is_missing(%s + 0)", guess_quoted(g, c->name)), "}\n");
+        const char *value = guess_print(g, c->stripped ? "%s" : "%s + 0", guess_quoted(g, c->name));
+        text_entry(b, ", expr: ", guess_print(g, "is_missing(%s)", value), "}\n");
     }
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
         if (c->kind != GUESS_NUMBER || !shape_of(g, c)->coded || !has_common_values(g, c))

@@ -63,6 +63,18 @@ static bool is_computed(const struct node *feature)
     return node_get(feature, "expr") || node_get(feature, "cross") || node_get(feature, "column");
 }
 
+/* Whether the feature `name` reads its own column, if only through strip_currency(), as a plain column does. */
+static bool is_plain(const struct node *feature, const char *name)
+{
+    static const char CALL[] = "strip_currency(";
+    const char *at = text_of(node_get(feature, "expr"));
+    if (!at || strncmp(at, CALL, strlen(CALL)) != 0) return !is_computed(feature);
+    at += strlen(CALL);
+    const bool is_quoted = *at == '`';
+    for (at += is_quoted; *name && *at == *name; name++) at += *name == '`' && at[1] ? 2 : 1;
+    return !*name && *at == (is_quoted ? '`' : ',');
+}
+
 /* Whether a feature's kind must still be inferred from the data. A later file or --set may have given the kind of a
  * feature that was only named. */
 static bool is_open_feature(const struct node *entry)
@@ -206,20 +218,31 @@ enum status open_keys_note_feature(struct settings *s, const char *name, const c
     return node_append(s->arena, features, NULL, entry) ? ST_OK : config_no_memory(err);
 }
 
-enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, struct error *err)
+static enum status add_to_last_feature(struct settings *s, const char *key, const char *text, struct error *err)
+{
+    const struct node *features = node_get(s->tree->found, "features");
+    return derived_put_text(s->arena, features->items[features->n - 1], key, text, features->at, err);
+}
+
+enum status open_keys_note_amounts(struct settings *s, const char *expr, struct error *err)
+{
+    return add_to_last_feature(s, "expr", expr, err);
+}
+
+enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, const char *expr,
+                                  struct error *err)
 {
     const char *own = arena_printf(s->arena, AS_NUMBER, name);
     if (!own) return config_no_memory(err);
     TRY(open_keys_note_feature(s, own, keys, "the column may hold quantities", err));
-    const struct node *features = node_get(s->tree->found, "features");
-    return derived_put_text(s->arena, features->items[features->n - 1], "column", name, features->at, err);
+    return expr ? open_keys_note_amounts(s, expr, err) : add_to_last_feature(s, "column", name, err);
 }
 
-enum status open_keys_note_comma(struct settings *s, struct error *err)
+enum status open_keys_note_decimal(struct settings *s, enum decimal_sign sign, struct error *err)
 {
     struct node *data;
     TRY(find_section(s, "data", &data, err));
-    return derived_put_text(s->arena, data, "decimal", "comma", data->at, err);
+    return derived_put_text(s->arena, data, "decimal", sign == DECIMAL_COMMA ? "comma" : "point", data->at, err);
 }
 
 enum status open_keys_note_repeats(struct settings *s, struct error *err)
@@ -399,7 +422,7 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
     size_t before = list->n;
     for (size_t i = 0; pattern && i < known->n; i++) {
         const char *name = known->keys[i]->text;
-        if (fnmatch(pattern, name, 0) || node_get(taken, name) || is_computed(known->items[i])) continue;
+        if (fnmatch(pattern, name, 0) || node_get(taken, name) || !is_plain(known->items[i], name)) continue;
         struct node *one = node_copy(f->arena, entry);
         if (!one || !node_append(f->arena, list, NULL, one) || !node_put(f->arena, taken, name, one->at, one))
             return config_no_memory(f->err);
@@ -417,7 +440,7 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
 static enum status add_number(const struct filling *f, const char *name, const struct node *source,
                               const struct node *taken, struct node *list)
 {
-    static const char *const keys[] = {"name", "column", "bucketize", NULL};
+    static const char *const keys[] = {"name", "column", "expr", "bucketize", NULL};
     const char *own = arena_printf(f->arena, AS_NUMBER, name);
     struct node *entry = node_map(f->arena, list->at);
     if (!own || !entry) return config_no_memory(f->err);
@@ -428,8 +451,8 @@ static enum status add_number(const struct filling *f, const char *name, const s
 
 static enum status fill_features(const struct filling *f, struct node *root)
 {
-    static const char *const keys[] = {"kind", "bucketize", "split",     "weight_split",
-                                       "pool", "width",     "transform", NULL};
+    static const char *const keys[] = {"kind",      "bucketize", "split", "weight_split", "pool", "width",
+                                       "transform", "expr",      NULL};
     const struct node *written = node_get(root, "features");
     struct node *earlier, *found, *taken;
     if (!open_keys_among(written) || (!f->earlier && !f->found)) return ST_OK;
@@ -444,7 +467,7 @@ static enum status fill_features(const struct filling *f, struct node *root)
         const char *name = text_of(node_get(list->items[i], "name"));
         if (!name || !is_open_feature(list->items[i])) continue;
         const struct node *from = node_get(earlier, name);
-        const struct node *source = from && !is_computed(from) ? earlier : found;
+        const struct node *source = from && is_plain(from, name) ? earlier : found;
         from = node_get(source, name);
         TRY(copy_missing(f, from, keys, list->items[i]));
         TRY(add_number(f, name, source, taken, list));
@@ -544,16 +567,16 @@ static enum status fill_share(const struct filling *f, struct node *root)
     return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
 }
 
-/* Sets `data.decimal: comma` if the configuration leaves that key out and the checkpoint's configuration has this
- * value. Without a checkpoint, it does so if the data's numbers were found to have decimal commas. Nothing is set if
- * data.match_spelling is on. */
+/* Sets data.decimal, if the configuration leaves it out, to the sign of the checkpoint's configuration. Without a
+ * checkpoint, it takes the sign that the data was found to need. Nothing is set if data.match_spelling is on. */
 static enum status fill_decimal(const struct filling *f, struct node *data)
 {
     const struct node *from = child(f->earlier ? f->earlier : f->found, "data");
-    if (!data || data->kind != NODE_MAP || node_get(data, "decimal") || !has_text(from, "decimal", "comma"))
-        return ST_OK;
+    const bool has_sign = has_text(from, "decimal", "comma") || has_text(from, "decimal", "point");
+    if (!data || data->kind != NODE_MAP || node_get(data, "decimal") || !has_sign) return ST_OK;
     if (has_text(data, "match_spelling", "true")) return ST_OK;
-    return derived_put_text(f->arena, data, "decimal", "comma", (struct origin){FINDINGS, 0, 0}, f->err);
+    return derived_put_text(f->arena, data, "decimal", text_of(child(from, "decimal")), (struct origin){FINDINGS, 0, 0},
+                            f->err);
 }
 
 enum status open_keys_fill(const struct settings *s, struct node *root, const struct node *earlier, struct error *err)

@@ -4,7 +4,7 @@
  *   tasks: [watch_time]   the loss
  *   holdout: 0.2          the condition that chooses the rows; the same for `eval: 0.2`
  *   retrieve: {item: x}   keep_seen
- *   no data.decimal       whether it is comma, in any file
+ *   no data.decimal       the sign, where the rows need one, in any file
  *
  * Loading reads no rows, so these have the defaults of the option table at first. A command then
  * notes what it finds in the rows (cli/config/from_rows.h), and settings_inherit() fills it in. The
@@ -46,11 +46,14 @@ const struct origin *open_keys_share(const struct settings *s);
  * {bucketize: 32}. The reason goes to the run's decisions. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys, const char *reason,
                                    struct error *err) MUST_USE;
+/* Lets the feature that was noted last read its column through `expr`, a call of strip_currency(). */
+enum status open_keys_note_amounts(struct settings *s, const char *expr, struct error *err) MUST_USE;
 /* Adds the feature NAME_as_number, which reads the column of the feature `name` a second time, as a quantity. `keys`
- * has its settings as YAML, such as {bucketize: 32}. */
-enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, struct error *err) MUST_USE;
-/* Sets data.decimal to comma. */
-enum status open_keys_note_comma(struct settings *s, struct error *err) MUST_USE;
+ * has its settings as YAML, such as {bucketize: 32}. `expr` is that of open_keys_note_amounts(), or NULL. */
+enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, const char *expr,
+                                  struct error *err) MUST_USE;
+/* Sets data.decimal. */
+enum status open_keys_note_decimal(struct settings *s, enum decimal_sign sign, struct error *err) MUST_USE;
 /* Sets retrieve.keep_seen. */
 enum status open_keys_note_repeats(struct settings *s, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,

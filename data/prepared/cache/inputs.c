@@ -520,6 +520,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     source_hash_add(&in->rules, &(uint64_t){SEGMENT_EXPRESSIONS}, sizeof(uint64_t));
     if (shared_vectors_apply(&in->layout)) source_hash_text(&in->rules, "vectors shared by hash");
     hash_spelling(&in->rules, in->spec->source);
+    if (in->spec->schema->plan->refuses_id_words) source_hash_text(&in->rules, "words are no numbers");
     /* Hashes whether rows of only nulls are skipped. With data.values: as_written, the schema's hash does not cover
      * that. */
     if (source_skips_null_rows(in->spec->source)) source_hash_text(&in->rules, "skip null rows");

@@ -139,6 +139,17 @@ enum status log_file_describe(struct log_file *f, struct error *err)
     return close_reader(&r);
 }
 
+enum status log_file_hash_text(const char *path, uint64_t *out, bool *has_lines, struct error *err)
+{
+    struct reader r;
+    open_reader(&r, path, true, err);
+    const size_t n = read_block(&r, sizeof r.block);
+    *has_lines = n == sizeof r.block || (n && memchr(r.block, '\n', n - 1));
+    *out = hash_bytes(r.block, n, 0);
+    *out = hash_pair(*out, hash_until(&r, UINT64_MAX));
+    return close_reader(&r);
+}
+
 enum status log_file_hash_lines(struct log_file *f, struct error *err)
 {
     struct reader r;

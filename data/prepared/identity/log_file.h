@@ -39,13 +39,15 @@ static inline uint64_t log_file_text_bytes(const struct log_file *f)
     return f->text_bytes ? f->text_bytes : f->bytes;
 }
 
-/* The six functions below that return a status fail if the file cannot be read, with ST_DATA if its compression is
+/* The functions below that return a status fail if the file cannot be read, with ST_DATA if its compression is
  * damaged. */
 
 /* Computes only log_file.hash, of the first `bytes` bytes. */
 enum status log_file_hash_stored(const char *path, uint64_t bytes, uint64_t *out, struct error *err) MUST_USE;
 /* Sets hash, text_bytes and text_hash from the path and the size. */
 enum status log_file_describe(struct log_file *f, struct error *err) MUST_USE;
+/* Hashes the file's whole text, and finds whether it has more than one line. */
+enum status log_file_hash_text(const char *path, uint64_t *out, bool *has_lines, struct error *err) MUST_USE;
 /* Sets f->lines to a hash of the file's lines that does not depend on their order. Call it after
  * log_file_describe(). For a file with more than 16 MiB of text, f->lines stays 0. */
 enum status log_file_hash_lines(struct log_file *f, struct error *err) MUST_USE;

@@ -435,7 +435,6 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train, stru
     struct sampling s = {train, in->files, l->files + l->n_files, n};
     enum status st = parallel_for(train->spec.threads, n, sample_file, &s, err);
     for (size_t i = 0; i < n; i++) s.files[i].end_row = places[i].n_rows;
-    if (st == ST_OK) st = twin_files_find(in->files, s.files, n, &l->twins, err);
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         struct learnt_file f = s.files[i];
         f.number = l->splits[split].valid_fraction > 0 ? places[i].split_number : 0;

@@ -17,7 +17,6 @@
 #include "data/prepared/learnt/min_hashes.h"
 #include "data/prepared/learnt/slots.h"
 #include "data/prepared/learnt/sample.h"
-#include "data/prepared/learnt/twin_files.h"
 
 struct source_guard;
 
@@ -138,7 +137,6 @@ struct learnt {
     /* How a hot start has changed the model, in the case that it still skips the rows which the old model has
      * learnt. */
     enum model_change change;
-    struct twin_files twins; /* training files that seem to be duplicates, from learnt_add_files() */
     /* Whether a file is recognised as learnt only if it has provably not been written to since, as shown by its
      * `stamp`. Otherwise it is enough that samples of its bytes match. Only learnt_read_own_files() sets this,
      * because stored records in general may have no stamps. */

@@ -17,6 +17,7 @@
 #include "data/prepared/read/store.h"
 #include "data/prepared/rows/filter.h"
 #include "data/prepared/rows/parser.h"
+#include "data/raw/ambiguous_rows.h"
 
 enum {
     FIRST_PASS_ROWS = 1 << 17, /* the size of the first pass; later ones double, so training starts soon */
@@ -349,6 +350,7 @@ static enum status finish_pass(struct feed *feed, struct pass *out, struct error
         f->parts[i].position = out->n_rows;
         out->n_rows += f->shares[i].outcome.n_selected;
     }
+    if (st == ST_OK && f->spec.d->spec.refuses_ambiguous) st = bad_rows_refuse_ambiguous(&f->total.bad, err);
     /* If data.bad_rows is a share, it is checked against the rows read so far, since the total is not known. */
     if (st == ST_OK) st = bad_rows_check(&f->total.bad, true, err);
     TRY(team_agree(f->team, st, err));

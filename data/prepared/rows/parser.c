@@ -446,10 +446,11 @@ static enum status check_kept(struct parser *p, const struct raw_field *fields, 
         const struct raw_field *f = &fields[p->all->kept_field[k]];
         struct value number;
         if (!l->kept[k].as_number || !f->n) continue;
-        if (is_readable(values_number(values, f->v[0], &number))) continue;
+        const enum values_result parsed = values_number(values, f->v[0], &number);
+        if (is_readable(parsed)) continue;
         if (!l->kept[k].strict && is_truth_or_time(values, f->v[0])) continue;
         p->scratch->bad_column = p->all->kept_field[k];
-        return error_set(err, ST_DATA, "%s: " VALUES_NOT_A_NUMBER, l->kept[k].name);
+        return error_set(err, ST_DATA, "%s: %s", l->kept[k].name, values_why(parsed, false));
     }
     return ST_OK;
 }

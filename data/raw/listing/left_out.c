@@ -55,5 +55,6 @@ size_t left_out_count(void)
 
 bool left_out_has(const struct source_cfg *source, const char *path)
 {
-    return current && key_set_find(&entries, left_out_entry(source, path)) != SET_NONE;
+    /* Files that a command is given to score are read, although their source has the name of a configured one. */
+    return current && !source->named.given && key_set_find(&entries, left_out_entry(source, path)) != SET_NONE;
 }

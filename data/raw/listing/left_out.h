@@ -1,6 +1,6 @@
-/* The data files that listings skip because they have arrived after the run began (cli/job/own_files.h). It does not
- * apply to a followed job, which wants new files. The list is global, so that all readers of a source in this
- * process agree on its files. It must not change while another thread lists files. */
+/* The data files that listings skip because they have arrived after the run began (cli/job/own_files.h), or are copies
+ * of others. It does not apply to a followed job, which wants new files. The list is global, so that all readers of a
+ * source in this process agree on its files. It must not change while another thread lists files. */
 #ifndef MTPS_DATA_RAW_LISTING_LEFT_OUT_H
 #define MTPS_DATA_RAW_LISTING_LEFT_OUT_H
 

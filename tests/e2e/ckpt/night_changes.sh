@@ -77,17 +77,11 @@ restore && sed -i 's/^[0-9]*,/0,/' log/*
 run "${removed[@]}" --set data.time=null
 says "  and rewritten ones get a warning" 'learns any rewritten file a second time'
 
-# ---- copied files
+# ---- a large batch
 train() { rm -rf copied && run "$MTPS" train job.yaml --run-dir copied "$@"; }
-window 1 && sed '$s/,u/,v/' log/1.csv >log/similar.csv && day 1 0 | tee log/empty.csv >log/void.csv
+window 1 && sed '$s/,u/,v/' log/1.csv >log/similar.csv
 train --set train.batch_size=auto --set 'hot_start={from: runs/served, rows: {max_age: 100}}'
-same "similar and empty files are no copies" 0 "$(grep -c 'copies of each other' "$err")"
 says "a large batch that is kept names the small one" 'rows.max_age would leave out more ids; .*set train.batch_size: [0-9]'
-cp log/2.csv log/2b.csv && gzip -k log/3.csv && train
-says "copies are named, also compressed ones" 'log/2.csv and .*log/2b.csv seem to be copies of each other (the first of 2 '
-says "  and trained on" '6000 rows to train on'
-rm log/* && day 1 20000 >log/1.csv && gzip -k log/1.csv && sed '$s/,u/,uu/' log/1.csv >log/2.csv && train --set train.max_steps=1
-says "  as are large ones" 'log/1.csv.gz seem to be copies of each other;'
 
 # ---- counters that a version cannot renew
 model >job.yaml

@@ -131,7 +131,7 @@ like_points() { # NAME IDS-WITH-COMMAS IDS-WITH-POINTS OPTION...
     sed '2,$s/\.5,\([01]\)$/.0,\1/' points.csv | sed -n 1,3p >short-points.csv
     scores "a few rows that prove no sign" "$1" short-points.csv short.csv
     train "$1-second" "${of_rated[@]}" --set 'data.train=[points.csv, rated.csv]' "${@:4}"
-    cp points.csv points-2.csv
+    sed '$s/$/\r/' points.csv >points-2.csv # the same rows, but no copy
     train "$1-twice" "${of_rated[@]}" --set 'data.train=[points.csv, points-2.csv]' "${@:4}"
     same "  and learns a second file with commas like one with points" "$(digest "$1-twice")" "$(digest "$1-second")"
 }
@@ -287,4 +287,11 @@ scores "points with the key" of-commas quoted.csv copy.csv --set data.decimal=po
 sed 's/1,375/1,5/' quoted.csv >halves.csv
 weighed 1.5 >clear.csv
 scores "points that it cannot have misread" of-commas halves.csv clear.csv
+printf 'item,city,weight,at,click\n1,\xb1\xb1\x80,2,2026-03-01,1\n' >chinese.csv
+printf 'item,city,weight,at,click\n1,北€,2,2026-03-01,1\n' >unicode.csv
+same_bytes "cp936 is gbk, with the euro" <("$MTPS" predict -q german unicode.csv --keep city -o -) \
+    <("$MTPS" predict -q german chinese.csv --keep city --set data.encoding=cp936 -o -)
+check "  also in a draft" contains 'encoding: gbk' < <(log 1 iso | sed 's/K.*ln\|Z.*ch\|M.*ga/\x80/' >euro.csv &&
+    "$MTPS" init --quick --data euro.csv --label click --encoding cp936 2>"$err")
+
 finish

@@ -110,14 +110,27 @@ table 1500 '"AUD" r(40)' >log.csv
 same "ids that begin like a currency get none" "id 0" "$(short_kind) $(grep -c "remove the sign" "$err")"
 table 1500 'r(40)' | sed '1s/,x,/,item,/' >log.csv
 # shellcheck disable=SC2016 # the dollar is a currency
-for price in '"$" i % 9 ".99"' '"$1," 100 + i ".00"' '(i % 3 ? "" : "$") i ".5"' 'i ",50 EUR"' 'i ",50 zł"' '"CHF " i ".50"' \
+for price in '"$" i % 9 ".99"' '"$1," 100 + i ".50"' 'i ",50 EUR"' 'i ",50 zł"' '"CHF " i ".50"' \
     '"₺" i ".50"' '"NT$" i ".50"' '"1\302\240" 100 + i ",50\302\240€"'; do
     awk "BEGIN { print \"item,x\"; for (i = 1; i <= 40; i++) print i \",\\\"\" $price \"\\\"\" }" >items.csv
-    short_kind --set 'data.joins=[{files: items.csv, key: item}]' >/dev/null
-    same "a side table's prices $price get advice" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
+    same "a side table's prices $price are numbers" "number 0" \
+        "$(short_kind --set 'data.joins=[{files: items.csv, key: item}]') $(grep -c "remove the sign" "$err")"
     draft --label y --join items.csv:item
-    same "  also in a draft" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
+    check "  also in a draft" grep -q 'name: x, expr: .*strip_currency(x, ' draft.yaml
 done
+sed -i '2~3s/€//' items.csv
+short_kind --set 'data.joins=[{files: items.csv, key: item}]' >/dev/null
+same "prices of which only some have the sign get advice" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
+draft --label y --join items.csv:item
+same "  also in a draft" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
+padding() { table 300 "$1" >log.csv && draft --label y && sed -n 's/.*name: x, split: .*missing: \[\(.*\)\].*/\1/p' draft.yaml | tr -d "\"'" | grep . || echo none; }
+same "padding at the end of lists is missing" 0 "$(padding 'r(900) " " (i % 3 ? "0 0" : r(900) " " (i % 2 ? 0 : r(900)))')"
+check "  and a comment names it" grep -q "# .*padded .*'0'" draft.yaml
+same "  also at their start" pad "$(padding '(i % 3 ? "pad|pad" : "v" r(90) "|v" r(90)) "|v" r(90)')"
+same "  and in arrays" -1 "$(padding '"[" r(90) ", " (i % 3 ? -1 : r(90)) ", -1]"')"
+same "an item that also stands elsewhere is no padding" none "$(padding '(i == 200 ? 0 : r(90)) " " r(90) " 0 0"')"
+same "  nor is one in lists of several lengths" none "$(padding '(i % 2 ? r(90) " " : "") r(90) " 0 0"')"
+same "  nor one that never repeats" none "$(padding 'r(90) " " r(90) " " r(90) " 0"')"
 table 1500 '"2026-01-" 10 + r(9) " 10:" 10 + r(40) ":00"' >log.csv
 same "times as ids get advice" "id 1" "$(short_kind) $(grep -c "'x' holds times" "$err")"
 

@@ -5,7 +5,7 @@
 pass_data
 mkdir large
 log_rows 1 2000 5000 >large/0.csv
-for i in $(seq 109); do cp large/0.csv "large/$i.csv"; done
+for i in $(seq 109); do { cat large/0.csv && sed -n "$((i + 1)){p;q}" large/0.csv; } >"large/$i.csv"; done
 
 prepared=("${train[@]}" --set data.one_pass=false --set train.max_steps=1)
 advice='with data.one_pass: true, training starts at once'

@@ -1,0 +1,117 @@
+#include "cli/job/new_data.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/job/inherit.h"
+#include "cli/job/own_files.h"
+#include "cli/job/run_files.h"
+#include "common/config/load/open_keys.h"
+#include "common/config/load/retrieval_defaults.h"
+#include "data/prepared/identity/copied_files.h"
+#include "data/prepared/rows/report.h"
+#include "data/raw/ambiguous_rows.h"
+#include "data/raw/bad_row_paths.h"
+#include "data/raw/raw_spelling.h"
+
+/* ---- the decimal sign ---- */
+
+/* Returns the sign that the file of this bad row proves, if that is one of the source's. */
+static enum decimal_sign sign_in_source(const struct source_cfg *source, const char *row)
+{
+    const bool is_joined = strstr(row, BAD_ROW_JOINED_FROM) != NULL;
+    enum decimal_sign sign = DECIMAL_OPEN;
+    const char **files = NULL;
+    size_t n = 0;
+    if (!source->files.n || raw_expand(source, &files, &n, NULL) != ST_OK) return sign;
+    for (size_t i = 0; i < n && sign == DECIMAL_OPEN; i++)
+        if ((is_joined ? bad_row_is_joined_from : bad_row_is_in)(row, files[i]))
+            sign = raw_spelling_proven_sign(source, files[i]);
+    mem_free(files);
+    return sign;
+}
+
+static enum decimal_sign proven_sign(const struct data_cfg *data, const char *row)
+{
+    enum decimal_sign sign = sign_in_source(&data->train, row);
+    if (sign == DECIMAL_OPEN) sign = sign_in_source(&data->valid.source, row);
+    if (sign == DECIMAL_OPEN) sign = sign_in_source(&data->eval, row);
+    for (size_t j = 0; j < data->n_joins && sign == DECIMAL_OPEN; j++)
+        sign = sign_in_source(&data->joins[j].source, row);
+    return sign;
+}
+
+static enum status set_sign(struct settings *s, enum decimal_sign sign, struct error *err)
+{
+    const char *name = sign == DECIMAL_COMMA ? "comma" : "point";
+    log_line(LOG_INFO, "config", "the rows have decimal %ss, so a new model gets data.decimal: %s", name, name);
+    TRY(open_keys_note_decimal(s, sign, err));
+    return settings_inherit(s, NULL, INHERIT_RUN, err);
+}
+
+/* Opens the data of a new model without skipping a row for its thousands separator. */
+static enum status open_unambiguous(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)
+{
+    struct settings *s = j->settings;
+    const enum status st = open(j, start, SESSION_UNAMBIGUOUS, err);
+    if (st != ST_DATA) return st;
+    /* A pretraining and its run must read alike, so neither may choose a sign by itself. */
+    const bool may_choose = !start->is_pretraining && !s->pretrain.settings && open_keys_has_decimal(s);
+    const enum decimal_sign sign =
+        j->leader && may_choose && bad_row_is_ambiguous(err->text) ? proven_sign(&s->data, err->text) : DECIMAL_OPEN;
+    bool is_proven = sign != DECIMAL_OPEN;
+    TRY(job_tell_flag(j, &is_proven, err));
+    if (!is_proven) return st;
+    session_close(j->session);
+    j->session = NULL;
+    TRY(job_agree(j, j->leader ? set_sign(s, sign, err) : ST_OK, "the configuration", err));
+    TRY(inherit_share(j, NULL, err));
+    return open(j, start, SESSION_UNAMBIGUOUS, err);
+}
+
+/* ---- copies ---- */
+
+static void warn_of_copies(const struct settings *s, const struct copied_files *copies)
+{
+    char count[64] = "";
+    if (copies->n > 1) snprintf(count, sizeof count, " (the first of %zu such copies)", copies->n);
+    log_line(LOG_WARN, "data", "%s: %s is a copy of %s, so it is left out%s", settings_train_key(s), copies->v->path,
+             copies->v->original, count);
+}
+
+static enum status leave_out_copies(const struct job *j, bool *has_any, struct error *err)
+{
+    struct copied_files copies;
+    enum status st = copied_files_of(j->session->train, &copies, err);
+    if (st == ST_OK) st = copied_files_leave_out(j->settings, &copies, err);
+    if (st == ST_OK && copies.n) warn_of_copies(j->settings, &copies);
+    *has_any = copies.n > 0;
+    mem_free(copies.v);
+    return st;
+}
+
+enum status new_data_open(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)
+{
+    const struct settings *s = j->settings;
+    /* The first training of data.holdout reads the rows as its run does. */
+    if (start->run) return open(j, start, 0, err);
+    const bool is_new_model = !s->hot_start.from || s->pretrain.settings;
+    bool has_copies = false;
+    TRY(is_new_model ? open_unambiguous(j, start, open, err) : open(j, start, 0, err));
+    TRY(job_agree(j, j->leader ? leave_out_copies(j, &has_copies, err) : ST_OK, "listing the files", err));
+    TRY(job_tell_flag(j, &has_copies, err));
+    if (!has_copies) return ST_OK;
+    TRY(own_files_share(j, err));
+    return open(j, start, is_new_model ? SESSION_UNAMBIGUOUS : 0, err);
+}
+
+enum status new_data_keep_rows(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)
+{
+    uint64_t rows = 0;
+    if (!start->resume) return ST_OK;
+    TRY(job_agree(j, j->leader ? run_files_recorded_rows(start->ckpt, &rows, err) : ST_OK, "opening the checkpoint",
+                  err));
+    bool has_more = rows && rows < dataset_report(j->session->train)->summary.rows;
+    TRY(job_tell_flag(j, &has_more, err));
+    return has_more ? open(j, start, SESSION_REFUSES_ID_WORDS, err) : ST_OK;
+}
