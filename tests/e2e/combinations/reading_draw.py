@@ -32,7 +32,7 @@ MARKERS = ["NA", "-1", "?", "0"]
 CITIES = ["Bonn", "Rom", "NA", "-1", "?", "None", "12e4", "120000", "1005.0", "1005", "True", "007", "1.250"]
 AWKWARD_CITIES = ["New York", " Bonn ", "a,b", "a;b", 'the "city"', "back\\slash", "2026-01-05T21:10:00+08:00"]
 LETTERS = {"utf-8": "Ko\u0308ln", "latin1": "Köln", "utf-16": "Köln", "cp1252": "Œuf", "cp1250": "Łódź", "cp1251": "Омск",
-           "gbk": "北京", "big5": "台北", "shift-jis": "東京", "euc-kr": "서울"}
+           "gbk": "北京", "cp936": "北京", "big5": "台北", "shift-jis": "東京", "euc-kr": "서울"}
 START = 1767571200000  # 2026-01-05, in milliseconds
 N_TRAINED, N_SCORED, N_USERS, N_ITEMS = 90, 16, 5, 6
 
