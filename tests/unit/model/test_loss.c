@@ -105,7 +105,7 @@ static void test_rows_are_weighted_and_absent_ones_skipped(void **state)
     const float z[] = {1, 9, 2}, y[] = {0, NAN, 4}, w[] = {2, 5, 0.5f};
     float dz[] = {7, 7, 7};
     double sum = 10;
-    struct loss_rows rows = {3, z, 1, y, w, 1, NULL, {0, 0}};
+    struct loss_rows rows = {3, z, 1, y, w, 1, NULL, {0, 0}, NULL, 0};
     loss_forward_backward(LOSS_MSE, 0, &rows, 0.25, 3, &sum, dz);
     assert_true(near(sum, 10 + 2 * 0.25 * 1 + 0.5 * 0.25 * 4));
     assert_true(dz[0] == 3 && dz[1] == 0 && dz[2] == -1.5f);
@@ -118,7 +118,7 @@ static void test_times_become_targets(void **state)
     (void)state;
     const float z[] = {0.3f, -1.2f, 2}, t[] = {3, NAN, 50}, w[] = {2, 1, 0.5f},
                 d[] = {12, 0, 20};
-    struct loss_rows rows = {3, z, 1, t, w, 1, d, {0, 0}};
+    struct loss_rows rows = {3, z, 1, t, w, 1, d, {0, 0}, NULL, 0};
     double want = 0, sum = 0,
            p[] = {1 / (1 + exp(-(double)z[0])), 0, 1 / (1 + exp(-2.0))};
     float dz[3];
@@ -142,7 +142,7 @@ static void test_strides_are_followed(void **state)
     const float z[] = {1, 8, 2, 8}, y[] = {0, 8, 8, 1, 8, 8}, w[] = {1, 8, 8, 1, 8, 8};
     float dz[] = {7, 7, 7, 7};
     double sum = 0;
-    struct loss_rows rows = {2, z, 2, y, w, 3, NULL, {0, 0}};
+    struct loss_rows rows = {2, z, 2, y, w, 3, NULL, {0, 0}, NULL, 0};
     loss_forward_backward(LOSS_MSE, 0, &rows, 1, 1, &sum, dz);
     assert_true(near(sum, 2) && dz[0] == 2 && dz[1] == 7 && dz[2] == 2 && dz[3] == 7);
 }
@@ -155,7 +155,7 @@ static void test_non_finite_shows(void **state)
     for (size_t i = 0; i < 2; i++) {
         float dz;
         double sum = 0;
-        struct loss_rows rows = {1, z + i, 1, y + i, w, 1, NULL, {0, 0}};
+        struct loss_rows rows = {1, z + i, 1, y + i, w, 1, NULL, {0, 0}, NULL, 0};
         loss_forward_backward(LOSS_BCE, 0, &rows, 1, 1, &sum, &dz);
         assert_false(isfinite(sum));
     }
