@@ -30,6 +30,9 @@
 #   retrieval tasks with their own temperatures; two nights; and a pickle.
 # released/14.tar.zst, by 0.14.0: a run of two workers; a paused `train --from` that adds a task; a list that skips its
 #   padding; a model of JSON Lines; two nights; and a pickle.
+# released/15.tar.zst, by 0.15.0: a run whose task with log_mse has a factor; a paused hot start from it that adds a task, skips
+#   the learnt rows of early.csv and learns only the new label from late.csv; a run on imported vectors; a bundle with a decimal
+#   comma; two nights with an erasure between them; and a pickle. Its checkpoints have format 7, and its bundles 3 and 4.
 # released/defaults.tar.zst, by 0.8.0, 0.9.0 and 0.14.0: models whose defaults have changed, for released_defaults.sh.
 # released/padded_lists.tar.zst, by 0.13.0: models whose list has `missing`, for released_lists.sh.
 # released/readings.tar.zst, by 0.13.0: models with a decimal comma or JSON Lines, for released_readings.py.
@@ -304,8 +307,8 @@ expect_exit 0 "0.10.0: a third night" "${night[@]}" --count-test --test later/da
 same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
 scores "  with the scores that the release reached" scores/bundle-third-night.csv --bundle bundles/night --input test.csv
 
-resumes() { # RELEASE NAME STEPS
-    expect_exit 0 "$1, $2: the paused run resumes" "$MTPS" train "$2.yaml"
+resumes() { # RELEASE NAME STEPS [FOLDER]
+    expect_exit 0 "$1, $2: the paused run resumes" "$MTPS" train "${4:-$2.yaml}"
     check "  from its checkpoint" grep -qE "resum.*step-0*($3)\b" "$err"
     scores "  and ends with the scores that the release reached" "scores/$2-finished.csv" --ckpt "runs/$2" --input test.csv
 }
@@ -367,17 +370,25 @@ for model in padded:padded-test.csv lines:test.jsonl; do
     checkpoint "0.14.0, $name" "runs/$name" "$rows" "scores/$name.csv" "scores/$name.digest"
     scores "  and so does its bundle" "scores/bundle-$name.csv" --bundle "bundles/$name" --input "$rows"
 done
-expect_exit 0 "0.14.0, added: the paused run resumes by its folder" "$MTPS" train runs/added
-check "  from its checkpoint" grep -qE 'resum.*step-0*5\b' "$err"
-scores "  and ends with the scores that the release reached" scores/added-finished.csv --ckpt runs/added --input test.csv
+resumes 0.14.0 added 5 runs/added
 two_nights 0.14.0 base
+
+unpack 15
+for name in base added imported; do
+    checkpoint "0.15.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done
+scores "0.15.0: the bundle 'comma' gives the scores that it gave" scores/bundle-comma.csv --bundle bundles/comma --input comma-test.csv
+resumes 0.15.0 added 5 runs/added
+expect_error 78 'knows ids of user_id that were erased' "0.15.0: its file ERASED keeps out a model that knows the erased user" \
+    "$MTPS" export runs/base -o bundles/night
+two_nights 0.15.0 base
 
 # ---- Python
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 python=$(python_with pandas pyarrow) || skip "no Python has pandas and pyarrow (launch/install.sh test)"
 if ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
     packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python:$TOP/tests/e2e/ckpt" PYTHONDONTWRITEBYTECODE=1)
-    for release in 14 13 12 11 10 9; do
+    for release in 15 14 13 12 11 10 9; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: its pickles open, and the estimator learns on" "${packages[@]}" "$python" -c '
 import newer_pickles, runpy
