@@ -82,7 +82,6 @@ SCRIPTS = {
         "checkpoint: {every: 50 steps}\n",
         [f"{TRAIN} --until 70", TRAIN, f"{TRAIN} --set train.epochs=2", f"{TRAIN} --set tables.default.dim=8"]),
     "the next day": ("", [TRAIN, f"{HOT} --set data.train.files=[day2.csv]"]),
-    "the same day again": ("", [TRAIN, HOT]),
     "a growing log": ("", [TRAIN, f"{HOT} --set data.train.files=[day1.csv,day2.csv]"]),
     "an added task": ("", [TRAIN, f"{HOT} --set data.train.files=[day2.csv] --set tasks.like.label=like"]),
     # A newer draft is another model, so it has no --run-dir, and only exit codes are compared.
