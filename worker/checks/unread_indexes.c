@@ -1,11 +1,13 @@
 #include "worker/checks/unread_indexes.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/expr/expr.h"
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 #include "data/raw/row_sample.h"
@@ -25,6 +27,18 @@ static int64_t index_of(struct text name)
 {
     struct value v;
     return text_number(name, &v) && v.kind == VALUE_INT ? v.i : -1;
+}
+
+/* Counts the indexes that an expression reads as read. Its whole text may name a column too. */
+static void raise_to_columns(const struct text_cfg *text, struct search *s)
+{
+    struct expr *e;
+    if (!text->text || expr_parse(text, NULL, 0, &e, NULL) != ST_OK) return;
+    for (size_t i = 0; i <= expr_n_columns(e); i++) {
+        const int64_t index = index_of(raw_text_of(i ? expr_column(e, i - 1) : text->text));
+        if (index > s->highest_read) s->highest_read = index;
+    }
+    expr_destroy(e);
 }
 
 static enum status search_row(void *search, const struct raw_row *row, UNUSED struct error *err)
@@ -61,11 +75,17 @@ bool unread_indexes_warn(const struct schema *schema)
         if (!strcmp(name, ALL_ITEMS)) return false;
         if (index_of(raw_text_of(name)) > s.highest_read) s.highest_read = index_of(raw_text_of(name));
     }
+    const struct text_cfg *others[] = {&data->time, &data->group, &data->train.where, &data->valid.where,
+                                       &data->holdout};
+    for (size_t i = 0; s.highest_read >= 0 && i < sizeof others / sizeof *others; i++) raise_to_columns(others[i], &s);
     struct row_sample sample = {MOST_ROWS, columns, 1, search_row, &s, .filters = true, .skips_bad_files = true};
     if (s.highest_read < 0 || row_sample_read(data, &sample, &ignored) != ST_OK || !s.varies) return false;
+    char range[64];
+    snprintf(range, sizeof range, s.lowest == s.highest ? "index %" PRId64 : "indexes %" PRId64 " to %" PRId64,
+             s.lowest, s.highest);
     log_line(LOG_WARN, "data",
-             "data.train has the indexes %" PRId64 " to %" PRId64 ", but the model reads none above %" PRId64 "; "
+             "data.train has the %s, but the model reads none above %" PRId64 "; "
              "to learn from them, add them to `features`, or run `mtps init` on these files",
-             s.lowest, s.highest, s.highest_read);
+             range, s.highest_read);
     return true;
 }

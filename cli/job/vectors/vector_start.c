@@ -268,7 +268,7 @@ static enum status take_dims(struct settings *s, const struct schema *schema, st
     return dims_write(s, dims + others, schema->n_tables - others, err);
 }
 
-static bool has_imported_table(struct ckpt *c)
+bool vector_start_has_imported_table(struct ckpt *c)
 {
     bool has = hot_is_imported(c);
     for (size_t i = 0; !has && i < ckpt_n_tables(c); i++) has = ckpt_table_is_imported(c, ckpt_table(c, i)->name);
@@ -279,7 +279,7 @@ enum status vector_start_take_dims(struct settings *s, struct ckpt *source, stru
 {
     if (!dims_may_follow_source(s)) return ST_OK;
     TRY(ckpt_read_state(source, err));
-    if (!has_imported_table(source)) return ST_OK;
+    if (!vector_start_has_imported_table(source)) return ST_OK;
     struct preview model = open_preview(s);
     struct table_dim *dims = model.schema ? mem_array(model.schema->n_tables, sizeof *dims) : NULL;
     enum status st = ST_OK;

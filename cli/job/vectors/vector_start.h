@@ -24,5 +24,7 @@ enum status vector_start_take_dims(struct settings *s, struct ckpt *source, stru
 /* Whether `from` is a folder of embedding vectors that differ from those with which the run in run_dir was
  * hot-started. */
 bool vector_start_has_changed(const char *run_dir, const char *from);
+/* Whether some table of the checkpoint, whose state is read, has got imported vectors. */
+bool vector_start_has_imported_table(struct ckpt *c);
 
 #endif

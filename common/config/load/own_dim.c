@@ -6,6 +6,7 @@
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
 #include "common/config/same_meaning.h"
+#include "common/config/shape.h"
 
 static enum status set_dim(struct settings *s, size_t k, size_t dim, struct error *err)
 {
@@ -73,10 +74,10 @@ bool own_dim_is_possible(const struct settings *s)
     return !preset_has_vectors(s) && strcmp(settings_model_name(s), "lr") != 0;
 }
 
-enum status own_dim_for_import(struct settings *s, own_dim_rare_test *is_rare, struct error *err)
+enum status own_dim_for_import(struct settings *s, own_dim_of_task *width, void *arg, struct error *err)
 {
-    if (s->n_tasks < 2 || !own_dim_is_possible(s)) return ST_OK;
+    if (s->n_tasks < 2 || !own_dim_is_possible(s) || shape_counted_epochs(s, false) > 1) return ST_OK;
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
-        if (s->tasks[k].own_dim_is_auto) TRY(set_dim_of_run(s, k, is_rare(s, &s->tasks[k]) ? OWN_DIM_ADDED : 0, err));
+        if (s->tasks[k].own_dim_is_auto && !s->tasks[k].own_dim) TRY(set_dim_of_run(s, k, width(arg, s, &s->tasks[k]), err));
     return ST_OK;
 }

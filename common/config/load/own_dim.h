@@ -25,9 +25,10 @@ enum status own_dim_for_hot_start(struct settings *s, const char *config, struct
 /* Whether the model's tasks can have embeddings of their own. */
 bool own_dim_is_possible(const struct settings *s);
 
-/* Settles each task's own_dim for a hot start from imported vectors, which have no tasks. In a model of several tasks,
- * a rare one gets embeddings of its own, since it could hardly move the imported ones. */
-typedef bool own_dim_rare_test(const struct settings *s, const struct task_cfg *task);
-enum status own_dim_for_import(struct settings *s, own_dim_rare_test *is_rare, struct error *err) MUST_USE;
+/* Settles each task's own_dim for a new network on imported vectors. In a model of several tasks, a rare one gets
+ * embeddings of its own, since it could hardly move the imported ones. Several epochs would overfit those, unless they
+ * stop early. `width` returns what a task should get, which is 0 unless it is rare. */
+typedef size_t own_dim_of_task(void *arg, const struct settings *s, const struct task_cfg *task);
+enum status own_dim_for_import(struct settings *s, own_dim_of_task *width, void *arg, struct error *err) MUST_USE;
 
 #endif

@@ -116,6 +116,13 @@ class Scale(Case):
         call("ckpt", "import", "own", "c", "-o", "d")
         self.assertLess((scores("d") - scores("c")).abs().max().max(), 1e-6)
 
+    def test_a_frozen_table_is_scaled_and_dumped_exactly(self):
+        write_vectors("first", "item", range(10))
+        train("unscaled", "--from", "first", "--set", "train.max_steps=0")
+        said = train("a", "--from", "first", "-v", "--set", "hot_start.freeze=[{names: [table/item]}]").stderr
+        self.assertIn("scaled by 32", said)
+        self.assertEqual(dump("a", "item"), dump("unscaled", "item"))
+
     def test_a_table_that_starts_anew_loses_its_scale(self):
         write_vectors("first", "item", range(10))
         train("a", "--from", "first")
@@ -149,6 +156,14 @@ class RareTask(Case):
         self.assertEqual(self.own_dims("alone", {"like": "like"}), {})
         pair = {"click": "click", "like": "like"}
         self.assertEqual(self.own_dims("held", pair, data={"holdout": 0.2}), {"like": 4})
+        self.assertEqual(self.own_dims("epochs", pair, train={"epochs": 3}), {})
+        train("wide", tasks={"click": "click", "like": {"label": "like", "own_dim": 8}})
+        train("plain", tasks=pair)
+        call("ckpt", "import", "vectors", "plain", "-o", "imported")
+        for source, dim in ("dumped", 8), ("imported", 4):
+            call("ckpt", "dump", "wide", "-o", "dumped/")
+            train(f"from-{source}", "--from", source, "--load", "embeddings", tasks=pair)
+            self.assertEqual(call("config", "get", f"from-{source}/config.yaml", "tasks.like.own_dim").stdout, f"{dim}\n")
         call("train", job(tasks=pair), "--run-dir", "ranks", "--from", "vectors", "--until", "2", *TWO_SERVERS, code=75)
         call("train", "job.yaml", "--run-dir", "ranks", "--from", "vectors")
         self.own_dims("whole", pair)
@@ -240,13 +255,24 @@ class Meanings(Case):
         self.assertAlmostEqual(converted.mean() / before.amount.mean() / 1000, 1, delta=0.2)
 
 
+class Moves(Case):
+    def test_a_table_that_cannot_take_the_embeddings_starts_anew(self):
+        train("a")
+        start = "--from", "a", "--load", "all"
+        moved = [{"name": "user"}, {"name": "item", "table": "other"}]
+        small = {"default": {"dim": 2}, "other": {"dim": 1}}
+        train("small", "--from", "a", "--load", "embeddings", day=2, features=moved, tables=small, hot_start={"resize": "pad"})
+        shared = [{"name": "user", "table": "ids"}, {"name": "item", "table": "ids"}]
+        self.assertRegex(train("shared", *start, day=2, features=shared).stderr, r" W .*is restarted: `table` changed")
+
+
 class Indexes(Case):
     def test_indexes_above_the_model_are_named(self):
         def warnings(run, extra, features=({"names": ["1", "2"], "kind": "dense", "default": 0},)):
             Path("rows.libsvm").write_text("".join(f"{n % 2} 1:{n % 3} 2:{n % 5}{extra(n)}\n" for n in range(300)))
             data = {"train": {"files": "rows.libsvm", "format": "libsvm"}, "time": None}
             said = train(run, data=data, features=features, tables=None, tasks={"y": "label"}).stderr
-            return [line for line in said.splitlines() if "indexes" in line]
+            return [line for line in said.splitlines() if "reads none above" in line]
 
         [line] = warnings("new", lambda n: " 7:1 30:2" if n > 290 else "")
         self.assertIn("indexes 7 to 30, but the model reads none above 2", line)

@@ -151,6 +151,13 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     if (now->tables[now->features[p->feature].table]->vectors.text) return true;
     for (size_t t = 0; t < then->n_tables; t++)
         if (!strcmp(source, then->table_names[t])) return true;
+    /* A new table takes the embeddings of only its first old reader. */
+    for (size_t i = 0; i < p->feature; i++) {
+        const struct hot_feature *f = &g->c->features[i];
+        const bool shares = now->features[i].kind == FEATURE_ID && now->features[i].table == now->features[p->feature].table;
+        if (shares && f->old != SIZE_MAX && !f->other_ids && then->features[f->old].kind == FEATURE_ID)
+            return then->features[f->old].table != then->features[p->old_feature].table;
+    }
     return false;
 }
 

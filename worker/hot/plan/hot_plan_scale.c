@@ -36,8 +36,7 @@ static enum status measure(struct ckpt *c, size_t table, const struct hot_keys *
  * have a unit. */
 static bool is_scaled(const struct planning *pl, const struct hot_target *t)
 {
-    return t->action == HOT_LOADED && !t->holds_vectors && t->optimizer.lr > 0 && !rates_keep_rows(pl->p, t) &&
-           !hot_is_by_task(&pl->now, t->name);
+    return t->action == HOT_LOADED && !t->holds_vectors && !hot_is_by_task(&pl->now, t->name);
 }
 
 enum status hot_scale_imported(struct planning *pl, const struct hot_keys *used)
@@ -52,7 +51,9 @@ enum status hot_scale_imported(struct planning *pl, const struct hot_keys *used)
         if (used) TRY(measure(pl->ckpt, t->place, &used[i], &size, pl->err));
         if (size == 0) TRY(measure(pl->ckpt, t->place, NULL, &size, pl->err));
         if (size == 0) continue;
-        t->scale = WANTED_SIZE / size;
+        /* A frozen table's vectors feed the same new layers. A power of two gives them back bit for bit in a dump. */
+        const bool is_frozen = t->optimizer.lr == 0 || rates_keep_rows(pl->p, t);
+        t->scale = is_frozen ? exp2(round(log2(WANTED_SIZE / size))) : WANTED_SIZE / size;
         t->shrink *= t->scale;
         t->reason =
             hot_text(pl, "%s%simported vectors are scaled by %.4g", t->reason, *t->reason ? "; " : "", t->scale);
