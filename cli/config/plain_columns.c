@@ -106,7 +106,8 @@ static bool is_doubtful_id(const struct guess_column *c)
 /* A separator at which many cells could be split, or 0. Names and times have spaces too, so a space separates only items such as 17 and v17. */
 static char possible_separator(const struct guess_column *c)
 {
-    for (size_t i = 0; i < LIST_SEPARATORS && !c->time && !(guess_hints(c->name) & (HINT_USER | HINT_ITEM)); i++) {
+    for (size_t i = 0;
+         i < LIST_SEPARATORS && !c->time && !c->stripped && !(guess_hints(c->name) & (HINT_USER | HINT_ITEM)); i++) {
         const struct list_profile *l = &c->profile->lists[i];
         const char separator = list_separators[i];
         if (10 * l->plain < 9 * l->pieces) continue; /* the pieces are no list items, as in the interval (0,10] */
@@ -150,6 +151,7 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
     const struct guess_profile *p = c->profile;
     if (c->said == SAID_TOKEN) return as_id("another key uses the column as an id");
     guess_kind(g, c, p->most > 1);
+    if (guess_currency_needs_sign(g, c)) return as_number(g, "the sampled values are amounts");
     const bool is_clock = c->kind == GUESS_TIME && c->time != TIME_DATE && guess_is_number(p);
     if (c->kind == GUESS_NUMBER || is_clock) return read_number(g, c);
     if (c->kind == GUESS_LIST) return c->split ? read_list(g, c, c->split) : as_id("the slot holds several ids");
@@ -182,7 +184,7 @@ bool plain_columns_need_point(const struct guess *g)
         const enum comma_meaning commas = commas_meaning(c);
         if (commas == COMMAS_LIST || 20 * p->forms[FORM_OTHER] > p->values) continue;
         /* With the point, cells such as 101,205 that may be lists would become numbers. */
-        if (commas == COMMAS_UNCLEAR || (commas && p->commas.triples == p->commas.cells)) return false;
+        if (commas == COMMAS_UNCLEAR || (commas && !c->stripped && p->commas.triples == p->commas.cells)) return false;
         if (guess_hints(c->name) & (HINT_ID | HINT_USER | HINT_ITEM | HINT_ROW)) continue;
         if (p->forms[FORM_COMMA]) return false;
         has_thousands |= p->forms[FORM_COMMA_OPEN] && commas == COMMAS_NUMBER;

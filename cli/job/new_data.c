@@ -8,7 +8,10 @@
 #include "cli/job/run_files.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "data/feature/column_kinds.h"
+#include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/copied_files.h"
+#include "data/prepared/learnt/file_classes.h"
 #include "data/prepared/rows/report.h"
 #include "data/raw/ambiguous_rows.h"
 #include "data/raw/bad_row_paths.h"
@@ -69,6 +72,78 @@ static enum status open_unambiguous(struct job *j, struct run_start *start, new_
     return open(j, start, SESSION_UNAMBIGUOUS, err);
 }
 
+/* ---- words in columns of ids and numbers ---- */
+
+static enum status find_id_numbers(const struct session *s, bool *out, struct arena *arena, struct error *err)
+{
+    const struct raw_columns columns = schema_columns(s->schema);
+    struct column_kind *kinds;
+    ARENA_ARRAY(arena, kinds, columns.n + 1);
+    TRY(arena_status(arena, "columns", err));
+    TRY(column_kinds(&s->spec.settings->data.train, columns.names, columns.n, kinds, err));
+    for (size_t i = 0; i < columns.n; i++) *out |= kinds[i].id && kinds[i].number;
+    return ST_OK;
+}
+
+/* Counts the unchanged training files that now give another number of rows than the record has. */
+static enum status compare_rows(const struct session *s, const struct learnt *l, size_t *out, struct arena *arena,
+                                struct error *err)
+{
+    const char **paths = NULL;
+    struct file_place *places = NULL;
+    struct file_classes c;
+    const size_t n = s->train->inputs.n_files;
+    ARENA_ARRAY(arena, paths, n + 1);
+    TRY(arena_status(arena, "files", err));
+    for (size_t i = 0; i < n; i++) paths[i] = s->train->inputs.files[i].path;
+    enum status st = learnt_place_files(s->train, &places, err);
+    if (st == ST_OK) st = file_classes_make((struct file_index){l->files, .n = l->n_files}, paths, n, arena, &c, err);
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        if (c.files[i].match.relation != FILE_SAME || places[i].n_rows == LEARNT_UNCOUNTED) continue;
+        const struct learnt_file *then = &l->files[c.files[i].match.entry];
+        *out += then->is_whole && then->end_row != LEARNT_UNCOUNTED && then->end_row != places[i].n_rows;
+    }
+    mem_free(places);
+    return st == ST_NOMEM ? st : ST_OK;
+}
+
+/* Gives the leader the number of files whose rows such words may have shifted since the source has learnt them. */
+static enum status count_shifted(struct job *j, struct ckpt *source, size_t *out, struct error *err)
+{
+    struct arena arena = {0};
+    struct learnt *l = NULL;
+    bool has_id_numbers = false;
+    *out = 0;
+    enum status st = j->leader && source ? find_id_numbers(j->session, &has_id_numbers, &arena, err) : ST_OK;
+    if (st == ST_OK && has_id_numbers) st = learnt_create(&l, err);
+    if (st == ST_OK && l) st = learnt_read(l, source, LEARNT_ARRAY, err);
+    if (st == ST_OK && l && l->n_files) st = compare_rows(j->session, l, out, &arena, err);
+    learnt_destroy(l);
+    arena_close(&arena);
+    return job_agree(j, st, "opening the checkpoint", err);
+}
+
+/* Opens the data again with such words as bad rows, if the source of a hot start has skipped them in files that come
+ * again. Its record of learnt rows would not fit otherwise. */
+static enum status keep_source_rows(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)
+{
+    size_t before, after;
+    if (!j->settings->hot_start.from) return ST_OK;
+    TRY(count_shifted(j, start->hot.ckpt, &before, err));
+    bool refuses = before > 0;
+    TRY(job_tell_flag(j, &refuses, err));
+    if (!refuses) return ST_OK;
+    const enum status st = open(j, start, SESSION_REFUSES_ID_WORDS, err);
+    if (st != ST_OK && st != ST_DATA) return st;
+    after = before;
+    if (st == ST_OK) TRY(count_shifted(j, start->hot.ckpt, &after, err));
+    refuses = after < before;
+    TRY(job_tell_flag(j, &refuses, err));
+    if (refuses) return ST_OK;
+    *err = (struct error){0};
+    return open(j, start, 0, err);
+}
+
 /* ---- copies ---- */
 
 static void warn_of_copies(const struct settings *s, const struct copied_files *copies)
@@ -90,11 +165,10 @@ static enum status leave_out_copies(const struct job *j, bool *has_any, struct e
     return st;
 }
 
-enum status new_data_open(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)
+static enum status open_without_copies(struct job *j, struct run_start *start, new_data_open_fn *open,
+                                       struct error *err)
 {
     const struct settings *s = j->settings;
-    /* The first training of data.holdout reads the rows as its run does. */
-    if (start->run) return open(j, start, 0, err);
     const bool is_new_model = !s->hot_start.from || s->pretrain.settings;
     bool has_copies = false;
     TRY(is_new_model ? open_unambiguous(j, start, open, err) : open(j, start, 0, err));
@@ -103,6 +177,13 @@ enum status new_data_open(struct job *j, struct run_start *start, new_data_open_
     if (!has_copies) return ST_OK;
     TRY(own_files_share(j, err));
     return open(j, start, is_new_model ? SESSION_UNAMBIGUOUS : 0, err);
+}
+
+enum status new_data_open(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)
+{
+    /* The first training of data.holdout has the files and the decimal sign of its run. */
+    TRY(start->run ? open(j, start, 0, err) : open_without_copies(j, start, open, err));
+    return keep_source_rows(j, start, open, err);
 }
 
 enum status new_data_keep_rows(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err)

@@ -2,7 +2,8 @@
  *
  * - A training file is a copy of another. It is left out, with a warning.
  * - A number such as 3,456 needs data.decimal. A new model gets the sign that the row's file proves, and is refused
- *   if it proves none. A hot start skips the row as a bad one. */
+ *   if it proves none. A hot start skips the row as a bad one.
+ * - The source of a hot start has skipped the words in a column of ids and numbers. The run does so too. */
 #ifndef MTPS_CLI_JOB_NEW_DATA_H
 #define MTPS_CLI_JOB_NEW_DATA_H
 

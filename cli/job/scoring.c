@@ -23,6 +23,7 @@
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/shape.h"
 #include "common/store/output.h"
+#include "common/upgrade/id_words.h"
 #include "data/prepared/fit/trained_model.h"
 #include "data/prepared/learnt/stand_in.h"
 #include "data/prepared/learnt/unread_copies.h"
@@ -299,11 +300,28 @@ static enum status leave_out_copies(const struct settings *s, unsigned uses, con
     return st;
 }
 
+/* Adds the flags by which the checkpoint's release has read rows. */
+static enum status add_reading(const char *path, unsigned *uses, struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    if (upgrade_refuses_id_words(ckpt_meta(ckpt)->build)) *uses |= SESSION_REFUSES_ID_WORDS;
+    ckpt_close(ckpt);
+    return ST_OK;
+}
+
+enum status scoring_all_data(struct job *j, const struct session_spec *data, const char *path, struct error *err)
+{
+    struct session_spec own = *data;
+    TRY(job_agree(j, j->is_server ? ST_OK : add_reading(path, &own.uses, err), "opening the checkpoint", err));
+    return job_data(j, &own, err);
+}
+
 enum status scoring_data(struct job *j, const struct session_spec *data, const char *path, struct error *err)
 {
     const enum status st = j->is_server ? ST_OK : leave_out_copies(data->settings, data->uses, path, err);
     TRY(job_agree(j, st, "listing the files", err));
-    return job_data(j, data, err);
+    return scoring_all_data(j, data, path, err);
 }
 
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path, const char *given,

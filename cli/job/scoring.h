@@ -72,7 +72,10 @@ enum status scoring_check_output(const char *output, const struct common_args *c
  * looked for when this one turns out to be damaged. */
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path, const char *given,
                          struct error *err) MUST_USE;
-/* Its first half: job_data() without the copies of training files that the checkpoint's run has left out. */
+/* Like job_data(), but reads rows as the release of the checkpoint at `path` did. */
+enum status scoring_all_data(struct job *j, const struct session_spec *data, const char *path,
+                             struct error *err) MUST_USE;
+/* The first half of scoring_open(): the same, without the copies of training files that the run has left out. */
 enum status scoring_data(struct job *j, const struct session_spec *data, const char *path, struct error *err) MUST_USE;
 /* Its second half, after scoring_data. A command that scores nothing but one of the session's data sets
  * names it as `only`, since the other embedding rows then need not be loaded; others give NULL. */

@@ -163,7 +163,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     if (st == ST_OK) st = refuse_untimed_lists(a, j->settings, err);
     if (st == ST_OK && !file.vectors) st = named_scores_keep_in(&data, &a->arena, err);
     TRY(job_agree(j, st, "checking --keep and -o", err));
-    TRY(job_data(j, &data, err));
+    TRY(scoring_all_data(j, &data, path, err));
     TRY(scoring_load(j, path, a->scoring.ckpt, j->is_server ? NULL : j->session->eval, err));
     if (j->is_server) return ST_OK;
     TRY(check_vectors(a, j->session->model, err));

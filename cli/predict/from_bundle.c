@@ -32,6 +32,7 @@ struct predicting {
     struct score_file *file;                   /* the output; NULL if only metrics are wanted */
     struct metric *metric;                     /* NULL: nothing is measured */
     bool labelled;                             /* some row had a label */
+    bool has_early_row;                        /* the bundle's counters may hold some row's label */
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] for the current block of rows */
     float *values;                             /* the scores of one row, then its named scores */
     uint64_t n_rows;
@@ -222,6 +223,7 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
     for (size_t row = 0; !wants_vectors(p->spec) && row < b->n; row++) make_scores(p, b, row);
     if (p->file) TRY(write_block(p, b, err));
     if (!p->metric) return ST_OK;
+    p->has_early_row |= b->has_early_row;
     p->labelled |= has_label(b, s->n_tasks);
     TRY(metric_add(p->metric, b->index, b->n, p->scores, p->logits, p->labels, scorer_weighs(s) ? p->weights : NULL,
                    b->group, err));
@@ -275,7 +277,7 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     const struct from_bundle_spec *spec = p->spec;
     const struct settings *s = spec->settings;
     struct metric_result *results;
-    if (spec->file && !p->labelled) return ST_OK;
+    if (spec->file && (!p->labelled || p->has_early_row)) return ST_OK;
     *out = results = mem_zeroed(s->n_scores, sizeof *results);
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));

@@ -9,10 +9,12 @@
 #include "common/base/text/raw_text.h"
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
+#include "data/feature/expr/expr_code.h"
 #include "data/feature/feature_impl.h"
 #include "data/feature/feature_notes.h"
 #include "data/feature/funnel.h"
 #include "data/feature/id_advice.h"
+#include "data/feature/values/currency.h"
 #include "data/feature/vector_tables.h"
 
 enum status feature_scratch_create(const struct schema *s, struct feature_scratch **out,
@@ -341,6 +343,16 @@ static enum status value_float(const struct schema *s, const struct value *v, co
     return isfinite(*out) ? ST_OK : bad(x, SIZE_MAX, err, "number out of range", name);
 }
 
+/* Reads what strip_currency() has left of a column's text. */
+static enum status amount_float(const struct schema *s, struct text t, size_t column, const char *name,
+                                struct feature_scratch *x, float *out, struct error *err)
+{
+    struct value v;
+    const enum status st = text_float(s, t, column, name, x, out, err);
+    if (st != ST_DATA || values_number(values_of(s), t, &v) != VALUES_INVALID) return st;
+    return bad(x, column, err, VALUES_NOT_A_NUMBER CURRENCY_OF_COLUMN, name);
+}
+
 /* An expression such as `coalesce(idle, price)` hands its columns on as texts. If its result is the text of a counter's
  * fraction, this takes the fraction itself, because with data.decimal: comma the text 54.781 would be 54781. */
 static enum status evaluate_float(const struct schema *s, const struct schema_expr *e, const struct raw_field *fields,
@@ -352,6 +364,8 @@ static enum status evaluate_float(const struct schema *s, const struct schema_ex
         const struct raw_field *f = &fields[e->inputs[i]];
         if (f->typed && f->typed->kind == DATUM_REAL && v.s.n && raw_text_equal(f->v[0], v.s)) v = datum_value(f->typed);
     }
+    if (v.kind == VALUE_STRING && e->n == 1 && e->expr->code[e->expr->n_code - 1].op == OP_STRIP_CURRENCY)
+        return amount_float(s, v.s, e->inputs[0], name, x, out, err);
     return value_float(s, &v, name, x, out, err);
 }
 
@@ -446,7 +460,7 @@ static bool is_id_word(const struct schema *s, size_t feature, const struct raw_
                           v.kind == VALUE_STRING;
     const struct text t = has_text ? v.s : fields[column].v[0];
     const enum values_result fit = values_number(values_of(s), t, &v);
-    return fit == VALUES_INVALID || (fit == VALUES_OK && values_is_hex_number(t));
+    return (fit == VALUES_INVALID && !currency_sign_of(t).n) || (fit == VALUES_OK && values_is_hex_number(t));
 }
 
 /* Reads any numbers. For an id such as `guest` in a column that is also read as ids, the number is missing. */

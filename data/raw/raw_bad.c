@@ -5,6 +5,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
 #include "data/feature/id_advice.h"
+#include "data/feature/values/currency.h"
 #include "data/feature/values/values.h"
 #include "data/raw/ambiguous_rows.h"
 #include "data/raw/bad_row_paths.h"
@@ -179,6 +180,9 @@ static const char *remedy(const char *first)
                "for other classes or for counts, write `label: \"COLUMN > 0\"`";
     if (strstr(first, FEATURE_NEGATIVE_TIME))
         return "if a negative label means that it is unknown, give the task `present: \"COLUMN >= 0\"`";
+    if (strstr(first, VALUES_NOT_A_NUMBER CURRENCY_OF_COLUMN))
+        return "the column is read as amounts with one currency sign, and a minus if negative; fix the data, "
+               "list words for a missing amount in data.missing, or write {name: COLUMN} to read it as ids";
     if (has_decimal_comma(first))
         return "if the comma is a decimal sign, set data.values: normalized and data.decimal: comma";
     if (has_list_of_one(first) || strstr(first, RAW_NOT_SINGLE))

@@ -220,6 +220,15 @@ static bool is_separated_by(const struct raw_form *form, const void *rows, const
     return is_table(form) && !strcmp(raw_text_rows_delimiter(rows), delimiter);
 }
 
+/* Keeps only the evidence of the columns that have a number such as 1,234. In JSON Lines and Parquet, the numbers of
+ * other columns may be typed, and say nothing about how strings are spelt. */
+static void keep_open_columns(const struct column_evidence *columns, size_t n, struct evidence *e)
+{
+    *e = (struct evidence){0};
+    for (const struct column_evidence *c = columns; c < columns + n; c++)
+        for (size_t form = 0; form < N_FORMS; form++) e->forms[form] |= c->forms[form] && c->forms[FORM_COMMA_OPEN];
+}
+
 /* Reads the file from its start, until it has enough evidence of its decimal sign or order of dates. */
 static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect aspect, struct evidence *out,
                                  struct error *err)
@@ -232,7 +241,8 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
     if (!columns) return mem_error(err, "columns", spec->want->n);
     enum status st = kind->create(spec, &rows, err);
     if (st == ST_OK) st = kind->take(rows, spec->files[0], &whole, err);
-    for (uint64_t n = 0; st == ST_OK && n < rows_to_probe(spec->want->source, aspect, out); n++) {
+    const bool by_column = aspect == DECIMALS && !is_table(spec->form);
+    for (uint64_t n = 0; st == ST_OK && (by_column || n < rows_to_probe(spec->want->source, aspect, out)); n++) {
         st = kind->next(rows, &row, err);
         if (st != ST_OK || !row.fields) break;
         /* Without data.decimal, skip a row that has neither a point nor a comma. Its whole numbers hint at the
@@ -242,6 +252,7 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
         if (!skips) add_evidence(spec->want, aspect, &row, columns, out);
     }
     for (size_t i = 0; i < spec->want->n; i++) add_column(&columns[i], out);
+    if (by_column) keep_open_columns(columns, spec->want->n, out);
     out->has_semicolons = st == ST_OK && is_separated_by(spec->form, rows, ";");
     if (rows) kind->destroy(rows);
     mem_free(columns);
@@ -289,7 +300,8 @@ static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, con
     struct raw_names all = {0};
     struct arena arena = {0};
     *out = (struct evidence){0};
-    enum status st = is_table(spec.form) ? read_names(&spec, &all, err) : ST_OK;
+    if (!is_table(spec.form) && aspect == DECIMALS) want.collect = &all;
+    enum status st = is_table(spec.form) || aspect == DECIMALS ? read_names(&spec, &all, err) : ST_OK;
     if (st == ST_OK && all.n) st = want_all(&all, aspect, &arena, &want, err);
     if (st == ST_OK && want.n) st = read_evidence(&spec, aspect, out, err);
     arena_close(&arena);
@@ -356,7 +368,7 @@ enum decimal_sign raw_spelling_proven_sign(const struct source_cfg *source, cons
     struct raw_form form;
     struct evidence e;
     struct error ignored;
-    if (raw_convert_form(source, &path, 1, &form, &ignored) != ST_OK || !is_table(&form)) return DECIMAL_OPEN;
+    if (raw_convert_form(source, &path, 1, &form, &ignored) != ST_OK) return DECIMAL_OPEN;
     form.source.named.given = true; /* such a file is read until it gives proof */
     const struct raw_kind_spec spec = {.want = &(struct raw_wanted){.source = &form.source}, .form = &form};
     return probe(&spec, DECIMALS, form.first, &e, &ignored) == ST_OK ? proven_sign(&e) : DECIMAL_OPEN;

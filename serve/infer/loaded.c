@@ -15,6 +15,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/math/tiny.h"
 #include "common/upgrade/bundle.h"
+#include "common/upgrade/id_words.h"
 #include "common/upgrade/misread_counters.h"
 #include "data/feature/feature.h"
 #include "data/feature/values/values.h"
@@ -121,7 +122,10 @@ static enum status make_schema(struct mtps_model *m, struct error *err)
     TRY(upgrade_bundle(m, err));
     struct raw_columns columns;
     TRY(loaded_columns(m, "columns", &columns, err));
-    return as_fault(m, schema_build(m->settings, &columns, true, &m->schema, err), err);
+    TRY(as_fault(m, schema_build(m->settings, &columns, true, &m->schema, err), err));
+    if (bundle_text(m->bundle, "trained_by", &by, NULL) != ST_OK) by = m->info.created_by;
+    m->schema->plan->refuses_id_words = upgrade_refuses_id_words(by);
+    return ST_OK;
 }
 
 /* ---- statistics and parameters ---- */

@@ -364,6 +364,7 @@ static enum status give_block(struct row_scoring *s, struct error *err)
     s->block.durations = s->durations;
     s->block.group = s->schema->plan->group.expr ? s->group : NULL;
     s->block.kept = s->kept;
+    s->block.has_early_row = s->reader->parser.history.has_early_row;
     s->block.values = s->values;
     s->block.n_values = s->n_values;
     TRY(s->spec->take(s->spec->arg, &s->block, err));

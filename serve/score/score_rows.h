@@ -27,6 +27,7 @@ struct scored_block {
     const struct text *kept;         /* [n, n_keep] s NULL: missing */
     const struct mtps_value *values; /* [n, n_values] rows of the model, when asked for */
     size_t n_values;                 /* they are wide if the model has states of counters, and with spec.vectors */
+    bool has_early_row;              /* the model's counters may hold the labels of this block or an earlier one */
 };
 
 struct score_rows_spec {

@@ -156,6 +156,6 @@ void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what
     log_line(LOG_WARN, "data",
              "%s: some rows are from a time that the bundle's counters already cover, "
              "so their counters may include later rows and their own outcomes; "
-             "score such rows with the run, %s",
+             "score such rows with the run '%s'",
              what, scorer->model->settings->run_dir);
 }

@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "common/base/os/control_group.h"
+#include "data/feature/values/currency.h"
 #include "data/feature/values/values.h"
 
 enum { MOST_WARNINGS = 10 };
@@ -48,7 +49,8 @@ static bool fits(const struct guess *g, const struct guess_column *c, struct tex
     }
     enum values_result result = is_time(c) ? values_time(cfg, t, &seconds) : values_number(cfg, t, &number);
     if (result == VALUES_OK) return number.kind == VALUE_INT || fabs(number.f) <= (double)FLT_MAX;
-    if (result == VALUES_INVALID && !c->read && guess_is_embedded(g, c)) return true; /* a word is an id */
+    const bool is_word = result == VALUES_INVALID && !currency_sign_of(t).n;
+    if (is_word && !c->read && guess_is_embedded(g, c)) return true; /* a word is an id */
     return result == VALUES_NONE || (c->read && values_truth(t) >= 0);
 }
 

@@ -64,6 +64,7 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     const struct comma_profile *p = &all->commas;
     const unsigned hints = guess_hints(c->name);
     if (!p->cells || 2 * (p->cells + all->numbers) < all->tally.n) return COMMAS_NONE;
+    if (c->stripped) return COMMAS_NUMBER;
     if (has_ids_of_three_digits(c, hints)) return COMMAS_LIST;
     const bool has_zero_led = !guess_few(p->zero_led, p->cells);
     /* Last parts of three digits, some with a leading 0, mean separators of thousands. The other parts may be

@@ -39,6 +39,12 @@ bool guess_currency_strip(struct guess *g)
     return has_new;
 }
 
+bool guess_currency_needs_sign(const struct guess *g, const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    return c->stripped && g->data.values.decimal == DECIMAL_OPEN && p->commas.cells && p->unreadable;
+}
+
 static const char *find_example(const struct guess_profile *p)
 {
     for (const struct profile_word *w = p->words; w < p->words + PROFILE_WORDS; w++)

@@ -12,6 +12,9 @@ void guess_currency_add(struct guess *g, struct guess_profile *p, struct text t)
  * values must then be sampled again. */
 bool guess_currency_strip(struct guess *g);
 
+/* Whether a stripped column has amounts such as 1,299, which only data.decimal can turn into numbers. */
+bool guess_currency_needs_sign(const struct guess *g, const struct guess_column *c);
+
 /* Returns the warning for a column that is not read as numeric because its values have a currency or percent sign;
  * or NULL. */
 const char *guess_currency_warning(struct guess *g, const struct guess_column *c);

@@ -338,9 +338,9 @@ enum status guess_kind(struct guess *g, struct guess_column *c, bool slot)
         return ST_OK;
     }
     if (c->said != SAID_NOTHING) return decide_typed(g, c);
-    const bool has_several = take_vector(c) || take_list(g, c) || marked_lists_take(c);
+    const bool has_several = !c->stripped && (take_vector(c) || take_list(g, c) || marked_lists_take(c));
     if (nested_cells_take(g, c) || has_several) return ST_OK;
-    if (is_quantity(c, hints)) {
+    if (is_quantity(c, hints) || guess_currency_needs_sign(g, c)) {
         take_number(c);
         return ST_OK;
     }

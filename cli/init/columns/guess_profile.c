@@ -98,6 +98,15 @@ static bool is_word(char c)
            c == ' ';
 }
 
+/* Whether the text is a tokenizer's special item, such as [PAD] or <unk>. */
+static bool is_special_item(struct text t)
+{
+    if (t.n < 3 || !((t.s[0] == '[' && t.s[t.n - 1] == ']') || (t.s[0] == '<' && t.s[t.n - 1] == '>'))) return false;
+    for (size_t i = 1; i + 1 < t.n; i++)
+        if ((t.s[i] | 0x20) < 'a' || (t.s[i] | 0x20) > 'z') return false;
+    return true;
+}
+
 /* Large numbers behind a colon are rather ids of a slot or ports, but for those of a mapping. */
 static enum status add_piece(struct list_profile *l, struct text piece, char separator,
                              bool mapping, struct error *err)
@@ -122,8 +131,9 @@ static enum status add_piece(struct list_profile *l, struct text piece, char sep
         digits |= piece.s[i] >= '0' && piece.s[i] <= '9';
     }
     l->pieces++;
-    l->plain += plain;
-    l->digits += digits;
+    const bool is_special = is_special_item(piece);
+    l->plain += plain || is_special;
+    l->digits += digits || is_special;
     struct value number;
     const bool is_number = !weighted && text_number(piece, &number);
     l->numbers += is_number;

@@ -78,8 +78,10 @@ static enum status prepare(struct measuring *m, const char *path, const struct s
 {
     struct job *j = &m->job;
     TRY(job_agree(j, read_settings(m, path, now, err), "opening the old model", err));
+    /* The old model must read the same rows as the run. */
+    const unsigned reading = m->run ? m->run->spec.uses & SESSION_REFUSES_ID_WORDS : 0;
     const struct session_spec data = {
-        .settings = j->settings, .net = j->net, .uses = m->rows, .input = &j->settings->data.train};
+        .settings = j->settings, .net = j->net, .uses = m->rows | reading, .input = &j->settings->data.train};
     TRY(job_data(j, &data, err));
     if (m->rows != SESSION_INPUT) {
         TRY(scoring_check_rows(j, path, NULL, err));

@@ -4,6 +4,9 @@
 
 #include "common/base/text/text.h"
 
+/* Follows VALUES_NOT_A_NUMBER in the message about a cell that strip_currency() has read. */
+#define CURRENCY_OF_COLUMN " in the column's currency"
+
 /* Returns the currency or percent sign of a number, as a part of t. Its n is 0 if t is no such number. */
 struct text currency_sign_of(struct text t);
 

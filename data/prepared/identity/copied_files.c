@@ -28,6 +28,8 @@ static int by_key(const void *a, const void *b)
     if (x->is_out != y->is_out) return x->is_out - y->is_out;
     if (x->key != y->key) return x->key < y->key ? -1 : 1;
     if (x->is_kept != y->is_kept) return y->is_kept - x->is_kept;
+    const size_t x_length = strlen(x->path), y_length = strlen(y->path);
+    if (x_length != y_length) return x_length < y_length ? -1 : 1;
     return (x->index > y->index) - (x->index < y->index);
 }
 

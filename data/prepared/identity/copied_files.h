@@ -1,4 +1,4 @@
-/* Finds the data files whose whole text equals that of an earlier file, however the two are compressed. Files in
+/* Finds the data files whose whole text equals that of another file, however the two are compressed. Files in
  * different partition folders, such as dt=1 and dt=2, are no copies, and neither are files of only one line. */
 #ifndef MTPS_DATA_PREPARED_IDENTITY_COPIED_FILES_H
 #define MTPS_DATA_PREPARED_IDENTITY_COPIED_FILES_H

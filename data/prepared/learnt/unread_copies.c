@@ -1,5 +1,7 @@
 #include "data/prepared/learnt/unread_copies.h"
 
+#include <string.h>
+
 #include "data/prepared/identity/copied_files.h"
 #include "data/prepared/learnt/file_classes.h"
 #include "data/raw/raw.h"
@@ -22,16 +24,21 @@ static enum status find_copies(const struct settings *s, struct file_index own, 
                                struct arena *arena, struct copied_files *out, struct error *err)
 {
     struct file_classes c;
-    bool *is_read;
+    bool *is_read, **of_entry;
     if (n < 2 || !own.n || has_recorded_sizes(&own, paths, n)) return ST_OK;
     ARENA_ARRAY(arena, is_read, n);
+    ARENA_ARRAY(arena, of_entry, own.n);
     TRY(arena_status(arena, WHAT, err));
     if (file_classes_make(own, paths, n, arena, &c, NULL) == ST_NOMEM) return mem_error(err, WHAT, n);
     for (size_t i = 0; i < n; i++) {
         const struct file_match m = c.files[i].match;
-        /* Of several files that match one entry, the run has read the first. */
-        is_read[i] = m.relation == FILE_SAME && c.fates[m.entry].n_files;
-        if (is_read[i]) c.fates[m.entry].n_files = 0;
+        if (m.relation != FILE_SAME) continue;
+        /* Of several files that match one entry, the run has read the first with the shortest path. */
+        bool **read = &of_entry[m.entry];
+        if (*read && strlen(paths[*read - is_read]) <= strlen(paths[i])) continue;
+        if (*read) **read = false;
+        *read = &is_read[i];
+        is_read[i] = true;
     }
     return copied_files_among(paths, is_read, n, s->cluster.threads, out, err);
 }

@@ -535,6 +535,6 @@ struct text arrow_rows_exact(struct arrow_rows *r, size_t row, size_t i)
     const struct arrow_value v = cell->column ? value_in_row(cell->column, row) : cell->of_key;
     if (!v.column || is_spelt_exactly(&r->cells.fields[i], v)) return (struct text){0};
     r->exact.n = 0;
-    exact_value_put(v, &r->exact);
+    exact_value_put(v, raw_field_first(&r->cells.fields[i]), &r->exact);
     return r->exact.failed ? (struct text){0} : (struct text){r->exact.text, r->exact.n};
 }

@@ -29,6 +29,7 @@ BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
 DICTIONARY_BYTES = 12  # for each row of a batch
 EXACT_MARK = b"\xff\x01="  # begins a value of exact_value.h
+TEXT_MARK = b"\xff\x03"  # follows the body of such a time or list, and begins its text
 GROUP_BYTES = 32 << 20  # of a row group that is written
 KEPT_SAMPLES = 256
 NEXT = b"n"
@@ -137,7 +138,7 @@ class File:
         return [name for name, kind in members if name in wanted or (name in outer and self.types.is_map(kind))]
 
     def describe_types(self, names: list[str]) -> bytes:
-        """The body of a TYPES message. A name that the file lacks has the type null."""
+        """The body of a TYPES message. A name that the file lacks has the type null, and only nulls give metadata."""
         import pyarrow as pa
 
         members = dict(self._members(self.schema))
@@ -148,7 +149,15 @@ class File:
             maps = (kind for kind in maps if not pa.types.is_struct(kind) and not pa.types.is_map(kind))
             return members.get(name, in_any_case.get(name.lower(), next(maps, pa.null())))
 
-        return bytes(pa.schema([(name, type_of(name)) for name in names]).serialize()).hex().encode() + b" "
+        marks = ({"only": "nulls"} if self._has_only_nulls(name) else None for name in names)
+        fields = [pa.field(name, type_of(name), metadata=mark) for name, mark in zip(names, marks)]
+        return bytes(pa.schema(fields).serialize()).hex().encode() + b" "
+
+    def _has_only_nulls(self, name: str) -> bool:
+        """Whether the statistics show that this column has no value."""
+        leaves = [i for i, path in enumerate(self.leaves) if ".".join(path) == name]
+        found = (self.meta.row_group(g).column(i).statistics for i in leaves for g, n in enumerate(self.rows) if n)
+        return bool(leaves) and all(s is not None and s.has_null_count and not s.num_values for s in found)
 
     def _plan(self, used: list[int], group: int) -> tuple[int, list[int]]:
         """The rows of a batch, and the string columns whose dictionary is small enough to go with each batch."""
@@ -310,8 +319,25 @@ def send_rows(to: Connection, file: File, chosen: list[str], groups: range, requ
             to.wait()
 
 
+def is_lossless(kind: Any, wider: Any) -> bool:
+    """Whether the type to which pyarrow has promoted `kind` holds all of its values."""
+    import pyarrow as pa
+
+    types = pa.types
+    if types.is_struct(kind):
+        return all(is_lossless(member.type, wider.field(member.name).type) for member in kind)
+    if types.is_nested(kind):
+        return all(is_lossless(kind.field(i).type, wider.field(i).type) for i in range(kind.num_fields))
+    if kind == wider or not (types.is_integer(kind) or types.is_decimal(kind)):
+        return True
+    if not types.is_decimal(wider):
+        return bool(types.is_integer(kind) and kind.bit_width < wider.bit_width)
+    digits = len(str(2**kind.bit_width)) if types.is_integer(kind) else kind.precision - kind.scale
+    return bool(digits <= wider.precision - wider.scale)
+
+
 def common_type(name: str, kinds: list[Any]) -> Any:
-    """The type that holds a column's values from all files, in which it has these types."""
+    """The type that holds a column's values from all files, in which it has these types; or else strings."""
     import pyarrow as pa
 
     kinds = [kind for kind in kinds if kind != pa.null()] or [pa.string()]
@@ -322,9 +348,9 @@ def common_type(name: str, kinds: list[Any]) -> Any:
     if len(kinds) == 1:
         return kinds[0]
     with contextlib.suppress(pa.ArrowException):
-        return pa.unify_schemas([pa.schema([(name, kind)]) for kind in kinds], promote_options="permissive").types[0]
-    if any(pa.types.is_nested(kind) or pa.types.is_temporal(kind) for kind in kinds):
-        raise ValueError(f"--keep {name} is {kinds[0]} in one file and {kinds[1]} in another; write CSV instead")
+        wider = pa.unify_schemas([pa.schema([(name, kind)]) for kind in kinds], promote_options="permissive").types[0]
+        if all(is_lossless(kind, wider) for kind in kinds):
+            return wider
     return pa.string()
 
 
@@ -383,6 +409,9 @@ def of_copies(cells: Any, kind: Any) -> Any:
     import pyarrow as pa
     import pyarrow.compute as pc
 
+    if pc.any(pc.match_substring(cells, TEXT_MARK)).as_py():
+        both = b"(?s)^" + EXACT_MARK + b"(.*)" + TEXT_MARK + b"(.*)"
+        cells = pc.replace_substring_regex(cells, both, EXACT_MARK + (b"\\2" if kind == pa.string() else b"\\1"))
     is_exact, is_empty = pc.starts_with(cells, EXACT_MARK), pc.equal(pc.binary_length(cells), 0)
     marked = pc.if_else(is_empty, cells, pc.binary_replace_slice(cells, 0, 0, b"="))
     items = pc.if_else(is_exact, pc.binary_replace_slice(cells, 0, len(EXACT_MARK) - 1, b""), marked)
@@ -432,7 +461,9 @@ def write(source: Connection, descriptor: int, columns: list[list[str]], describ
     options = {"use_dictionary": texts, "compression": compression, "write_statistics": scalars}
     try:
         for i in range(n_copies):
-            kind = common_type(inputs[0].names[i], [file.types[i] for file in inputs])
+            fields = [file.field(i) for file in inputs]
+            filled = [one for one in fields if not one.metadata and one.type != pa.null()]
+            kind = common_type(inputs[0].names[i], [one.type for one in filled or fields])
             schema = schema.set(i, schema.field(i).with_type(kind))
 
         def restored(group: list[Any]) -> Any:

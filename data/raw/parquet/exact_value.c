@@ -101,8 +101,13 @@ static void put_body(struct arrow_value v, size_t depth, struct buffer *out)
     }
 }
 
-void exact_value_put(struct arrow_value v, struct buffer *out)
+void exact_value_put(struct arrow_value v, struct text text, struct buffer *out)
 {
     buffer_puts(out, EXACT_VALUE_MARK);
     put_body(v, 0, out);
+    const struct arrow_column *c = v.column;
+    const bool is_time = c->type == ARROW_DATE || c->type == ARROW_TIME || c->type == ARROW_TIMESTAMP;
+    if (!is_time && c->type != ARROW_DURATION && !c->n_children) return;
+    buffer_puts(out, "\xFF\x03");
+    put_bytes(text, out);
 }

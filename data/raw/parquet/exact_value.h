@@ -8,7 +8,8 @@
  *                 of bytes or a string: these, with 0xFE after each 0xFF
  *                 of a date: days since 1970; of another time: seconds; of a number or a boolean: its text
  *
- * Bodies do not depend on a type's width or unit, in which the files of a source may differ. */
+ * Bodies do not depend on a type's width or unit, in which the files of a source may differ. The exact value of a time
+ * or a list ends with 0xFF, 0x03 and its usual text, which is written if the files have no common type. */
 #ifndef MTPS_DATA_RAW_PARQUET_EXACT_VALUE_H
 #define MTPS_DATA_RAW_PARQUET_EXACT_VALUE_H
 
@@ -22,7 +23,7 @@ static inline bool exact_value_is(struct text t)
     return t.n >= strlen(EXACT_VALUE_MARK) && !memcmp(t.s, EXACT_VALUE_MARK, strlen(EXACT_VALUE_MARK));
 }
 
-/* Appends the exact value of v, which is not null. */
-void exact_value_put(struct arrow_value v, struct buffer *out);
+/* Appends the exact value of v, which is not null. `text` is how mtps reads it, or is empty. */
+void exact_value_put(struct arrow_value v, struct text text, struct buffer *out);
 
 #endif

@@ -31,6 +31,12 @@ same "one pass leaves them out too" "0 6000 1" "$(outcome)"
 train paused --until 2 && day 3 >log/3.csv && train paused
 same "a resumed run leaves out its copies and a new file" "$(digest clean)" "$(digest paused)"
 
+rm log/* && day 1 >log/2.csv && cp log/2.csv "log/2 (1).csv"
+train browser --until 1
+check "the shorter name stays" grep -q '2 (1).csv is a copy of .*log/2.csv' "$err"
+train browser
+same "  also when the run resumes" "0 3000 0 0" "$(outcome) $(grep -c ' W ' "$err")"
+
 rm log/* && day 1 | gzip >log/1.csv.gz
 train late --until 1 && gzip -dk log/1.csv.gz && train late
 same "a run keeps its file if a copy arrives before it" "0 3000 0" "$(outcome)"

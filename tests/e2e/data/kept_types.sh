@@ -73,16 +73,22 @@ for model in "run", "bundle":
 
 # The files of a source differ in types, lack columns, and repeat those of their folders.
 days = [datetime.date(2024, 3, 1), datetime.date(2024, 3, 2)]
-parts = [{"id": pa.array([1], pa.int32()), "amount": [2], "code": [7], "at": pa.array([1], pa.timestamp("ms")), "new": [None], "clash": [[1]]},
+parts = [{"id": pa.array([1], pa.int32()), "amount": pa.array([2], pa.int32()), "code": [7], "at": pa.array([1], pa.timestamp("ms")), "new": [None], "clash": [[1]]},
          {"id": [2**40], "amount": [2.5], "code": ["x"], "at": pa.array([1], pa.timestamp("us")), "new": [True], "late": [3], "clash": ["1"]}]
+noon = datetime.datetime(2024, 1, 1, 12)
+parts[0].update(big=[2**60 + 1], sign=pa.array([2**63], pa.uint64()), zone=[noon], date=[days[0]], void=pa.array([None], pa.float64()))
+parts[1].update(big=[0.5], sign=[-2], zone=pa.array([noon], pa.timestamp("us", "UTC")), date=["soon"], void=[noon])
 for day, part in zip(days, parts):
     os.makedirs(f"parts/day={day}")
     pq.write_table(pa.table({**part, "day": [day], **{name: cells[:1] for name, cells in inputs.items()}}), f"parts/day={day}/0.parquet")
 want = pa.table({"id": [1, 2**40], "amount": [2.0, 2.5], "code": ["7", "x"], "at": pa.array([1000, 1], pa.timestamp("us")),
-                 "new": [None, True], "late": [None, 3], "day": days})
+                 "new": [None, True], "late": [None, 3], "day": days, "void": [None, noon]})
 expect(kept(want.column_names, "predict", "run", "parts"), want, want.column_names)
-refused = subprocess.run([os.environ["MTPS"], "predict", "run", "parts", "--keep", "clash", "-o", "clash.parquet"], capture_output=True, text=True)
-assert refused.returncode and "--keep clash is list" in refused.stderr and not os.path.exists("clash.parquet"), refused.stderr
+texts = ["big", "sign", "zone", "date", "clash"]
+mtps("predict", "run", "parts", "--keep", ",".join(texts), "-o", "out.csv")
+rows = list(csv.DictReader(open("out.csv")))
+assert rows[0]["big"] == str(2**60 + 1) and rows[0]["date"] == "2024-03-01", rows
+expect(kept(texts, "predict", "run", "parts"), pa.Table.from_pylist(rows), texts)
 
 mtps("train", "feed.yaml", "--run-dir", "feed")
 pq.write_table(log[:4], "users.parquet")

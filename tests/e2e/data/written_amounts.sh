@@ -39,7 +39,9 @@ same_bytes "its bundle reads the amounts with their sign" <(scores clean clean.c
 same_bytes "  and without it" <(scores clean clean.csv) <(scores dollar.bundle clean.csv)
 sed '2s/\$/€/' log.csv >mixed.csv
 run scores dollar mixed.csv
-check "another currency makes a bad row" grep -q 'mixed.csv:2' "$err"
+check "another currency makes a bad row" grep -q "mixed.csv:2.*'-€" "$err"
+sed '2,4s/"[^"]*"/Free/' log.csv >free.csv && train free --set data.train.files=free.csv
+same "a word is shown, with a hint for amounts" "65 2" "$code $(grep -c "^error.*'Free'\|^hint.*one currency sign" "$err")"
 train next --set 'hot_start={from: dollar, mode: all}' --set data.train.files=clean.csv --set 'features=[item, "pr*"]'
 check "a hot start keeps the sign" grep -q strip_currency next/config.yaml
 train written --set 'features=[{name: price, bucketize: 8}]'
@@ -55,6 +57,10 @@ train few
 same_bytes "a few prices, a bare zero and a word are ids" <(scores clean clean.csv) <(scores few log.csv)
 log 600 '(i % 2 ? "$" : "€") n ".25"' >log.csv && train two
 same "two currencies are not read as one" "1 0" "$(grep -c 'remove the sign' "$err") $(grep -c strip_currency two/config.yaml)"
+log 600 'n + 500' >clean.csv && train_clean
+log 600 '"$" grouped(n + 500, ",")' >log.csv
+expect_error 65 'data.decimal' "whole amounts are no lists" "$MTPS" train -q job.yaml --run-dir whole
+learns_like "  but numbers" whole_point --set data.decimal=point
 
 # ---- thousands separators: one late row has one, after more bad rows than are shown
 sed -i 's/^features: .*/features: [item, {name: price, kind: dense}, {name: z, kind: dense}]/' job.yaml
@@ -68,6 +74,13 @@ same "  with the same model" "$(digest clean)" "$(digest shared)"
 held=("${limit[@]}" --set data.holdout='item == "i1"' --set train.batch_size=64)
 train_clean "${held[@]}" && train paused "${held[@]}" --until 2 && train paused "${held[@]}"
 same "  and in a resumed run with a holdout" "$(digest clean)" "$(digest paused)"
+as_json() { awk -F'"' 'NR > 1 { split($3, v, ","); printf "{\"item\": \"i\", \"price\": \"%s\", \"z\": %s, \"buy\": %s}\n", $2, v[2], v[3] }'; }
+log 400 'i == 390 ? "3456" : n ".25"' | as_json >clean.jsonl && sed 's/"3456"/"3,456"/' clean.jsonl >log.jsonl
+train clean_json --set data.train.files=clean.jsonl && train json --set data.train.files=log.jsonl
+same "in JSON Lines, the same column proves it" "$(digest clean_json)" "$(digest json)"
+dirty 3,456 0.5 | as_json >log.jsonl
+expect_error 65 'log.jsonl:391.*data.decimal' "  but no other" \
+    "$MTPS" train -q job.yaml --run-dir typed "${limit[@]}" --set data.train.files=log.jsonl
 dirty 3,456 1 >log.csv
 expect_error 65 'log.csv:392.*data.decimal' "without a proof, a new model is refused" \
     "$MTPS" train -q job.yaml --run-dir open "${limit[@]}"
@@ -92,10 +105,21 @@ train_clean --set 'features=[{name: price}, {name: size, column: n, bucketize: 8
 same_bytes "  but an id whose number is missing" <(scores clean clean.csv) <(scores guests.bundle log.csv)
 train label --set "features=[$both]" --set 'tasks={price: {loss: mse}}'
 same "a label must still be a number" 65 "$code"
+sed -i 's/guest/1354 USD/' log.csv && train units --set "features=[$both]"
+same "an amount is no word" 65 "$code"
 # Release 0.15.0 has trained two steps of this run on 400 rows, of which it skipped the 4 with a guest.
 rm -r guests && unpack guests
+"$MTPS" export -q run/checkpoints/step-* -o old.bundle
+for model in run/checkpoints/step-* old.bundle; do
+    same "$model does not score them" 396 "$(scores "$model" log.csv 2>"$err" | grep -c '^0')"
+done
 for until in 4 6; do
     run "$MTPS" train job.yaml --run-dir run --until $until
     same "a run that has begun without such rows keeps its own" "75 1" "$code $(grep -c ' 396 rows to train on' "$err")"
+done
+"$MTPS" train -q job.yaml --run-dir run &>/dev/null
+for source in run run.hot; do
+    run "$MTPS" train job.yaml --run-dir $source.hot --set hot_start.from=$source --set hot_start.relearn=true
+    same "so does a hot start from $source" "0 1" "$code $(grep -c ' 396 rows to train on' "$err")"
 done
 finish

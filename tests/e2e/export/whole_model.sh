@@ -40,7 +40,10 @@ done
 same "also from a pipe" "$(scores stated log.csv)" "$(scores whole -i - <log.csv)"
 (cat ../later.csv && log 1700000900 1 | tail -n 1) >late_row.csv
 expect_exit 0 "a file has one late row" "$MTPS" predict whole late_row.csv -o late_scores.csv
-check "  and a warning names the run" grep -q "counters already cover.* with the run, run$" "$err"
+check "  and a warning names the run" grep -q "counters already cover.* with the run 'run'$" "$err"
+"$MTPS" predict whole --set data.eval=late_row.csv -o leaked.csv >leaked.txt 2>"$err"
+"$MTPS" predict whole --set data.eval=../later.csv -o fair.csv >fair.txt 2>"$err"
+same "  and only later rows get metrics" "0 1" "$(grep -c auc leaked.txt) $(grep -c auc fair.txt)"
 same "  but the other rows keep their scores" "$later" "$(head -n -1 late_scores.csv | checksum)"
 same "  also in data.eval" "$(checksum <late_scores.csv)" "$(scores whole --set data.eval=late_row.csv)"
 

@@ -127,6 +127,9 @@ padding() { table 300 "$1" >log.csv && draft --label y && sed -n 's/.*name: x, s
 same "padding at the end of lists is missing" 0 "$(padding 'r(900) " " (i % 3 ? "0 0" : r(900) " " (i % 2 ? 0 : r(900)))')"
 check "  and a comment names it" grep -q "# .*padded .*'0'" draft.yaml
 same "  also at their start" pad "$(padding '(i % 3 ? "pad|pad" : "v" r(90) "|v" r(90)) "|v" r(90)')"
+for pad in '[PAD]' '<pad>'; do
+    same "  also $pad" "$pad" "$(padding "r(900) \" \" r(900) \" \" (i % 3 ? \"$pad $pad\" : r(900) \" \" r(900))")"
+done
 same "  and in arrays" -1 "$(padding '"[" r(90) ", " (i % 3 ? -1 : r(90)) ", -1]"')"
 same "an item that also stands elsewhere is no padding" none "$(padding '(i == 200 ? 0 : r(90)) " " r(90) " 0 0"')"
 same "  nor is one in lists of several lengths" none "$(padding '(i % 2 ? r(90) " " : "") r(90) " 0 0"')"
