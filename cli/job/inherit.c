@@ -18,6 +18,16 @@
 #include "worker/follow/stage.h"
 #include "worker/resume.h"
 
+/* Gives a rare task the width of its own tables among the imported ones, or else that of an added task. */
+static size_t width_of_rare_task(void *source, const struct settings *s, const struct task_cfg *task)
+{
+    const char *prefix = arena_printf(s->arena, "own_dim/%s/", task->name);
+    if (!rare_task_is(s, task)) return 0;
+    for (size_t i = 0; prefix && s->model.members <= 1 && i < ckpt_n_tables(source); i++)
+        if (!strncmp(ckpt_table(source, i)->name, prefix, strlen(prefix))) return ckpt_table(source, i)->dim;
+    return OWN_DIM_ADDED;
+}
+
 static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struct error *err)
 {
     const char *config = ckpt_meta(ckpt)->config;
@@ -28,12 +38,15 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
      * protect: all tasks may train its embedding rows. */
     if (hot_is_imported(ckpt)) {
         TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));
-        TRY(own_dim_for_import(s, rare_task_is, err));
+        TRY(own_dim_for_import(s, width_of_rare_task, ckpt, err));
         return hot_mode_choose(s, NULL, err);
     }
     TRY(settings_inherit(s, config, INHERIT_WEIGHTS, err));
     TRY(own_dim_for_hot_start(s, config, err));
-    return hot_mode_choose(s, config, err);
+    TRY(hot_mode_choose(s, config, err));
+    if (s->hot_start.mode != HOT_SPARSE) return ST_OK;
+    TRY(ckpt_read_state(ckpt, err));
+    return vector_start_has_imported_table(ckpt) ? own_dim_for_import(s, width_of_rare_task, ckpt, err) : ST_OK;
 }
 
 /* Copies into `s` the settings that a continued run must keep, such as the defaults of retrieval, from the stored

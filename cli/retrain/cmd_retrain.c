@@ -75,12 +75,12 @@ static enum status load_settings(struct retraining *r, const char *source, struc
 
 /* At the leader: gathers the facts from which from_scratch.h decides whether to train from scratch instead of by a
  * hot start. It returns zeros, which rule out training from scratch, in three cases: the user has set
- * hot_start.from; --force would publish the model even if it is worse; or train.early_stop is valid only in a hot
+ * a key of hot_start; --force would publish the model even if it is worse; or train.early_stop is valid only in a hot
  * start. */
 static struct scratch_facts scratch_facts_of(const struct retraining *r)
 {
     const struct retrain_config *c = &r->config;
-    if (!r->settings->hot_start.from || c->written->hot_start.from || c->options.force ||
+    if (!r->settings->hot_start.from || retrain_config_shapes_start(c) || c->options.force ||
         stop_rule_is_replaced(r->settings))
         return (struct scratch_facts){0};
     const uint64_t n = runs_since_source(&r->runs);

@@ -42,5 +42,7 @@ void retrain_config_close(struct retrain_config *c);
  * the directory of the run whose model is being served, from which --hot starts, or NULL. */
 enum status retrain_config_of_run(struct retrain_config *c, const char *run_dir, const char *served,
                                   struct common_args *out, struct error *err) MUST_USE;
+/* Whether the user has written a key of hot_start, other than `relearn: false` or `only_new: 0`. */
+bool retrain_config_shapes_start(const struct retrain_config *c);
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/base/os/shared_file.h"
 #include "common/base/smaller.h"
 #include "common/store/run_dir.h"
+#include "data/feature/funnel.h"
 #include "data/prepared/read/cursor.h"
 #include "data/prepared/read/label_uses.h"
 #include "worker/hot/plan/hot_changes.h"
@@ -265,6 +266,45 @@ enum status source_scores_open(struct session *run, struct error *err)
     TRY(file_size(path, &file->bytes, err));
     TRY(file_sum_read(file->fd, path, &file->id, err));
     return open_file_sha256(file->fd, path, file->sha256, err);
+}
+
+/* ---- checking ---- */
+
+enum {
+    LEAST_OF_CLASS = 100, /* fewer positives, by the labels and by the scores, show nothing */
+    FAR_OFF = 2           /* a source's mean score of rows that it has learnt is not off by this factor */
+};
+
+/* Whether a task's mean score must be near its rate. Sampled negatives, weights, another loss, a funnel's product, and
+ * a training in time order each part the two. */
+static bool predicts_rate(const struct settings *s, size_t task)
+{
+    const struct task_cfg *t = &s->tasks[task];
+    const size_t step = funnel_step(s, task);
+    return s->data.shuffle && s->data.negatives.keep == 1 && s->data.negatives.sampled == 1 && !t->row_weight.text &&
+           !t->loss_expression.text && (!step || step == SIZE_MAX);
+}
+
+enum status source_scores_check(const struct session *run, struct error *err)
+{
+    const struct settings *s = run->spec.settings;
+    struct label_counts_by_use *counts = arena_take(s->arena, s->n_tasks, sizeof *counts);
+    TRY(team_agree(run->team, arena_status(s->arena, WHAT, err), err));
+    TRY(label_uses_count(run->train, run->fit, counts, err));
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const double scores = (double)counts[k].score_sum / 1e6, labels = (double)counts[k].label_sum / 1e6;
+        const double most = fmax(scores, labels), n = (double)counts[k].n_compared;
+        if (most < LEAST_OF_CLASS || most <= FAR_OFF * fmin(scores, labels) || !predicts_rate(s, k)) continue;
+        error_set(
+            err, ST_DATA,
+            "hot start: the source gives the learnt rows a mean score of %.3g for task %s, whose rate is %.3g there, "
+            "so it would teach wrong scores",
+            scores / n, s->tasks[k].name, labels / n);
+        return error_hint(
+            err, ST_DATA,
+            "if a column has another unit or meaning now, train from scratch, or set hot_start.relearn: true");
+    }
+    return ST_OK;
 }
 
 void source_scores_forgo(const struct session *run)

@@ -24,6 +24,9 @@ enum status source_scores_write(const struct session *run, const struct scorer_s
 enum status source_scores_restore(const struct session *run, struct ckpt *resumed, struct error *err) MUST_USE;
 /* Opens the file for the run's training and checkpoints. */
 enum status source_scores_open(struct session *run, struct error *err) MUST_USE;
+/* Collective. ST_DATA if the opened scores are far from the labels that the source has learnt, as when a column has
+ * another unit now. */
+enum status source_scores_check(const struct session *run, struct error *err) MUST_USE;
 /* Lets the run read its true labels instead, for timing steps without the file. */
 void source_scores_forgo(const struct session *run);
 /* Removes the file from the run directory, once no worker trains any more. */

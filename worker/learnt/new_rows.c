@@ -185,6 +185,27 @@ static enum status choose_labels(struct choice *c, struct error *err)
     return ST_OK;
 }
 
+/* With hot_start.relearn no task learns scores, so one with new weights must have labels. */
+static enum status check_relearning(struct choice *c, struct error *err)
+{
+    const struct settings *s = c->rows->session->spec.settings;
+    bool is_planned = false;
+    if (!c->then) return ST_OK;
+    TRY(start_facts_count(c->rows, c->then, &c->facts, &c->comparable, err));
+    for (size_t k = 0; k < c->facts.n_tasks; k++) {
+        const struct task_facts *t = &c->facts.tasks[k];
+        if (t->is_added || !t->is_active || t->retrieves || t->n_labels > 0 || t->n_kept) continue;
+        if (!is_planned) TRY(start_facts_plan(c->rows, &c->facts, err));
+        is_planned = true;
+        if (!t->remains.has_new_weights) continue;
+        error_set(err, ST_DATA, "hot start: task %s has new weights, but the rows have no label of it",
+                  s->tasks[k].name);
+        return error_hint(err, ST_DATA,
+                          "add its labels, or leave out hot_start.relearn, so that the source teaches it");
+    }
+    return ST_OK;
+}
+
 static enum status choose_hot(struct choice *c, struct error *err)
 {
     struct row_comparison *rows = c->rows;
@@ -195,7 +216,7 @@ static enum status choose_hot(struct choice *c, struct error *err)
         st = settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &c->then, err);
     if (st == ST_OK) st = label_checks_early_zeros(settings, &rows->tally, source_tasks_added(s), err);
     TRY(team_agree(s->team, st, err));
-    if (!settings->hot_start.relearn) TRY(choose_labels(c, err));
+    TRY(settings->hot_start.relearn ? check_relearning(c, err) : choose_labels(c, err));
     TRY(apply_uses(rows, err));
     if (!settings->hot_start.relearn) TRY(row_report_later_tasks(rows, c->notes, err));
     return mark_unlearnt(c, err);

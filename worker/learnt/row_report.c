@@ -14,6 +14,9 @@
 #include "worker/counters/old_files.h"
 #include "worker/learnt/start_facts.h"
 
+/* The cause by which Python's partial_fit knows that it has to repeat labels, and the end of its warning. */
+static const char NO_NEW_ROW[] = "NO_NEW_ROW", LEARNS_AGAIN[] = "hot_start.relearn: true learns these again";
+
 /* ---- notes ---- */
 
 struct row_note {
@@ -42,7 +45,15 @@ void row_notes_warn(struct row_notes *notes)
 
 enum status row_notes_check(const struct settings *s, const struct row_notes *notes, struct error *err)
 {
+    if (notes->untaught) {
+        error_set(err, ST_DATA,
+                  "hot start: the model has changed, but no row is new, and the source cannot score these rows: %.600s",
+                  notes->untaught);
+        return error_hint(err, ST_DATA,
+                          "add new rows, or train from scratch; hot_start.relearn: true learns these again");
+    }
     if (!notes->hides_learnt) return ST_OK;
+    if (notes->seems_all_learnt) log_cause(NO_NEW_ROW, "data.train", LEARNS_AGAIN);
     const bool has_times = seen_clock(&s->data) != NULL;
     error_set(err, ST_DATA,
               "hot start: data.train has learnt rows%s, so they cannot be told from the new ones, "
@@ -73,7 +84,7 @@ enum status row_report_refuse(const struct settings *s, const struct learning_ve
                   v->tasks[v->culprit].misses_scores ? obstacle : "");
         return error_hint(err, ST_DATA,
                           "add new rows with its labels, use --load all (hot_start.mode: all), or drop the task; "
-                          "hot_start.relearn: true trains on all labels");
+                          "hot_start.relearn: true trains on the labels of learnt rows");
     }
     error_set(err, ST_DATA, "hot start: the new rows have %s of task %s, and no task can learn from them",
               label_flaw_words(flaw), t->name);
@@ -94,7 +105,9 @@ void row_report_verdict(const struct settings *s, const struct learning_verdict 
                           "the new rows have %s of task %s, so it does not learn these labels; if they are right, %s",
                           label_flaw_words(flaw), s->tasks[k].name, how_to_lift(s, &s->tasks[k]));
     }
-    if (untaught.n)
+    if (untaught.n && v->outcome == START_IS_IDLE)
+        notes->untaught = obstacle;
+    else if (untaught.n)
         row_notes_add(s, notes, "the source cannot score these rows (%.600s), so the learnt ones are skipped by %.200s",
                       obstacle, untaught.text);
     buffer_close(&untaught);
@@ -103,13 +116,12 @@ void row_report_verdict(const struct settings *s, const struct learning_verdict 
 void row_report_idle(const struct session *s)
 {
     const char *where = s->spec.settings->data.train.where.text;
-    static const char LAST_WORDS[] = "hot_start.relearn: true learns these again";
-    log_cause("NO_NEW_ROW", "data.train", LAST_WORDS);
+    log_cause(NO_NEW_ROW, "data.train", LEARNS_AGAIN);
     log_line(LOG_WARN, "hot",
              "hot start: the source has learnt all %" PRIu64 " training rows, so the run takes no step; "
              "to train on newer rows, %s%s%s; %s",
              dataset_expected_rows(s->train), log_remedy("NEW_ROWS", "list their files in data.train.files"),
-             where ? " and change data.train.where, which is: " : "", where ? where : "", LAST_WORDS);
+             where ? " and change data.train.where, which is: " : "", where ? where : "", LEARNS_AGAIN);
 }
 
 /* ---- the rows ---- */

@@ -10,6 +10,8 @@
 struct row_notes {
     struct row_note *warnings; /* in the settings' arena */
     bool hides_learnt;         /* learnt rows cannot be told from the new ones, so the run is refused */
+    bool seems_all_learnt;     /* next to none of those rows is new */
+    const char *untaught;      /* NULL, or why a changed model has nothing to learn from, which is refused too */
 };
 void row_notes_add(const struct settings *s, struct row_notes *notes, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Logs the warnings, and forgets them. */

@@ -15,6 +15,18 @@ static struct source_cfg as_read_by(const struct source_cfg *then, struct source
     return now;
 }
 
+/* Gives the source the joins that the new run has added after its own, since the run's conditions may read them. */
+static void add_joins(const struct data_cfg *now, struct data_cfg *then, struct arena *arena)
+{
+    for (size_t i = 0; i < then->n_joins; i++)
+        if (i >= now->n_joins || strcmp(now->joins[i].key.text, then->joins[i].key.text) != 0) return;
+    struct join_cfg *all = now->n_joins > then->n_joins ? arena_take(arena, now->n_joins, sizeof *all) : NULL;
+    if (!all) return;
+    for (size_t i = 0; i < now->n_joins; i++) all[i] = i < then->n_joins ? then->joins[i] : now->joins[i];
+    then->joins = all;
+    then->n_joins = now->n_joins;
+}
+
 void source_reading_redirect(const struct data_cfg *now, bool has_training, struct data_cfg *then)
 {
     then->cache = now->cache;
@@ -22,10 +34,13 @@ void source_reading_redirect(const struct data_cfg *now, bool has_training, stru
     if (!then->group.text) then->group = now->group; /* with the new data.group, the old model gets a GAUC too */
     then->eval = as_read_by(&then->eval, now->eval);
     if (has_training) {
+        add_joins(now, then, then->train.settings->arena);
         then->holdout = now->holdout; /* lets the cached rows be reused: their key depends on data.holdout */
         then->valid = now->valid;
         then->valid.source = as_read_by(&then->train, now->valid.source);
         then->train = as_read_by(&then->train, now->train);
+        /* The source's counters may read labels, which the files may lack as they may for the new run. */
+        then->train.settings = now->train.settings;
     }
     /* Points the old model's joins at the new run's event logs and side tables, since only those have the labels and
      * the items of the new rows. A run may have added joins after them. */

@@ -209,7 +209,7 @@ static enum status teach(struct job *j, const struct resume_spec *origin, struct
         if (retries && may_retry) st = resume_replace_damaged_source(origin, st, err);
         if (st != ST_OK) error_wrap(err, st, "hot start: the source cannot score the training rows");
         if (st != ST_OK && !saver_may_be_damage(st))
-            error_hint(err, st, "list only new rows, or set hot_start.relearn: true, which needs no scores");
+            error_hint(err, st, "list only new rows with all labels, or use --load all with an unchanged model");
         TRY(job_agree(j, st, "scoring with the source", err));
         TRY(job_tell_flag(j, &retries, err));
         if (!retries) return ST_OK;
@@ -228,5 +228,7 @@ enum status old_model_teach(struct job *j, const struct resume_spec *origin, str
                       err));
     else
         TRY(teach(j, origin, err));
-    return job_agree(j, j->is_server ? ST_OK : source_scores_open(j->session, err), "the source's scores", err);
+    TRY(job_agree(j, j->is_server ? ST_OK : source_scores_open(j->session, err), "the source's scores", err));
+    const enum status st = j->is_server || resumes ? ST_OK : source_scores_check(j->session, err);
+    return st == ST_PEER ? st : job_agree(j, st, "the source's scores", err);
 }

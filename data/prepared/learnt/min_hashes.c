@@ -176,6 +176,12 @@ static struct meeting meet(const struct min_hashes *now, const struct min_hashes
     return m;
 }
 
+double min_hashes_share_known(const struct min_hashes *now, const struct min_hashes *then)
+{
+    const struct meeting m = meet(now, then);
+    return m.n_now ? (double)m.n_found / (double)m.n_now : 0;
+}
+
 /* What has become of the positive rows of an earlier log in the present one. */
 struct fates {
     size_t n, n_gone; /* all, and those that do not occur with their label */

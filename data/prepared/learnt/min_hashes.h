@@ -29,6 +29,8 @@ enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *
 
 /* Estimates the number of distinct values. */
 double min_hashes_distinct(const struct min_hashes *m);
+/* Estimates the share of the values of `now` that `then` has too. */
+double min_hashes_share_known(const struct min_hashes *now, const struct min_hashes *then);
 /* Sets *out if the data set `d` has most positive rows of an earlier log, or if most of its own are from that log.
  * `then` is the sketch (the smallest row hashes) of the earlier log's positive rows, and `now` that of d's. A new log
  * in which the same users meet the same items again is no repeat, and is recognised by its partly different labels.

@@ -280,8 +280,8 @@ static enum status make_up_slot(struct row_selection *j, const uint64_t *now, co
     return ST_OK;
 }
 
-/* Recognises learnt files whose rows have been joined, split or dealt out anew. The files that match no learnt one
- * then have, taken together, the checksums of the last learnt files that are missing. */
+/* Recognises learnt files whose rows have been joined, split or dealt out anew. The files that equal no learnt one
+ * then have, taken together, the checksums of those that they begin with, and of the last ones that are missing. */
 static enum status judge_regrouped(struct row_selection *j, struct error *err)
 {
     const struct learnt_slots *p = j->record;
@@ -290,12 +290,15 @@ static enum status judge_regrouped(struct row_selection *j, struct error *err)
     TRY(arena_status(&j->arena, WHAT, err));
     uint64_t *then = now + j->width;
     for (const struct group *g = first; g < end; g++)
-        for (size_t k = 0; !g->slot && k < j->width; k++) now[k] += g->sums[OFFERED][k];
+        for (size_t k = 0; selection_has_other_rows(j, g) && k < j->width; k++) {
+            now[k] += g->sums[OFFERED][k];
+            if (g->slot) then[k] += g->slot->sums[j->width + k];
+        }
     for (size_t i = slots_count(p, &p->files); i-- > 0 && now[0] != then[0];)
         for (size_t k = 0; !j->is_replaced[i] && k < j->width; k++)
             then[k] += slots_at(p, &p->files, i)->sums[j->width + k];
     for (struct group *g = first; now[0] == then[0] && g < end; g++)
-        if (!g->slot) TRY(make_up_slot(j, now, then, g, err));
+        if (selection_has_other_rows(j, g)) TRY(make_up_slot(j, now, then, g, err));
     return ST_OK;
 }
 

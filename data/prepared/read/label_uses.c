@@ -109,7 +109,7 @@ enum status label_uses_apply(const struct record *r, const struct page_slice *ro
     uint64_t first = 0, end = 0; /* the rows whose scores have been read */
     for (size_t i = 0; i < rows->n; i++) {
         const uint64_t row = rows->first_row + rows->offsets[i];
-        if (width && (row < first || row >= end)) {
+        if (r->uses->taught && (row < first || row >= end)) {
             const uint64_t last = rows->first_row + rows->offsets[rows->n - 1];
             first = row;
             end = last >= row && last - row < MOST_SCORES / width ? last + 1 : row + MOST_SCORES / width;
@@ -129,7 +129,37 @@ struct counting {
     float *labels;                      /* [2, n_tasks] the labels and weights of one row */
 };
 
-static enum status count_slice(void *counting, const struct page_slice *s, UNUSED struct error *err)
+static void compare(struct label_counts_by_use *to, float score, float label)
+{
+    if (!(score >= 0 && label >= 0)) return;
+    to->n_compared++;
+    to->score_sum += (uint64_t)(1e6 * (double)score);
+    to->label_sum += (uint64_t)(1e6 * (double)label);
+}
+
+/* Compares the scores of a slice's learnt rows with their labels, in the tasks that are taught. */
+static enum status compare_slice(const struct counting *c, const struct page_slice *s, struct error *err)
+{
+    const struct label_uses *u = c->d->uses;
+    const size_t width = label_uses_n_taught(u), n_rows = s->rows[s->n - 1] + 1;
+    float *scores = mem_array(n_rows * width, sizeof *scores);
+    const enum status st =
+        scores ? read_scores(u, s->first_row, n_rows, scores, err) : mem_error(err, WHAT, n_rows * width);
+    size_t place = 0;
+    for (uint64_t left = u->taught; st == ST_OK && left; left &= left - 1, place++) {
+        const size_t k = (size_t)__builtin_ctzll(left);
+        const struct column *labels = s->page->columns + s->page->layout->labels + k;
+        for (size_t i = 0; c->d->spec.schema->settings->tasks[k].loss == LOSS_BCE && i < s->n; i++) {
+            const uint64_t row = s->first_row + s->rows[i];
+            if (has_row(u->of[k].learnt, row) && !has_row(u->of[k].unlabelled, row))
+                compare(&c->counts[k], scores[s->rows[i] * width + place], column_number(labels, s->rows[i]));
+        }
+    }
+    mem_free(scores);
+    return st;
+}
+
+static enum status count_slice(void *counting, const struct page_slice *s, struct error *err)
 {
     static const struct task_uses plain;
     const struct counting *c = counting;
@@ -152,7 +182,7 @@ static enum status count_slice(void *counting, const struct page_slice *s, UNUSE
             c->counts[k].n_scores += use == LEARNS_SCORE;
         }
     }
-    return ST_OK;
+    return s->n && c->d->uses->scores.fd >= 0 ? compare_slice(c, s, err) : ST_OK;
 }
 
 static enum status count_segment(void *counting, struct cursor *cursor, size_t segment, struct buffer *out,
@@ -176,6 +206,9 @@ static enum status add_counts(void *counting, UNUSED size_t segment, struct unpa
     for (size_t k = 0; u->left && !u->bad; k = (k + 1) % c->d->spec.schema->settings->n_tasks) {
         c->counts[k].n_labels += unpack_u64(u);
         c->counts[k].n_scores += unpack_u64(u);
+        c->counts[k].n_compared += unpack_u64(u);
+        c->counts[k].score_sum += unpack_u64(u);
+        c->counts[k].label_sum += unpack_u64(u);
     }
     return ST_OK;
 }

@@ -60,6 +60,9 @@ uint64_t label_uses_taught_in(const struct label_uses *u, uint64_t row);
 
 struct label_counts_by_use {
     uint64_t n_labels, n_scores;
+    /* Once the scores exist: the learnt rows that have both a score and a label, and the sums of these in millionths.
+     * Whole numbers add up alike on any layout. They are only for tasks with the loss bce. */
+    uint64_t n_compared, score_sum, label_sum;
 };
 /* Collective. Counts, for each task, the selected rows from which it learns a label or a score. */
 enum status label_uses_count(const struct dataset *d, const struct fit *fit, struct label_counts_by_use *out,

@@ -302,9 +302,13 @@ class Estimator(Routing, Shorthands):
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
             is_scratch = not run_dir and workers is None  # with workers, mpirun starts the program anew
-            run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch)
-            if again := repeats and hot.keys_to_repeat() or {}:
-                setup, _ = _weighted_setup(config, {**changes, **again}, rows, weight_column)
+            try:
+                run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch)
+            except Error:
+                if not (repeats and notices.heard(hot.NO_NEW_ROW)):
+                    raise
+            if repeats and notices.heard(hot.NO_NEW_ROW):
+                setup, _ = _weighted_setup(config, {**changes, **hot.keys_to_repeat()}, rows, weight_column)
                 run = train_in(folder, setup, self.progress, advice.for_fitting, True, split, workers, is_scratch)
             model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
             whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole

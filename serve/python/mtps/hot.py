@@ -16,7 +16,7 @@ from mtps.config import with_changes
 from mtps.program import Error, call
 
 NAME = r"[\w\x80-\U0010ffff-]+"  # of a task; \w lacks the vowel signs of scripts such as Hindi
-NO_NEW_ROW = "NO_NEW_ROW"  # the cause of the program's warning that a hot start takes no step
+NO_NEW_ROW = "NO_NEW_ROW"  # the cause that the program names if a hot start finds no new row
 Keys = Mapping[str, Any]
 
 
@@ -96,11 +96,9 @@ def with_new_rows(config: Config, start: str, train: Data, keys: Keys) -> dict[s
 
 
 def keys_to_repeat() -> dict[str, Any]:
-    """The keys with which a training that has just found no new row learns its labels again; else none.
+    """The keys with which a training that has just found no new row learns its labels again.
 
     Calling partial_fit() again on the same rows is how scikit-learn's users train for several epochs."""
-    if not notices.heard(NO_NEW_ROW):
-        return {}
     notices.say("partial_fit: no row is new to the model, so it may overfit; to learn each row once, pass only new rows")
     return {"hot_start.relearn": True}
 

@@ -56,6 +56,9 @@ is_near backfill base click logloss 0.004
 awk -F, -v OFS=, 'NR > 1 && NR % 4 == 0 { $5 = "" } 1' 2.csv >gaps.csv
 train gaps --from base "${start[@]}" --data 1.csv --data gaps.csv
 learns gaps click 3000 16000 1000
+cut -d, -f1-4,8 1.csv >likes.csv
+expect_error 65 'has new weights' "relearn without the old labels" \
+    "$MTPS" train --run-dir refused --from base "${start[@]}" --data likes.csv --set hot_start.relearn=true
 train redefined --from base --load embeddings "${both[@]}" --set 'tasks.click={label: click, present: "price > 1.5"}'
 check "  a task of another meaning learns no score" jq -e '.task_rows.click.scores == 0' redefined/result.json
 train idle --from base
@@ -88,6 +91,9 @@ is_taught funnel buy pcoc 0.12 --set 'tasks=[click, buy]' --set 'model={type: es
 is_taught sampled click pcoc 0.06 --set data.negatives.keep=0.4
 is_taught counted click logloss 0.004 --set 'data.counters=[{name: views, of: item}]' --set 'features=[user, item, views]'
 is_taught calibrated click logloss 0.004 --set data.valid.fraction=0.2 --set 'calibration={}'
+is_taught rated click logloss 0.004 --set 'data.counters=[{name: rate, of: item, mean: click}]' --set 'features=[user, item, rate]'
+train rated-backfill --from rated "${start[@]}" --data likes.csv
+learns rated-backfill click 0 16000 0
 train epochs --from base "${start[@]}" --set train.epochs=3
 is_near epochs base click logloss 0.004
 
@@ -96,6 +102,31 @@ awk -F, -v OFS=, 'NR % 4000 == 7 { $4 = "x" } 1' 1.csv >bad.csv
 train priced job.yaml --set data.train=bad.csv --set 'features=[user, item, {name: price, kind: dense}]'
 train unpriced --from priced "${start[@]}" --set 'features=[user, item]'
 is_near unpriced priced click logloss 0.006
+
+# The source must be able to read the rows, and must read them as it did.
+awk 'BEGIN { print "item,bot"; for (v = 0; v < 300; v++) print "v" v "," (v == 7) }' >items.csv
+train filtered --from base "${start[@]}" --set 'data.joins=[{files: items.csv, key: item}]' --set 'data.train.where=bot == 0'
+cut -d, -f1,2,5- 1.csv >itemless.csv
+expect_error 65 'source cannot score' "a lost column without new rows" \
+    "$MTPS" train --run-dir refused --from base --data itemless.csv --set 'features=[user]' --set data.eval=null
+awk 'BEGIN { srand(2); print "time,user,size,click,like"
+    for (n = 0; n < 6000; n++) { x = rand(); print 1709251200 + n ",u" n % 50 "," x "," (rand() < x / 2) "," (n % 9 == 0) } }' >sizes.csv
+train sized job.yaml --set data.train=sizes.csv --set data.eval=null --set 'features=[user, {name: size, kind: dense}]' --set train.epochs=3
+awk -F, -v OFS=, 'NR > 1 { $3 *= 100 } 1' sizes.csv >cents.csv
+expect_error 65 'would teach wrong scores' "a column in another unit" "$MTPS" train --run-dir misread --from sized "${start[@]}" \
+    --data cents.csv --set 'features=[user, {name: size, kind: dense, expr: size / 100}]'
+
+# Without times, learnt files that are joined are recognised, but not among new rows.
+train untimed job.yaml --set data.time=null --set 'data.train=[2.csv, 1.csv]'
+{ cat 2.csv && tail -n +2 1.csv; } >joined.csv
+train joined --from untimed "${start[@]}" --data joined.csv
+learns joined click 0 20000 0
+day 3 4000 | tail -n +2 >>joined.csv
+{ head -n 1 joined.csv && tail -n +2 joined.csv | sort -t, -k4,4; } >sorted.csv
+for way in "--data=joined.csv" "--data=sorted.csv --set=data.time=time"; do
+    read -ra options <<<"$way"
+    expect_error 65 'cannot be told' "$way" "$MTPS" train --run-dir refused --from untimed "${start[@]}" "${options[@]}"
+done
 
 cp -r base erased
 expect_exit 0 "a user is erased" "$MTPS" forget erased --id user=u0

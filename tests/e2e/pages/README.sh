@@ -23,7 +23,7 @@ after() {
 
     check "the stopped run has resumed" grep -rq 'resumed from.*step-0*5\b' runs/base/logs
     same "and gives the model of mpirun" "$(digest runs/clips)" "$(digest runs/base)"
-    same "the hot start has loaded the embeddings and the network" "table tensor" "$(loaded_kinds runs/clips-from-*)"
+    same "the hot start has loaded only the embeddings" table "$(loaded_kinds runs/clips-from-*)"
     check "and leaves the tutorial its folders" test ! -e runs/like -a ! -e runs/video
     check "and has learnt the new task" grep -q '^like  *auc' printed
     run_python

@@ -99,6 +99,10 @@ def test_partial_fit_repeats_only_if_no_row_is_new():
         model.partial_fit(old[["video"]], old.click)
     (text,) = (str(warning.message) for warning in said)
     assert "no row is new" in text and (model.predict_proba(old) != before).any(), text
+    part = old.sample(frac=0.6, random_state=1)
+    with warnings.catch_warnings(record=True) as said:
+        warnings.simplefilter("always")
+        moved(model).partial_fit(part[["video"]], part.click)
     both = pd.concat([old, new])
     model.partial_fit(both[["video"]], both.click, run_dir="grown")
     learnt = json.loads(pathlib.Path("grown/result.json").read_text())["task_rows"]["click"]
