@@ -75,9 +75,9 @@ bool unread_indexes_warn(const struct schema *schema)
         if (!strcmp(name, ALL_ITEMS)) return false;
         if (index_of(raw_text_of(name)) > s.highest_read) s.highest_read = index_of(raw_text_of(name));
     }
-    const struct text_cfg *others[] = {&data->time, &data->group, &data->train.where, &data->valid.where,
-                                       &data->holdout};
-    for (size_t i = 0; s.highest_read >= 0 && i < sizeof others / sizeof *others; i++) raise_to_columns(others[i], &s);
+    const struct text_cfg *others[] = {&data->time,        &data->group,   &data->train.where,
+                                       &data->valid.where, &data->holdout, NULL};
+    for (size_t i = 0; s.highest_read >= 0 && others[i]; i++) raise_to_columns(others[i], &s);
     struct row_sample sample = {MOST_ROWS, columns, 1, search_row, &s, .filters = true, .skips_bad_files = true};
     if (s.highest_read < 0 || row_sample_read(data, &sample, &ignored) != ST_OK || !s.varies) return false;
     char range[64];

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <string.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -157,10 +158,27 @@ static enum status check_open_rows(struct session *s, struct error *err)
     return check(s, s->eval, &s->held_out->eval, err);
 }
 
+/* Nightly runs learn their validation rows too. A hot start that adds a task splits the same rows off again, and they
+ * are held out for that task, which decides when the training stops unless another one is named. */
+static bool is_new_to_added_task(const struct session *s, const struct finding *f)
+{
+    const struct settings *settings = s->spec.settings;
+    const struct train_cfg *t = &settings->train;
+    if (f != &s->held_out->valid || !is_training(s) || settings->data.valid.source.files.n) return false;
+    for (size_t k = 0; k < settings->n_tasks; k++) {
+        if (!(s->learnt->plan.new_tasks & learnt_task_bit(k))) continue;
+        if (!t->early_stop || !strcmp(t->early_stop_task, "mean") ||
+            !strcmp(t->early_stop_task, settings->tasks[k].name))
+            return true;
+    }
+    return false;
+}
+
 static void tell(const struct session *s, struct finding *f)
 {
     if (!*f->note || f->is_told) return;
-    log_line(is_spoilt(&f->overlap) ? LOG_WARN : LOG_INFO, "data", "%s%s", f->note, advice(s, f));
+    const bool warns = is_spoilt(&f->overlap) && !is_new_to_added_task(s, f);
+    log_line(warns ? LOG_WARN : LOG_INFO, "data", "%s%s", f->note, warns ? advice(s, f) : "");
     f->is_told = true;
 }
 

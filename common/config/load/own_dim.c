@@ -78,6 +78,7 @@ enum status own_dim_for_import(struct settings *s, own_dim_of_task *width, void 
 {
     if (s->n_tasks < 2 || !own_dim_is_possible(s) || shape_counted_epochs(s, false) > 1) return ST_OK;
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
-        if (s->tasks[k].own_dim_is_auto && !s->tasks[k].own_dim) TRY(set_dim_of_run(s, k, width(arg, s, &s->tasks[k]), err));
+        if (s->tasks[k].own_dim_is_auto && !s->tasks[k].own_dim)
+            TRY(set_dim_of_run(s, k, width(arg, s, &s->tasks[k]), err));
     return ST_OK;
 }

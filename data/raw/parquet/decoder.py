@@ -150,7 +150,7 @@ class File:
             return members.get(name, in_any_case.get(name.lower(), next(maps, pa.null())))
 
         marks = ({"only": "nulls"} if self._has_only_nulls(name) else None for name in names)
-        fields = [pa.field(name, type_of(name), metadata=mark) for name, mark in zip(names, marks)]
+        fields = [pa.field(name, type_of(name), metadata=mark) for name, mark in zip(names, marks)]  # noqa: B905 (Python 3.9)
         return bytes(pa.schema(fields).serialize()).hex().encode() + b" "
 
     def _has_only_nulls(self, name: str) -> bool:

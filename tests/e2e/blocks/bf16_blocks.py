@@ -61,7 +61,7 @@ def faults_of(folder, config, is_large):
     def gradients(precision, threads):
         step = with_training(config, N_ROWS, 1, {"sgd": {"lr": RATE}})
         step["train"]["precision"] = precision
-        step |= {"hot_start": {"from": "first", "mode": "all", "state": {"sparse": "reset", "dense": "reset"}}}
+        step |= {"hot_start": {"from": "first", "mode": "all", "relearn": True, "state": {"sparse": "reset", "dense": "reset"}}}
         after = parameters_after(folder, f"{precision}-{threads}", step | {"cluster": {"threads": threads}})
         return {name: (values - after[name]) / RATE for name, values in first.items()}
 

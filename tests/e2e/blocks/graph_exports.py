@@ -65,7 +65,7 @@ def export_all(folder, config):
     export(folder, "one", "onnx", "--to", "onnx")
     if export(folder, "one", "projected", "--project", may_refuse="first dense layer"):
         bundles["projected"] = "one"
-    train(folder, "more", {**config, "hot_start": {"from": "one"}})
+    train(folder, "more", {**config, "hot_start": {"from": "one", "relearn": True}})
     export(folder, "one", "delta")
     export(folder, "more", "delta", "--delta-from", "delta")
     return {**bundles, "delta": "more"}

@@ -83,7 +83,7 @@ class Probe:
     def __init__(self, folder, config, n_rows):
         train(folder, "first", with_training(config, n_rows, 3, {"adam": {"lr": 0.03}}))
         last = with_training(config, n_rows, 1, {"sgd": {"lr": RATE}})
-        train(folder, "last", {**last, "hot_start": {"from": "first", "mode": "all", "state": {"sparse": "reset", "dense": "reset"}}})
+        train(folder, "last", {**last, "hot_start": {"from": "first", "mode": "all", "relearn": True, "state": {"sparse": "reset", "dense": "reset"}}})
         for run in ("first", "last"):
             mtps(folder, "export", run, "-o", f"{run}-bundle", "-q")
         self.sections = sections_of(folder / "first-bundle")

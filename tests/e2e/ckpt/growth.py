@@ -63,7 +63,7 @@ def a_grown_model_skips_learnt_rows():
     old = train()
     for keys, n_skipped in (
         (["model.experts.count=6"], 500),
-        ([WIDER, 'features=[{names: ["*e*"], except: [user]}]'], 500),
+        ([WIDER, 'features=[{names: ["*e*"], except: [user]}]'], 0),  # the task learns the source's scores
         ([WIDER, "data.one_pass=true"], 500),
         ([WIDER, "data.train=2.csv"], 0),
         ([WIDER, "hot_start.relearn=null"], 500),

@@ -76,7 +76,7 @@ expect_exit 0 "  and publishes the model of the complete ones, although its test
 check "  which predicts the true rate" is_near "$(mean_score served test.csv p)" 0.46 0.1
 young 5 >test.csv
 day 4 | edit '$4 = 0' >log/4.csv
-expect_error 1 'is worse' "  but not one that has learnt a day without labels" night --hot
+expect_error 65 'no positive label' "  but it refuses a day without labels" night --hot
 begin && young 1 >log/1.csv && young 2 >log/2.csv && young 3 >test.csv
 run night --hot
 day 3 >log/3.csv && young 4 >test.csv

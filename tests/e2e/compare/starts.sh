@@ -127,7 +127,7 @@ compare frozen --from base --add-task like --data likes.csv
 has_starts frozen "$usual,none on old+new,all on old+new"
 
 compare idle --from base --load all --vary train.optimizer.adam.lr=0.01,0.02
-check "  says that nothing was learnt" grep -q 'No variant took a step' "$out"
+check "  says that nothing was learnt" grep -q 'No variant took a *step' <(tr -d '\n' <"$err")
 
 sed 1d new.csv | cat old.csv - >grown.csv
 compare grown --from base --add-task like --data grown.csv

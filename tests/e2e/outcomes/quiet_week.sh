@@ -9,5 +9,5 @@ export MTPS_PROGRAM=$MTPS MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python P
 expect_exit 0 "the days are quiet" "$python" "$TOP/tests/e2e/outcomes/quiet_week.py" "$TOP"/datasets/kuairand-pure/log_standard* \
     --time time_ms --where 'user_id % 64 == 0' --columns user_id video_id time_ms tab is_click long_view \
     --label is_click --added long_view=long_view --nights 2 --folder week \
-    --true "does not use the column 'long_view'" 'so a model is trained from scratch' 'no longer the default for ranking'
+    --true "does not use the column 'long_view'"
 finish

@@ -112,7 +112,7 @@ expect_exit 0 "an export" "$MTPS" export hot -o hot.mtps
 same "has no copies" 0 "$(grep -rah epoch_start hot.mtps | wc -l)"
 MTPS_VERBOSE=1 expect_exit 0 "a second hot start" "${hot[@]}" --run-dir second --set hot_start.from=hot \
     --set 'data.train.where=id < 100'
-same "has new rows, and no copies in its plan" 0 "$(grep -c 'epoch_start\|rows is new' "$err")"
+same "has new rows, and no copies in its plan" 0 "$(grep -c 'epoch_start\|takes no step' "$err")"
 same "it makes its own, but for the erased id" 99 "$(copies second)"
 expect_exit 0 "a hot start of one pass" "${hot[@]}" --run-dir once --set data.one_pass=true \
     --set train.epochs=1

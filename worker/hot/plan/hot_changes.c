@@ -154,7 +154,8 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     /* A new table takes the embeddings of only its first old reader. */
     for (size_t i = 0; i < p->feature; i++) {
         const struct hot_feature *f = &g->c->features[i];
-        const bool shares = now->features[i].kind == FEATURE_ID && now->features[i].table == now->features[p->feature].table;
+        const bool shares =
+            now->features[i].kind == FEATURE_ID && now->features[i].table == now->features[p->feature].table;
         if (shares && f->old != SIZE_MAX && !f->other_ids && then->features[f->old].kind == FEATURE_ID)
             return then->features[f->old].table != then->features[p->old_feature].table;
     }

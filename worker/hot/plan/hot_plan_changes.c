@@ -115,7 +115,8 @@ size_t hot_table_source(struct planning *pl, const struct hot_target *t, size_t 
         const size_t old = c->then->features[f->old].table;
         const struct table_cfg *now = c->now->tables[c->now->features[i].table];
         const size_t old_dim = c->then->tables[old]->dim;
-        const bool fits = now->dim == old_dim || hot_resize_of(pl) == (now->dim > old_dim ? HOT_RESIZE_PAD : HOT_RESIZE_CUT);
+        const bool fits =
+            now->dim == old_dim || hot_resize_of(pl) == (now->dim > old_dim ? HOT_RESIZE_PAD : HOT_RESIZE_CUT);
         if (now->vectors.text || !fits || c->now->features[i].cfg->key != c->then->features[f->old].cfg->key) continue;
         const size_t at = hot_side_find(&pl->then, hot_text(pl, "%.*s%s", n_stem, stem, c->then->table_names[old]));
         if (at != SIZE_MAX) return at;
