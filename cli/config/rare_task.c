@@ -7,7 +7,7 @@
 #include "data/raw/raw.h"
 #include "data/raw/row_sample.h"
 
-static const double RARE_SHARE = 0.05;
+static const double RARE_SHARE = 0.06;
 enum { MOST_ROWS = 50000 };
 
 /* A sampled row has the columns of `label`, and then those of `present`. */

@@ -4,7 +4,7 @@
 
 #include "common/config/settings.h"
 
-/* Whether the task is binary, and under 5 % of its sampled labels are positive. False if no label can be sampled, as
+/* Whether the task is binary, and under 6 % of its sampled labels are positive. False if no label can be sampled, as
  * in files that cannot be read, which training reports. */
 bool rare_task_is(const struct settings *s, const struct task_cfg *task);
 

@@ -54,7 +54,7 @@ same_bits() { # NAME OPTION...
 table=(--set 'data.joins=[{files: items.csv, key: item}]' --set tasks.next.retrieve.catalogue=table)
 same_bits cold
 same_bits table "${table[@]}"
-same_bits hot --set 'hot_start={from: table, mode: all}' --set 'data.train.files=[day2.csv]' "${table[@]}"
+same_bits hot --set 'hot_start={from: table, mode: all, relearn: true}' --set 'data.train.files=[day2.csv]' "${table[@]}"
 same_bits one_pass --set data.one_pass=true
 
 mkdir log
