@@ -18,7 +18,7 @@ mtps_library(config
   SOURCES
     load/derived.c load/dims.c load/elements.c load/holdout.c load/include.c load/merge.c load/pretrain.c
     load/constants.c load/earlier_name.c load/open_keys.c load/short_forms.c presets/model_sizes.c
-    load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/yaml.c
+    load/linear_defaults.c load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/yaml.c
     load/hot_mode.c load/hot_stop.c load/kept_weights.c load/own_dim.c load/vector_features.c
     needs/conditions.c needs/unmet.c needs/writers.c
     print/diff.c print/docs.c print/docs_entries.c print/docs_schema.c print/flat.c print/print.c
