@@ -10,6 +10,7 @@
 #include "common/base/os/address.h"
 #include "common/kinds/loss.h"
 #include "common/store/run_dir.h"
+#include "model/assemble/calibration.h"
 #include "serve/publish/version_writer.h"
 #include "worker/report/statistics.h"
 #include "worker/train_run.h"
@@ -33,9 +34,9 @@ static double number_in(const json_t *object, const char *key)
 /* ---- against a constant ---- */
 
 /* Gives the name of a metric by which the task is clearly worse than a constant, or NULL. */
-static const char *failed_metric(const struct task_cfg *t, const json_t *metrics, const json_t *statistics,
-                                 double tolerance)
+static const char *failed_metric(const struct settings *s, size_t task, const json_t *metrics, const json_t *statistics)
 {
+    const struct task_cfg *t = &s->tasks[task];
     const bool is_binary = loss_is_binary(t->loss);
     const double rows = number_in(metrics, "rows"),
                  positives = is_binary ? number_in(statistics, "positives") : rows / 2;
@@ -43,10 +44,11 @@ static const char *failed_metric(const struct task_cfg *t, const json_t *metrics
     const char *order = is_binary ? "auc" : "xauc", *loss = is_binary ? "logloss" : "rmse";
     const double error_of_guessing = sqrt(rows / (12 * positives * (rows - positives)));
     if (number_in(metrics, order) < 0.5 - CERTAIN_ALWAYS * error_of_guessing) return order;
-    /* Compares the loss with a constant's only for log loss and squared error, without a listwise loss. Other losses
-     * do not aim at the mean label, so even a good model may lose to a constant there. */
-    if (t->list_weight > 0 || !(is_binary || (loss_outputs_label(t->loss) && loss_entries[t->loss]->is_squared)))
-        return NULL;
+    /* Compares the loss with a constant's only for log loss and squared error, without a listwise loss or an
+     * uncalibrated expression. Other losses do not aim at the mean label, so even a good model may lose there. */
+    if (t->list_weight > 0 || (t->loss_expression.text && !calibration_covers(s, task))) return NULL;
+    if (!is_binary && !(loss_outputs_label(t->loss) && loss_entries[t->loss]->is_squared)) return NULL;
+    const double tolerance = s->guard.tolerance;
     const double constant = number_in(statistics, is_binary ? "constant_logloss" : "constant_rmse");
     const double error = number_in(statistics, is_binary ? "logloss_error" : "rmse_error");
     return constant > 0 && number_in(metrics, loss) - CERTAIN_ALWAYS * error > constant * (1 + tolerance) ? loss : NULL;
@@ -59,7 +61,7 @@ static void judge_metrics(struct publication *p, const json_t *measured)
         const struct task_cfg *t = &s->tasks[k];
         const json_t *metrics = json_object_get(json_object_get(measured, "eval"), t->name);
         const json_t *statistics = json_array_get(json_object_get(measured, "task_statistics"), k);
-        const char *metric = failed_metric(t, metrics, statistics, s->guard.tolerance);
+        const char *metric = failed_metric(s, k, metrics, statistics);
         if (metric && !settings_names_fit(&s->guard.ignore, t->name))
             snprintf(p->flaw, sizeof p->flaw, "task %s is clearly worse than a constant, with %s %.4g", t->name, metric,
                      number_in(metrics, metric));
