@@ -4,7 +4,7 @@ mtps_library(worker
     lane_moves.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
-    calibrate/amount_tally.c calibrate/factor_meter.c
+    calibrate/amount_tally.c calibrate/factor_meter.c calibrate/odds_meter.c
     calibrate/applied/session_calibration.c calibrate/applied/session_factors.c
     checks/column_drift.c checks/column_roles.c checks/dominant_ids.c checks/list_lengths.c checks/list_runs.c
     checks/unread_indexes.c

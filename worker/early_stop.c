@@ -13,7 +13,7 @@ static const char *watched_metric(const struct settings *s, bool has_factors, si
 {
     const char *name = s->train.early_stop_metric;
     const bool is_error = !strcmp(name, "rmse") || !strcmp(name, "mae");
-    return is_error && has_factors && factor_suits(&s->tasks[s->scores[score].task]) ? "log_mse" : name;
+    return is_error && has_factors && factor_suits_amount(&s->tasks[s->scores[score].task]) ? "log_mse" : name;
 }
 
 static double metric_of(const struct settings *s, const char *name, const struct metric_result *m)

@@ -438,7 +438,8 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     if (st == ST_OK) st = name_best(&r, err);
     bool trains = st == ST_OK && r.state.step < r.total_steps && !r.state.stopped_early;
     if (trains) mirror_set_training(spec->mirror, MIRROR_TRAINING);
-    if (trains) st = look_at_start(&r, err);
+    if (trains && !r.state.step) st = run_begin_odds(&r, err);
+    if (trains && st == ST_OK) st = look_at_start(&r, err);
     if (trains && st == ST_OK) st = train(&r, err);
     /* A run of no steps (max_steps 0) still leaves its first checkpoint. */
     if (st == ST_OK && !trains && !spec->start_path) st = run_commit(&r, true, err);

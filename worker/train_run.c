@@ -85,21 +85,33 @@ enum status run_settle(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
+static struct scorer_spec scorer_of(const struct train_run *r)
+{
+    return (struct scorer_spec){
+        .session = r->spec->session, .client = r->spec->client, .crew = r->spec->crew, .threads = r->spec->threads};
+}
+
 enum status run_measure_factors(struct train_run *r, struct error *err)
 {
-    const struct scorer_spec scorer = {
-        .session = r->spec->session, .client = r->spec->client, .crew = r->spec->crew, .threads = r->spec->threads};
+    const struct scorer_spec scorer = scorer_of(r);
     if (r->factor_step == r->state.step) return ST_OK;
     r->factor_step = r->state.step;
     return factor_meter_run(r->spec->session, &scorer, r->state.step, err);
+}
+
+enum status run_begin_odds(struct train_run *r, struct error *err)
+{
+    const struct scorer_spec scorer = scorer_of(r);
+    struct session *s = r->spec->session;
+    return team_agree(s->team, leads(r) ? odds_meter_begin(&r->odds, s, &scorer, err) : ST_OK, err);
 }
 
 enum status run_measure_skew(struct train_run *r, struct calibration *maps, struct error *err)
 {
     struct session calibrated = *r->spec->session;
     calibrated.calibration = maps;
-    const struct scorer_spec scorer = {
-        .session = &calibrated, .client = r->spec->client, .crew = r->spec->crew, .threads = r->spec->threads};
+    struct scorer_spec scorer = scorer_of(r);
+    scorer.session = &calibrated;
     return skew_measure_run(&r->skew, &scorer, err);
 }
 
@@ -113,6 +125,8 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     enum status st = dwa_collect(r->dwa, err);
     const bool measures = leads(r) && !session_follows(r->spec->session);
     if (st == ST_OK && measures) st = run_measure_factors(r, err);
+    const struct scorer_spec scorer = scorer_of(r);
+    if (st == ST_OK && measures) st = odds_meter_run(&r->odds, r->spec->session, &scorer, r->state.step, err);
     if (st == ST_OK && measures) st = run_measure_skew(r, maps, err);
     if (st != ST_OK || !leads(r)) {
         stale_state_destroy(stale_state);
@@ -220,6 +234,7 @@ void run_close(struct train_run *r, enum status st)
     dwa_destroy(r->dwa);
     lane_moves_close(r->moves);
     skew_close(&r->skew);
+    odds_meter_close(&r->odds);
     mem_free(r->path);
     mem_free(r->results);
     mem_free(r->valid);

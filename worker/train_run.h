@@ -4,6 +4,7 @@
 #define MTPS_WORKER_TRAIN_RUN_H
 
 #include "data/feature/skew.h"
+#include "worker/calibrate/odds_meter.h"
 #include "worker/run.h"
 #include "worker/skip_cause.h"
 #include "worker/step/trainer.h"
@@ -40,9 +41,10 @@ struct train_run {
     struct metric_result *results; /* the metrics of the last evaluation (evaluator.h) */
     struct metric_result *valid;   /* [n_scores] the metrics on data.valid, measured at valid_step */
     uint64_t valid_step;
-    uint64_t factor_step; /* the step at which the leader last measured the regressions' correction factors */
-    json_t *calibrated;   /* the metrics before and after calibration, or NULL */
-    bool *undefined;      /* [n_scores] scratch of early stopping */
+    uint64_t factor_step;   /* the step at which the leader last measured the regressions' correction factors */
+    struct odds_meter odds; /* at the leader */
+    json_t *calibrated;     /* the metrics before and after calibration, or NULL */
+    bool *undefined;        /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
     bool looked;                     /* validation on data.valid is due at this step */
     bool hurries;                    /* a stop was requested, so no time is spent on calibration */
@@ -75,6 +77,8 @@ enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_U
 /* At the leader of a run whose data has an end: gives the session the regression tasks' correction factors for this
  * step's model. */
 enum status run_measure_factors(struct train_run *r, struct error *err) MUST_USE;
+/* Before the first step of a run or pass, measures the model that it begins with, for the factors on the odds. */
+enum status run_begin_odds(struct train_run *r, struct error *err) MUST_USE;
 /* Measures r->skew, the statistics of the training rows with which `mtps serve` compares requests to detect skew.
  * The rows are scored by the current model, with the calibration `maps`, which may be NULL. Call it only at the
  * leader, and not in a followed job. */

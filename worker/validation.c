@@ -128,7 +128,7 @@ static struct scorer_spec scorer_of(const struct train_run *r, struct dataset *d
                                 .threads = r->spec->threads};
 }
 
-/* Gives all workers the regression tasks' correction factors for the model that the servers hold. After the last
+/* Gives all workers the factors for the model that the servers hold. After the last
  * step, that model is the run's result. */
 static enum status update_factors(struct train_run *r, struct error *err)
 {

@@ -4,7 +4,8 @@ mtps_library(feature
     feature.c feature_column.c feature_lists.c feature_notes.c feature_uses.c field.c
     cell_parts.c column_kinds.c column_sources.c list_rules.c marked_items.c missing_items.c number_lists.c side_gaps.c trained_names.c user_side.c wrapped_values.c
     label_rules.c task_boost.c
-    fit.c fit_arrays.c fit_carry.c fit_values.c open_numbers.c item_columns.c item_weights.c schema.c schema_text.c
+    fit.c fit_arrays.c fit_carry.c fit_values.c number_ranges.c
+    open_numbers.c item_columns.c item_weights.c schema.c schema_text.c
     schema_compare.c schema_counters.c schema_links.c schema_places.c schema_training.c skew.c task_columns.c vector_tables.c
     expr/expr_build.c expr/expr_call.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
     expr/expr_columns.c expr/expr_list.c expr/expr_steps.c expr/expr_value.c

@@ -55,6 +55,12 @@ double fit_transform_first(const struct fit_column *c, double raw, size_t n)
     return x;
 }
 
+double fit_transform_rest(const struct fit_column *c, double x, size_t n)
+{
+    for (size_t i = n; i < c->cfg->n_transforms; i++) x = apply(&c->cfg->transform[i], c->stat[i], x);
+    return x;
+}
+
 /* With a constant kind and length, the compiler vectorises the loop. */
 enum { STRIP = 16 };
 ALWAYS_INLINE void apply_to_strip(struct transform_cfg t, enum transform_kind kind, const double stat[2], double *restrict x)
@@ -67,6 +73,7 @@ VECTOR_CLONES
 static void transform_strips(const struct fit_column *c, const float *raw, size_t n, char *to)
 {
     const double fill = c->default_value;
+    const float least = c->has_range ? c->least : -INFINITY, most = c->has_range ? c->most : INFINITY;
     for (; n >= STRIP; n -= STRIP, raw += STRIP, to += STRIP * sizeof *raw) {
         double x[STRIP];
         float y[STRIP];
@@ -82,6 +89,8 @@ static void transform_strips(const struct fit_column *c, const float *raw, size_
                 apply_to_strip(t, t.kind, c->stat[i], x);
         }
         for (size_t k = 0; k < STRIP; k++) y[k] = (float)x[k];
+        for (size_t k = 0; k < STRIP; k++) y[k] = y[k] < least ? least : y[k];
+        for (size_t k = 0; k < STRIP; k++) y[k] = y[k] > most ? most : y[k];
         memcpy(to, y, sizeof y);
     }
 }
@@ -111,6 +120,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     }
     size_t tasks = s->settings->n_tasks + 1;
     f->columns = arena_take(f->arena, s->n_dense + 1, sizeof *f->columns);
+    f->ranges = arena_take(f->arena, s->n_dense + 1, sizeof *f->ranges);
     f->observed = arena_take(f->arena, s->plan->n_number + s->plan->n_multi + 1, sizeof *f->observed);
     f->borders = arena_take(f->arena, s->n_features + 1, sizeof *f->borders);
     f->levels = arena_take(f->arena, s->n_one_hot + 1, sizeof *f->levels);
@@ -131,7 +141,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
         !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
         !f->mean_per_row || !f->limits || !f->weight_caps || !f->label_scales ||
-        !f->stored_weights || !f->boosts || !f->label_facts || !f->funnel_fills) {
+        !f->stored_weights || !f->boosts || !f->label_facts || !f->funnel_fills || !f->ranges) {
         fit_destroy(f);
         return no_memory(err);
     }

@@ -5,9 +5,10 @@
 #include "data/feature/fit_impl.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/number_lists.h"
+#include "data/feature/number_ranges.h"
 #include "data/feature/open_numbers.h"
 
-/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK,
+/* Names: fit/feature/NAME/{default,statistics,range,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK,
  * task_weight/TASK, funnel_fill/TASK and observed/NAME. Everything is found by name, so the order of features may change. */
 
 enum { REPEAT = 2, LABELS = 2, LIMITS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
@@ -75,6 +76,15 @@ static bool list_dense(struct fit *f, const struct schema_feature *g)
                       2 * n, stat));
 }
 
+/* The array is a view, because a followed job widens the ranges. */
+static bool list_ranges(struct fit *f, const struct schema_feature *g)
+{
+    if (!f->columns[g->place].has_range) return true;
+    const char *name = feature_array(f, g->name, "range");
+    f->arrays[f->n_arrays++] = (struct named_array){name, DTYPE_F64, g->width, 2, 0, f->ranges + g->place};
+    return name != NULL;
+}
+
 static bool list_id(struct fit *f, size_t i, const struct schema_feature *g)
 {
     double repeat[REPEAT] = {f->distinct_share[g->place], f->mean_per_row[g->place]};
@@ -119,14 +129,14 @@ enum { SCALED_LABELS = LABELS + 2 };
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 3 * s->n_features + 6 * s->settings->n_tasks + 1;
+    size_t most = 4 * s->n_features + 6 * s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
     for (size_t i = 0; ok && i < s->n_features; i++) {
         const struct schema_feature *g = &s->features[i];
         if (g->kind == FEATURE_DENSE)
-            ok = list_dense(f, g);
+            ok = list_dense(f, g) && list_ranges(f, g);
         else if (g->kind == FEATURE_ID)
             ok = list_id(f, i, g);
         else
@@ -195,6 +205,18 @@ static enum status restore_scaling(struct fit *f, const struct fit_source *from,
     return error_hint(err, ST_MISMATCH, "remove the feature's `transform`, or train a new model");
 }
 
+static enum status restore_ranges(struct fit *f, const struct fit_source *from, const struct schema_feature *g,
+                                  struct error *err)
+{
+    const struct named_array *a;
+    const char *name = feature_array(f, g->name, "range");
+    if (name && !from->find(from->arg, name)) return ST_OK;
+    TRY(find(f, from, name, DTYPE_F64, g->width, 2, &a, err));
+    const double *v = a->data;
+    for (size_t j = 0; j < g->width; j++) number_ranges_set(f, g->place + j, v[2 * j], v[2 * j + 1]);
+    return ST_OK;
+}
+
 static enum status restore_dense(struct fit *f, const struct fit_source *from, size_t i,
                                  const struct schema_feature *g, struct error *err)
 {
@@ -211,7 +233,7 @@ static enum status restore_dense(struct fit *f, const struct fit_source *from, s
     for (size_t j = 0; j < g->width; j++)
         memcpy(f->columns[g->place + j].stat, (const double *)stat->data + j * n * 2,
                n * 2 * sizeof(double));
-    return ST_OK;
+    return restore_ranges(f, from, g, err);
 }
 
 static enum status restore_id(struct fit *f, const struct fit_source *from, size_t i,

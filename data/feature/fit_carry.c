@@ -9,6 +9,7 @@
 #include "data/feature/fit_values.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/number_lists.h"
+#include "data/feature/number_ranges.h"
 
 enum {
     FEW_VALUES = 30,  /* a feature's statistics are unreliable if they rest on fewer values */
@@ -188,6 +189,19 @@ static const char *refit_column(const struct fit_pair *p, size_t j, bool keep)
     return why;
 }
 
+/* Sets the range of column j, whose transforms are final. `own` has its values in the new rows. All columns of a
+ * feature have a range, or none. */
+static void carry_range(const struct fit_pair *p, size_t j, bool keep, bool is_refitted, struct fit_observed own)
+{
+    const size_t k = feature_of(p->now, p->feature)->place + j;
+    if (!keep || (is_refitted && feature_of(p->now, p->feature)->width == 1)) {
+        number_ranges_set(p->now, k, own.low, own.high);
+        return;
+    }
+    number_ranges_inherit(p->now, k, p->old, feature_of(p->old, p->old_feature)->place + j);
+    if (is_refitted || !p->now->keeps_ranges) number_ranges_widen(p->now, k, own.low, own.high);
+}
+
 static enum status carry_numbers(const struct fit_pair *p, bool keep, struct fit_carried *out, struct error *err)
 {
     size_t width = feature_of(p->now, p->feature)->width;
@@ -207,10 +221,13 @@ static enum status carry_numbers(const struct fit_pair *p, bool keep, struct fit
         out->informative |= !unfounded && !constant;
         struct scale unused;
         bool has_statistics = now->cfg->default_mean || fitted_scale(now, &unused);
-        if (unfounded || !keep || !has_statistics) continue;
-        if (now->cfg->default_mean && old->cfg->default_mean) now->default_value = old->default_value;
-        memcpy(now->stat, old->stat, sizeof now->stat);
-        *observed(p->now, p->feature, j) = *then;
+        const struct fit_observed own = *observed(p->now, p->feature, j);
+        if (!unfounded && keep && has_statistics) {
+            if (now->cfg->default_mean && old->cfg->default_mean) now->default_value = old->default_value;
+            memcpy(now->stat, old->stat, sizeof now->stat);
+            *observed(p->now, p->feature, j) = *then;
+        }
+        carry_range(p, j, keep, unfounded, own);
     }
     return ST_OK;
 }

@@ -11,6 +11,8 @@ struct fit_column {
     const struct feature_cfg *cfg;
     double default_value;
     double stat[MAX_TRANSFORMS][2];
+    bool has_range;    /* number_ranges.h */
+    float least, most; /* with a range, the limits of the transformed value */
 };
 
 /* The values that a number had in the training rows, before its transforms. count is that
@@ -26,6 +28,8 @@ enum { FIT_COUNT_UNKNOWN = -1 }; /* in bundles and in older checkpoints */
 struct fit {
     const struct schema *schema;
     struct fit_column *columns; /* [n_dense] */
+    double (*ranges)[2];        /* [n_dense] the lowest and highest raw value of a column with has_range */
+    bool keeps_ranges;          /* a hot start does not widen the ranges that it inherits */
     struct fit_observed *observed; /* [n_number]: dense columns, then bucketized ones */
     float **borders;            /* [n_features] of bucketized ones: [bucketize - 1] */
     uint64_t **levels;          /* [n_one_hot] keys, most frequent first */
@@ -56,9 +60,16 @@ enum status fit_list_arrays(struct fit *f, struct error *err) MUST_USE;
 
 /* Value after the first n transforms; NaN = missing. */
 double fit_transform_first(const struct fit_column *c, double raw, size_t n);
+/* The result of the other transforms on such a value. */
+double fit_transform_rest(const struct fit_column *c, double x, size_t n);
+static inline float fit_limit(const struct fit_column *c, float x)
+{
+    return !c->has_range ? x : x < c->least ? c->least : x > c->most ? c->most : x;
+}
+/* The model's input for a raw value. */
 static inline float fit_transform(const struct fit_column *c, float raw)
 {
-    return (float)fit_transform_first(c, raw, c->cfg->n_transforms);
+    return fit_limit(c, (float)fit_transform_first(c, raw, c->cfg->n_transforms));
 }
 /* Writes the bits of fit_transform() for n numbers. */
 void fit_transform_many(const struct fit_column *c, const float *raw, size_t n, void *out);

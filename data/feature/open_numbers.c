@@ -42,6 +42,7 @@ enum status open_numbers_scale(struct fit *f, size_t feature, struct error *err)
 void open_numbers_unscale(struct fit *f, size_t feature)
 {
     column_of(f, feature)->cfg = f->schema->features[feature].cfg;
+    column_of(f, feature)->has_range = false;
 }
 
 /* ---- a new model ---- */

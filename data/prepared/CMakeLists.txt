@@ -11,9 +11,9 @@ mtps_library(prepared
     cache/cache_file.c cache/catalog.c cache/contents.c cache/digest.c cache/inputs.c cache/prepare.c cache/segment.c
     cache/rehearsal.c cache/shared_vectors.c cache/stored_warnings.c
     read/block_order.c read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
-    read/label_uses.c read/loader.c read/newest.c read/scan.c
+    read/label_sample.c read/label_uses.c read/loader.c read/newest.c read/scan.c
     read/select.c read/selected_rows.c read/store.c read/survey.c read/times.c
-    fit/carried.c fit/dependence.c fit/fit_compute.c fit/funnel_gaps.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
+    fit/carried.c fit/dependence.c fit/fit_compute.c fit/pass_ranges.c fit/funnel_gaps.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
     fit/trained_model.c
     fit/carried_team.c fit/extremes.c fit/overview.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c

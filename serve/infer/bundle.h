@@ -38,8 +38,8 @@
 
 enum {
     /* Raise both by 2 when a reader that ignores a new member or section would score wrongly. */
-    BUNDLE_VERSION = 3,        /* of a bundle that has all its sections itself */
-    BUNDLE_VERSION_SHARED = 4, /* of one that leaves some to its parts or its base, and of a part */
+    BUNDLE_VERSION = 5,        /* of a bundle that has all its sections itself */
+    BUNDLE_VERSION_SHARED = 6, /* of one that leaves some to its parts or its base, and of a part */
     BUNDLE_ALIGN = 64,
     BUNDLE_PREFIX = 64,
     BUNDLE_PIECE = 4096, /* bytes of the file that are read and checked together */

@@ -181,6 +181,7 @@ static uint64_t segment_of(const struct chunk *c, size_t row)
 static void calibrate(const struct chunk *c, float *logits)
 {
     const struct calibration *calibration = c->model->calibration;
+    factors_shift(c->model->factors, calibration, c->n_rows, logits);
     for (size_t row = 0; calibration && row < c->n_rows; row++)
         calibration_apply(calibration, segment_of(c, row),
                           logits + row * c->model->settings->n_tasks);

@@ -6,6 +6,7 @@
 #include "common/math/fmath.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/prepared/read/label_sample.h"
 #include "data/prepared/read/label_uses.h"
 #include "worker/calibrate/amount_tally.h"
 #include "worker/hot/plan/hot_names.h"
@@ -50,6 +51,13 @@ static bool is_frozen(const struct session *s, size_t task, uint64_t step)
     return n_frozen > 0;
 }
 
+bool factor_meter_has_frozen(const struct session *s, uint64_t step)
+{
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++)
+        if (is_frozen(s, k, step)) return true;
+    return false;
+}
+
 static bool is_read_by_score(const struct ranking *r, size_t task)
 {
     for (size_t i = 0; i < r->n_scores; i++)
@@ -57,40 +65,28 @@ static bool is_read_by_score(const struct ranking *r, size_t task)
     return false;
 }
 
-static enum status choose_tasks(struct meter *m, uint64_t step, bool *has_any, struct error *err)
+enum status factor_meter_choose(const struct session *s, uint64_t step, bool *may_renew, struct error *err)
 {
-    const struct session *s = m->session;
     struct ranking *ranking;
     TRY(ranking_create(s->spec.settings, NULL, 0, &ranking, err));
-    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
-        m->is_due[k] = session_measures_factor(s, k) && !is_frozen(s, k, step) &&
-                       !label_uses_mislead(s->train->uses, k) &&
-                       (s->factors->exists[k] || !is_read_by_score(ranking, k));
-        *has_any |= m->is_due[k];
-    }
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++)
+        may_renew[k] = !is_frozen(s, k, step) && (s->factors->exists[k] || !is_read_by_score(ranking, k));
     ranking_destroy(ranking);
     return ST_OK;
 }
 
-/* ---- the sample ---- */
-
-static size_t common_divisor(size_t a, size_t b)
+static enum status choose_tasks(struct meter *m, uint64_t step, bool *has_any, struct error *err)
 {
-    while (b) {
-        const size_t rest = a % b;
-        a = b;
-        b = rest;
+    const struct session *s = m->session;
+    TRY(factor_meter_choose(s, step, m->is_due, err));
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
+        m->is_due[k] &= session_measures_factor(s, k) && !label_uses_mislead(s->train->uses, k);
+        *has_any |= m->is_due[k];
     }
-    return a;
+    return ST_OK;
 }
 
-/* Returns a stride that visits each of n blocks once, and spreads any number of visits evenly. */
-static size_t golden_stride(size_t n)
-{
-    size_t stride = (size_t)((double)n * (sqrt(5) - 1) / 2);
-    while (common_divisor(n, stride) != 1) stride++;
-    return stride;
-}
+/* ---- the sample ---- */
 
 static void add_batch(struct meter *m, size_t place, const struct batch *b, const float *logits)
 {
@@ -188,7 +184,9 @@ static enum status measure(struct meter *m, uint64_t step, struct error *err)
 
 enum status factor_meter_run(struct session *s, const struct scorer_spec *scorer, uint64_t step, struct error *err)
 {
-    if (!s->factor_sums || !step) return ST_OK;
+    bool has_amount = false;
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) has_amount |= session_measures_factor(s, k);
+    if (!has_amount || !step) return ST_OK;
     struct meter m = {.session = s, .scorer = *scorer};
     m.scorer.data = s->train;
     const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);

@@ -21,4 +21,10 @@
 enum status factor_meter_run(struct session *s, const struct scorer_spec *scorer, uint64_t step,
                              struct error *err) MUST_USE;
 
+/* Sets may_renew[n_tasks] for the tasks whose factor of any kind may change with the model after this step. */
+enum status factor_meter_choose(const struct session *s, uint64_t step, bool *may_renew, struct error *err) MUST_USE;
+
+/* Whether the layers of some task have learnt nothing up to this step. */
+bool factor_meter_has_frozen(const struct session *s, uint64_t step);
+
 #endif

@@ -274,12 +274,12 @@ static enum status open_scan(struct scorer *s, size_t thread, struct range block
     h->block = blocks.first + part.first;
     uint64_t first = h->block * SCORE_BLOCK,
              end = (uint64_t)(blocks.first + part.end) * SCORE_BLOCK;
-    const struct rows_of_side *stored = s->spec->side_rows;
-    uint64_t n = stored ? stored->store->n : dataset_rows(data);
+    const struct rows_of_side *side = s->spec->side_rows;
+    const struct store *stored = side ? side->store : s->spec->stored;
+    uint64_t n = stored ? stored->n : dataset_rows(data);
     if (end > n) end = n;
     if (stored)
-        return scan_open_stored(stored->store,
-                                s->spec->session->tables->side[*s->spec->vectors], first, end,
+        return scan_open_stored(stored, side ? s->spec->session->tables->side[*s->spec->vectors] : NULL, first, end,
                                 SCORE_BLOCK, &h->scan, err);
     return s->what ? scan_open_exchanged(data, fit, first, end, SCORE_BLOCK, s->what,
                                          &h->scan, err)

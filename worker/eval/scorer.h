@@ -34,7 +34,7 @@ struct scorer_spec {
     bool
         members; /* the outputs of each member follow those of their mean: scorer_member */
     bool
-        uncalibrated; /* the session's calibration is not applied; members never get it */
+        uncalibrated; /* the session's calibration and factors on the odds are not applied; members never get them */
     bool also_uncalibrated; /* the outputs before the calibration follow those of the members */
     struct unseen *unseen; /* counts ids that training never met; NULL: nobody asks */
     /* Keeps so many bytes of the embedding rows that other ranks have sent (row_cache.h). The
@@ -42,6 +42,7 @@ struct scorer_spec {
     size_t cache_bytes;
     /* By place in the catalogue, the items that recall.h keeps out of the model's lists; or NULL. */
     const bool *hidden_items;
+    const struct store *stored; /* rows in memory, which are scored in place of `data`; or NULL */
 };
 
 /* Floats of a row's result: a logit per task, or its vectors. */

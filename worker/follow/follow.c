@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/notice.h"
 #include "data/prepared/follow/pass_file.h"
+#include "data/prepared/fit/pass_ranges.h"
 #include "worker/calibrate/applied/session_factors.h"
 #include "worker/calibrate/factor_meter.h"
 #include "worker/calibrate/renewal.h"
@@ -176,8 +177,18 @@ static enum status renew_factors(struct follow_run *f, struct error *err)
     struct session *s = f->spec->session;
     const struct scorer_spec scorer = scorer_of(f, NULL);
     if (!s->factor_sums) return ST_OK;
-    TRY(team_agree(s->team, leads(&f->run) ? factor_meter_run(s, &scorer, f->run.state.step, err) : ST_OK, err));
+    enum status st = leads(&f->run) ? factor_meter_run(s, &scorer, f->run.state.step, err) : ST_OK;
+    if (st == ST_OK && leads(&f->run)) st = odds_meter_run(&f->run.odds, s, &scorer, f->run.state.step, err);
+    odds_meter_close(&f->run.odds);
+    TRY(team_agree(s->team, st, err));
     return session_share_factors(s, err);
+}
+
+static enum status widen_ranges(struct follow_run *f, struct error *err)
+{
+    const struct session *s = f->spec->session;
+    if (factor_meter_has_frozen(s, f->run.state.step + session_epoch_steps(s))) return ST_OK;
+    return team_agree(s->team, pass_ranges_widen(s->train, s->fit, err), err);
 }
 
 static enum status count_pass(struct follow_run *f, struct error *err)
@@ -200,7 +211,9 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
     if (!is_blank) TRY(measure_skew(f, p, false, err));
     TRY(row_checks_run(f->spec->session, p->data, err));
+    TRY(widen_ranges(f, err));
     TRY(pass_items_before(f, p, err));
+    TRY(run_begin_odds(&f->run, err));
     TRY(train_pass(f, err));
     TRY(renew_factors(f, err));
     if (is_blank) TRY(measure_skew(f, p, true, err));

@@ -78,7 +78,7 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
 {
     const struct factors *factors = g->spec.session->factors;
     progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights, b->durations,
-                    factors ? factors->of_task : NULL);
+                    factors ? factors->of_amount : NULL);
     pass_groups_add(&g->groups, g->spec.session, b, logits);
     /* In the second half of a pass, saves the logits that training has computed for the guard's sampled rows. They
      * show how well the model predicts those rows just before learning them. With dropout none are saved, since

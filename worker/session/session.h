@@ -64,7 +64,7 @@ struct session {
     struct row_checks *row_checks; /* at the leader, once it has checked rows */
     struct calibration
         *calibration; /* that scoring applies, or NULL: session_calibration.h */
-    struct factors *factors;         /* of amounts, which scoring applies: session_factors.h */
+    struct factors *factors;         /* on the scores, which scoring applies: session_factors.h */
     struct factor_sums *factor_sums; /* [n_tasks] that they come from, or NULL */
     uint8_t *project; /* [n_features] form of layer 1, kept in checkpoints */
     struct model_tables *tables;

@@ -38,7 +38,7 @@ part_store store_log;
 part_start load_log, inherit_log;
 part_erase erase_log;
 
-/* The calibration, its histograms and the correction factors of regressions, in worker/calibrate. */
+/* The calibration, its histograms and the factors on the scores, in worker/calibrate. */
 part_store store_calibration, store_evidence, store_factors;
 part_start load_calibration, load_evidence, load_factors, inherit_factors;
 part_describe describe_calibration;

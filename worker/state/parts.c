@@ -82,7 +82,7 @@ static const struct part PARTS[] = {
      .load = load_statistics,
      .inherit = inherit_statistics},
 
-    {.name = "factors of amounts",
+    {.name = "factors of scores",
      .arrays = STATE_OF_FACTORS,
      .moment = STATE_BEFORE_MODEL,
      .store = store_factors,

@@ -143,14 +143,6 @@ static json_t *print_tensors(const struct manifest *m, bool *ok)
     return list;
 }
 
-static int version_of(const struct manifest *m)
-{
-    uint64_t id;
-    for (const struct manifest_file *f = m->files; f < m->files + m->n_files; f++)
-        if (ckpt_attachment_of(f->info.name, &id) == ATTACHED_SCORES) return MANIFEST_TAUGHT;
-    return MANIFEST_VERSION;
-}
-
 static json_t *print_all(const struct manifest *m, bool *ok)
 {
     const struct ckpt_meta *meta = &m->meta;
@@ -165,7 +157,7 @@ static json_t *print_all(const struct manifest *m, bool *ok)
                      "s:i, s:i, s:s, s:s, s:o, s:o, "
                      "s:o, s:o, s:s}",
                      "format", FORMAT_NAME, "version",
-                     version_of(m), "step",
+                     MANIFEST_VERSION, "step",
                      number(meta->step), "updates", number(meta->updates), "epoch",
                      meta->epoch, "seed", seed, "lanes", number(meta->lanes),
                      "batch_size", number(meta->batch_size), "attempt",
@@ -497,9 +489,9 @@ static enum status read_version(const struct reader *r, const json_t *root)
     const json_t *base = json_object_get(root, "base");
     uint64_t version = 0, step;
     TRY(get_number(r, root, "version", &version));
-    if (version < MANIFEST_FULL || version > MANIFEST_TAUGHT) {
+    if (version < MANIFEST_FULL || version > MANIFEST_VERSION) {
         error_set(r->err, ST_NOINPUT, "%s: version is %" PRIu64 ", but this version of mtps reads only %d to %d",
-                  r->path, version, MANIFEST_FULL, MANIFEST_TAUGHT);
+                  r->path, version, MANIFEST_FULL, MANIFEST_VERSION);
         return error_hint(r->err, ST_NOINPUT, "use the version of mtps that wrote this checkpoint");
     }
     r->m->version = version;

@@ -16,8 +16,7 @@ enum {
     MANIFEST_INCREMENTAL = 2,
     MANIFEST_INDEXED = 3,     /* full or incremental; the sparse files have an index */
     MANIFEST_RESHAPED = 4,    /* the same with `shapes`, which a resume must not overlook */
-    MANIFEST_VERSION = 7,     /* is written; from 5 on, `shapes` and the files of counters are optional */
-    MANIFEST_TAUGHT = 8,      /* is written with a file of scores, which a resume must not overlook */
+    MANIFEST_VERSION = 8,     /* is written; from 5 on, `shapes` and the files of counters are optional */
     PARTITION_VERSION = 1
 };
 

@@ -8,6 +8,7 @@
 #include "data/feature/fit_values.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/number_lists.h"
+#include "data/feature/number_ranges.h"
 #include "data/feature/open_numbers.h"
 #include "data/feature/task_columns.h"
 #include "data/prepared/dataset_impl.h"
@@ -403,6 +404,8 @@ static enum status take_round(struct fitting *g, struct summary *s, struct error
     if (g->needs_round) return ST_OK;
     fit_settle_constants(g->fit, dataset_rows(g->d));
     open_numbers_settle(g->fit);
+    for (size_t k = 0; k < schema->n_dense; k++)
+        number_ranges_set(g->fit, k, g->fit->observed[k].low, g->fit->observed[k].high);
     for (size_t f = 0; f < schema->n_features; f++)
         if (schema->features[f].kind == FEATURE_DENSE)
             TRY(check_logs(g, &schema->features[f], err));

@@ -120,13 +120,54 @@ enum status label_uses_apply(const struct record *r, const struct page_slice *ro
     return ST_OK;
 }
 
+/* ---- reading ---- */
+
+enum status row_uses_open(const struct dataset *d, const struct fit *fit, struct row_uses *out, struct error *err)
+{
+    const size_t n = d->spec.schema->settings->n_tasks;
+    *out = (struct row_uses){d,
+                             fit,
+                             dataset_negative_weight(d),
+                             mem_array(n, sizeof *out->labels),
+                             mem_array(n, sizeof *out->weights),
+                             mem_array(n, sizeof *out->uses)};
+    return out->labels && out->weights && out->uses ? ST_OK : mem_error(err, WHAT, n * sizeof *out->labels);
+}
+
+void row_uses_close(struct row_uses *r)
+{
+    mem_free(r->labels);
+    mem_free(r->weights);
+    mem_free(r->uses);
+}
+
+void row_uses_read(const struct row_uses *r, const struct page_slice *s, size_t i)
+{
+    static const struct task_uses plain;
+    const struct schema *schema = r->data->spec.schema;
+    const struct label_uses *u = r->data->uses;
+    const struct column *labels = s->page->columns + s->page->layout->labels;
+    const struct column *weights = schema->plan->row_weights ? s->page->columns + s->page->layout->weights : NULL;
+    const size_t n_tasks = schema->settings->n_tasks;
+    for (size_t k = 0; k < n_tasks; k++) {
+        r->labels[k] = column_number(labels + k, s->rows[i]);
+        r->weights[k] = weights ? column_number(weights + k, s->rows[i]) : 1;
+    }
+    const float factor = row_labels_finish(schema->settings, r->fit, r->labels, r->weights, r->negative_weight);
+    for (size_t k = 0; k < n_tasks; k++) {
+        r->uses[k] = use_of_label(u && k < MOST_RULED_TASKS ? &u->of[k] : &plain, &r->fit->limits[k],
+                                  s->first_row + s->offsets[i], r->labels[k], r->weights[k]);
+        r->weights[k] *= factor;
+    }
+}
+
 /* ---- counting ---- */
 
 struct counting {
     const struct dataset *d;
     const struct fit *fit;
     struct label_counts_by_use *counts; /* [n_tasks] */
-    float *labels;                      /* [2, n_tasks] the labels and weights of one row */
+    struct row_uses row;
 };
 
 static void compare(struct label_counts_by_use *to, float score, float label)
@@ -161,25 +202,12 @@ static enum status compare_slice(const struct counting *c, const struct page_sli
 
 static enum status count_slice(void *counting, const struct page_slice *s, struct error *err)
 {
-    static const struct task_uses plain;
     const struct counting *c = counting;
-    const struct schema *schema = c->d->spec.schema;
-    const size_t n_tasks = schema->settings->n_tasks;
-    const struct column *columns = s->page->columns;
-    float *labels = c->labels, *weights = labels + n_tasks;
     for (size_t i = 0; i < s->n; i++) {
-        for (size_t k = 0; k < n_tasks; k++) {
-            labels[k] = column_number(columns + s->page->layout->labels + k, s->rows[i]);
-            weights[k] =
-                schema->plan->row_weights ? column_number(columns + s->page->layout->weights + k, s->rows[i]) : 1;
-        }
-        row_labels_finish(schema->settings, c->fit, labels, weights, 1);
-        for (size_t k = 0; k < n_tasks; k++) {
-            const enum label_use use =
-                use_of_label(k < MOST_RULED_TASKS ? &c->d->uses->of[k] : &plain, fit_limits(c->fit, k),
-                             s->first_row + s->rows[i], labels[k], weights[k]);
-            c->counts[k].n_labels += use == LEARNS_LABEL;
-            c->counts[k].n_scores += use == LEARNS_SCORE;
+        row_uses_read(&c->row, s, i);
+        for (size_t k = 0; k < c->d->spec.schema->settings->n_tasks; k++) {
+            c->counts[k].n_labels += c->row.uses[k] == LEARNS_LABEL;
+            c->counts[k].n_scores += c->row.uses[k] == LEARNS_SCORE;
         }
     }
     return s->n && c->d->uses->scores.fd >= 0 ? compare_slice(c, s, err) : ST_OK;
@@ -191,11 +219,11 @@ static enum status count_segment(void *counting, struct cursor *cursor, size_t s
     struct counting own = *(const struct counting *)counting;
     const size_t n_tasks = own.d->spec.schema->settings->n_tasks;
     own.counts = pack_space(out, n_tasks * sizeof *own.counts);
-    own.labels = mem_array(2 * n_tasks, sizeof *own.labels);
-    if (own.counts) memset(own.counts, 0, n_tasks * sizeof *own.counts);
-    const enum status st = own.counts && own.labels ? cursor_walk_segment(cursor, segment, count_slice, &own, err)
-                                                    : mem_error(err, WHAT, n_tasks * sizeof *own.counts);
-    mem_free(own.labels);
+    if (!own.counts) return mem_error(err, WHAT, n_tasks * sizeof *own.counts);
+    memset(own.counts, 0, n_tasks * sizeof *own.counts);
+    enum status st = row_uses_open(own.d, own.fit, &own.row, err);
+    if (st == ST_OK) st = cursor_walk_segment(cursor, segment, count_slice, &own, err);
+    row_uses_close(&own.row);
     return st;
 }
 
@@ -217,7 +245,7 @@ enum status label_uses_count(const struct dataset *d, const struct fit *fit, str
                              struct error *err)
 {
     const size_t bytes = d->spec.schema->settings->n_tasks * sizeof *out;
-    struct counting all = {d, fit, memset(out, 0, bytes), NULL};
+    struct counting all = {d, fit, .counts = memset(out, 0, bytes)};
     struct buffer message = {0};
     TRY(survey_run(d, &(struct survey){NULL, count_segment, add_counts, &all}, err));
     pack(&message, out, bytes);

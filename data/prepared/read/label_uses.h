@@ -58,6 +58,21 @@ enum status label_uses_apply(const struct record *r, const struct page_slice *ro
 /* Returns a bit for each task whose label in this parsed row, unless it is absent, is a score of the source. */
 uint64_t label_uses_taught_in(const struct label_uses *u, uint64_t row);
 
+/* One training row's true labels, its weights in training, and what each task learns from it. */
+struct row_uses {
+    const struct dataset *data;
+    const struct fit *fit;
+    float negative_weight;
+    float *labels, *weights; /* [n_tasks] */
+    enum label_use *uses;    /* [n_tasks] */
+};
+/* Close it also after a failure. The data set need not have a struct label_uses. */
+enum status row_uses_open(const struct dataset *d, const struct fit *fit, struct row_uses *out,
+                          struct error *err) MUST_USE;
+void row_uses_close(struct row_uses *r);
+/* Fills the arrays for row i of the slice. */
+void row_uses_read(const struct row_uses *r, const struct page_slice *s, size_t i);
+
 struct label_counts_by_use {
     uint64_t n_labels, n_scores;
     /* Once the scores exist: the learnt rows that have both a score and a label, and the sums of these in millionths.

@@ -418,7 +418,7 @@ static void put_net(struct onnx_graph *g)
     }
     for (size_t k = 0; n > 1 && k < g->m->model->n_tasks; k++) sum[k] = scaled(g, sum[k], 1 / (float)n);
     for (size_t k = 0; k < g->m->model->n_tasks; k++)
-        if (g->m->factors->exists[k]) sum[k] = scaled(g, sum[k], (float)g->m->factors->of_task[k]);
+        if (g->m->factors->of_amount[k] != 1) sum[k] = scaled(g, sum[k], (float)g->m->factors->of_amount[k]);
     onnx_calibrate(g, logits, n, sum);
     put_outputs(g, sum);
 }

@@ -1,7 +1,7 @@
-/* The model's calibration (model/assemble/calibration.h) as nodes of a graph. */
+/* The model's calibration (model/assemble/calibration.h) and its factors on the odds as nodes of a graph. */
 #include "common/config/rules/rules.h"
 #include "data/feature/feature.h"
-#include "model/assemble/calibration.h"
+#include "model/assemble/factors.h"
 #include "serve/export/onnx/onnx_impl.h"
 
 static const char *unary(struct onnx_graph *g, const char *op, const char *a)
@@ -85,10 +85,37 @@ static const char *shifted(struct onnx_graph *g, size_t task, const char *map, c
     return binary(g, "Add", z, binary(g, "ReduceSum", terms, g->axis1));
 }
 
+/* Does what factors_shift() does. */
+static void apply_factors(struct onnx_graph *g, const char *const *logits, size_t n_members, const char **values)
+{
+    const struct factors *f = g->m->factors;
+    const struct settings *s = g->m->settings;
+    const char *before = NULL, *moved = NULL; /* the logit of the step before, without and with its factor */
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (!factors_move(f, g->m->calibration, k) || funnel_step(s, k) != SIZE_MAX) continue;
+        const char *z = mean_logit(g, logits + k * n_members, n_members);
+        values[k] = onnx_probability(g, binary(g, "Add", z, onnx_number(g, f->shift[k])));
+    }
+    for (size_t i = 0; f->has_shift && i < s->model.steps.n; i++) {
+        const size_t k = s->model.steps.v[i];
+        const char *z = mean_logit(g, logits + k * n_members, n_members), *result = z;
+        if (factors_move(f, g->m->calibration, k)) {
+            result = binary(g, "Add", z, onnx_number(g, f->shift[k]));
+            if (i)
+                result =
+                    binary(g, "Min", result, binary(g, "Add", moved, unary(g, "Relu", binary(g, "Sub", z, before))));
+            values[k] = onnx_probability(g, result);
+        }
+        before = z;
+        moved = result;
+    }
+}
+
 void onnx_calibrate(struct onnx_graph *g, const char **logits, size_t n_members, const char **values)
 {
     const struct calibration *c = g->m->calibration;
     const struct settings *s = g->m->settings;
+    apply_factors(g, logits, n_members, values);
     if (!c) return;
     const char *map = map_index(g);
     for (size_t k = 0; k < s->n_tasks; k++) {

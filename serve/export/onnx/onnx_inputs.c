@@ -360,6 +360,11 @@ static const char *number_input(struct onnx_graph *g, size_t i)
     const char *x = onnx_node(g->o, "Where", NULL, NULL, is_nan(g, f->name), onnx_doubles(g->o, f->width, scratch),
                               onnx_cast(g, f->name, ONNX_DOUBLE), NULL);
     for (size_t k = 0; k < columns->cfg->n_transforms; k++) x = transform(g, columns, f->width, k, x, scratch);
+    if (!columns->has_range) return onnx_cast(g, x, ONNX_FLOAT);
+    for (size_t j = 0; j < f->width; j++) scratch[j] = (double)columns[j].least;
+    x = onnx_node(g->o, "Max", NULL, NULL, x, onnx_doubles(g->o, f->width, scratch), NULL);
+    for (size_t j = 0; j < f->width; j++) scratch[j] = (double)columns[j].most;
+    x = onnx_node(g->o, "Min", NULL, NULL, x, onnx_doubles(g->o, f->width, scratch), NULL);
     return onnx_cast(g, x, ONNX_FLOAT);
 }
 

@@ -6,6 +6,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "data/prepared/rows/packed.h"
 #include "worker/hot/plan/hot_plan.h"
+#include "model/assemble/factors.h"
 #include "worker/state/part_functions.h"
 
 void session_set_calibration(struct session *s, struct calibration *c)
@@ -130,6 +131,7 @@ uint64_t session_segment(const struct session *s, size_t by, const struct batch 
 void session_calibrate(const struct session *s, const struct batch *b, float *logits)
 {
     const struct calibration *c = s->calibration;
+    factors_shift(s->factors, c, b->n_rows, logits);
     for (size_t i = 0; c && i < b->n_rows; i++)
         calibration_apply(c, session_segment(s, c->by, b, i), logits + i * b->n_tasks);
 }

@@ -1,21 +1,28 @@
-/* Stores, loads, inherits and shares the factors that correct the predictions of regression tasks. Only the leader
- * keeps the sums behind them up to date. */
+/* Stores, loads, inherits and shares the factors on the scores. Only the leader keeps the sums behind them up to
+ * date. */
 #include "worker/calibrate/applied/session_factors.h"
 
 #include <string.h>
 
+#include "common/kinds/loss.h"
 #include "common/store/ckpt/ckpt.h"
 #include "worker/hot/plan/hot_changes.h"
+#include "worker/hot/plan/hot_intact.h"
 #include "worker/state/part_functions.h"
 
 #define SUMS_ARRAY "factor_sums"
 
 enum { SUMS_OF_TASK = sizeof(struct factor_sums) / sizeof(double) };
 
-static bool has_amount(const struct settings *s)
+static bool suits(const struct settings *s, size_t task)
+{
+    return factor_suits_amount(&s->tasks[task]) || factor_suits_odds(s, task);
+}
+
+static bool suits_any(const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++)
-        if (factor_suits(&s->tasks[k])) return true;
+        if (suits(s, k)) return true;
     return false;
 }
 
@@ -24,7 +31,7 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Reads the regression tasks' correction factors from a checkpoint, which may be NULL. */
+/* Reads the factors from a checkpoint, which may be NULL. */
 static enum status read_factors(const struct settings *s, struct ckpt *ckpt, struct factors **out, struct error *err)
 {
     const struct fit_source from = {find_state, ckpt};
@@ -47,10 +54,14 @@ enum status session_share_factors(struct session *s, struct error *err)
 {
     const size_t bytes = s->spec.settings->n_tasks * sizeof *s->factors->of_task;
     struct buffer told = {0};
-    if (!has_amount(s->spec.settings)) return ST_OK;
+    if (!suits_any(s->spec.settings)) return ST_OK;
     if (!team_self(s->team)) buffer_add(&told, s->factors->of_task, bytes);
     const enum status st = team_tell(s->team, &told, err);
-    if (st == ST_OK && told.n == bytes) memcpy(s->factors->of_task, told.text, bytes);
+    for (size_t k = 0; st == ST_OK && told.n == bytes && k < s->spec.settings->n_tasks; k++) {
+        double factor;
+        memcpy(&factor, told.text + k * sizeof factor, sizeof factor);
+        if (factor != s->factors->of_task[k]) factors_set(s->factors, k, factor);
+    }
     buffer_close(&told);
     return st;
 }
@@ -70,7 +81,7 @@ static enum status begin_sums(struct session *s, const struct factor_sums *sums,
     const size_t n = s->spec.settings->n_tasks;
     mem_free(s->factor_sums);
     s->factor_sums = mem_zeroed(n, sizeof *sums);
-    if (!s->factor_sums) return mem_error(err, "the factors of amounts", n * sizeof *sums);
+    if (!s->factor_sums) return mem_error(err, "the factors of scores", n * sizeof *sums);
     if (sums) memcpy(s->factor_sums, sums, n * sizeof *sums);
     return ST_OK;
 }
@@ -84,30 +95,35 @@ enum status store_factors(const struct run_parts *state, struct state_arrays *ou
     return ST_OK;
 }
 
-/* For a resume, loads the factors that correct the regression tasks' predictions, and the sums of labels and
- * predictions that they come from. If the checkpoint has no sums, an ordinary run goes on without measuring factors,
- * as it began. A followed job has no end, so it starts measuring. */
+/* If the checkpoint has no sums, an ordinary run goes on without measuring factors, as it began. A followed job has no
+ * end, so it starts measuring. */
 enum status load_factors(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     TRY(session_read_factors(s, from, err));
     const struct factor_sums *sums = stored_sums(from, s->spec.settings->n_tasks);
-    return has_amount(s->spec.settings) && (sums || session_follows(s)) ? begin_sums(s, sums, err) : ST_OK;
+    return suits_any(s->spec.settings) && (sums || session_follows(s)) ? begin_sums(s, sums, err) : ST_OK;
 }
 
-/* For a hot start, takes over the factor that corrects a regression task's predictions, or its lack of one. A new
- * task, or one with a new output or loss, starts with the factor 1. The sums of labels and predictions behind the
- * factor are taken over too, unless the task's labels have changed. */
+/* For a hot start, takes over a task's factor, or its lack of one. A new task, or one with a new output or loss,
+ * starts with the factor 1. The sums behind the factor are taken over too, unless the task's labels have changed. */
 static void inherit_task(struct session *s, size_t task, const struct factors *old, const struct factor_sums *sums)
 {
     const struct hot_task *t = old ? &s->changes->tasks[task] : NULL;
     const enum loss_kind loss = s->spec.settings->tasks[task].loss;
-    if (!t || t->old == SIZE_MAX || t->other_output || old->settings->tasks[t->old].loss != loss) {
+    struct factor_sums *own = &s->factor_sums[task];
+    const bool is_old = t && t->old != SIZE_MAX, is_binary = loss_is_binary(loss);
+    if (is_binary) own->odds.source_factor = is_old ? old->of_task[t->old] : 1;
+    if (!is_old || t->other_output || old->settings->tasks[t->old].loss != loss) {
         factors_set(s->factors, task, 1);
         return;
     }
     if (old->exists[t->old]) factors_set(s->factors, task, old->of_task[t->old]);
-    if (sums && !t->other_labels) s->factor_sums[task] = (struct factor_sums){sums[t->old].all, sums[t->old].all};
+    if (!sums || t->other_labels) return;
+    if (is_binary)
+        own->odds.past = own->odds.positives = sums[t->old].odds.positives;
+    else
+        own->earlier = own->all = sums[t->old].all;
 }
 
 enum status inherit_factors(struct run_parts *state, struct ckpt *from, struct error *err)
@@ -116,12 +132,29 @@ enum status inherit_factors(struct run_parts *state, struct ckpt *from, struct e
     const struct settings *now = s->spec.settings, *then = s->changes ? s->changes->old_settings : NULL;
     struct factors *old = NULL;
     TRY(session_read_factors(s, NULL, err));
-    if (!has_amount(now)) return ST_OK;
+    if (!suits_any(now)) return ST_OK;
     TRY(begin_sums(s, NULL, err));
     if (then) TRY(read_factors(then, from, &old, err));
     const struct factor_sums *sums = then ? stored_sums(from, then->n_tasks) : NULL;
     for (size_t k = 0; k < now->n_tasks; k++)
-        if (factor_suits(&now->tasks[k])) inherit_task(s, k, old, sums);
+        if (suits(now, k)) inherit_task(s, k, old, sums);
     factors_destroy(old);
+    return ST_OK;
+}
+
+enum status session_review_factors(struct session *s, const struct hot_plan *plan, struct error *err)
+{
+    enum model_change change;
+    if (!s->changes || !s->factor_sums) return ST_OK;
+    const struct hot_model m = {.graph = model_graph(s->model), .changes = s->changes};
+    TRY(hot_model_change(s->schema, s->changes->old_settings, s->hot, &change, err));
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
+        struct hot_remains remains;
+        if (!factor_suits_odds(s->spec.settings, k) || s->changes->tasks[k].old == SIZE_MAX) continue;
+        TRY(hot_remains_of(plan, &m, change, k, &remains, err));
+        if (remains.is_intact) continue;
+        s->factor_sums[k].odds.past = 0;
+        factors_set(s->factors, k, remains.has_new_weights ? 1 : s->factors->of_task[k]);
+    }
     return ST_OK;
 }

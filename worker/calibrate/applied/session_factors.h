@@ -1,5 +1,4 @@
-/* The factors by which a session scales the predictions of regression tasks (model/assemble/factors.h), and the sums
- * that they come from. */
+/* The factors on the scores of a session's tasks (model/assemble/factors.h), and the sums that they come from. */
 #ifndef MTPS_WORKER_CALIBRATE_APPLIED_SESSION_FACTORS_H
 #define MTPS_WORKER_CALIBRATE_APPLIED_SESSION_FACTORS_H
 
@@ -12,23 +11,38 @@ struct amount_sums {
     double labels, predictions;
 };
 
-/* The sums whose ratio is the factor that corrects one regression task's predictions. Plain data, which checkpoints
- * store. */
-struct factor_sums {
-    struct amount_sums earlier; /* the sums of labels and predictions from earlier runs or passes */
-    struct amount_sums all;     /* `earlier` plus the current run or pass; labels / predictions is the factor */
+/* What the factor on a binary task's odds rests on. */
+struct odds_basis {
+    double past;          /* the positive labels behind the factor before this run or pass; 0: it gets a new one */
+    double earlier_mean;  /* the mean score that the model before this run or pass gives its rows; 0: not measured */
+    double positives;     /* the positive labels behind the present factor */
+    double source_factor; /* the factor of a hot start's source, for the scores that it teaches */
 };
 
-/* Whether training measures the factor that corrects a regression task's predictions. It does not if the task's loss
- * needs no correction, or if the run resumes a checkpoint that was trained without measuring such factors. */
+/* What one task's factor comes from. Plain data, which checkpoints store. */
+struct factor_sums {
+    union {
+        struct {
+            struct amount_sums earlier; /* the sums of labels and predictions from earlier runs or passes */
+            struct amount_sums all;     /* `earlier` plus the current run or pass; labels / predictions is the factor */
+        };
+        struct odds_basis odds;
+    };
+};
+
+/* Whether training measures a factor on the task's amounts. It does not if the task's loss needs no correction, or if
+ * the run resumes a checkpoint that was trained without measuring factors. */
 static inline bool session_measures_factor(const struct session *s, size_t task)
 {
-    return s->factor_sums && factor_suits(&s->spec.settings->tasks[task]);
+    return s->factor_sums && factor_suits_amount(&s->spec.settings->tasks[task]);
 }
 
-/* Gives the session a checkpoint's correction factors for regression tasks. */
+/* Gives the session a checkpoint's factors. */
 enum status session_read_factors(struct session *s, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Collective. Gives all workers the leader's correction factors for regression tasks. */
+/* Lets each binary task that a hot start does not leave intact get a new factor, since its own was measured for other
+ * weights. */
+enum status session_review_factors(struct session *s, const struct hot_plan *plan, struct error *err) MUST_USE;
+/* Collective. Gives all workers the leader's factors. */
 enum status session_share_factors(struct session *s, struct error *err) MUST_USE;
 
 #endif

@@ -1,0 +1,167 @@
+#include "data/prepared/read/label_sample.h"
+
+#include <math.h>
+
+#include "common/base/smaller.h"
+#include "data/prepared/read/cursor.h"
+#include "data/prepared/read/label_uses.h"
+
+/* Counting visits spans from all over the rows. Beyond the least number, it goes on only for rare labels. */
+enum { SPAN_ROWS = 4 * BLOCK_ROWS, LEAST_SPANS = 256, MOST_SPANS = 4096, ENOUGH_POSITIVES = 10000 };
+
+struct walk {
+    struct label_sample *sample;
+    struct cursor *cursor;
+    struct row_uses reading;
+    struct sampled_task widest; /* the wanted task that samples the largest share of its rows */
+    size_t n_read;
+};
+
+static size_t common_divisor(size_t a, size_t b)
+{
+    while (b) {
+        const size_t rest = a % b;
+        a = b;
+        b = rest;
+    }
+    return a;
+}
+
+size_t golden_stride(size_t n)
+{
+    size_t stride = (size_t)((double)n * (sqrt(5) - 1) / 2);
+    while (common_divisor(n, stride) != 1) stride++;
+    return stride;
+}
+
+static size_t n_tasks_of(const struct label_sample *s)
+{
+    return s->data->spec.schema->settings->n_tasks;
+}
+
+static size_t all_spans(const struct label_sample *s)
+{
+    return (s->rows.end - s->rows.first + SPAN_ROWS - 1) / SPAN_ROWS;
+}
+
+static enum status visit(struct walk *w, size_t turn, take_slice *take, struct error *err)
+{
+    const size_t n = all_spans(w->sample), first = w->sample->rows.first + turn * golden_stride(n) % n * SPAN_ROWS;
+    return cursor_walk(w->cursor, NULL, first, smaller(first + SPAN_ROWS, w->sample->rows.end), take, w, err);
+}
+
+static enum status walk_open(struct label_sample *s, struct walk *w, struct error *err)
+{
+    *w = (struct walk){.sample = s};
+    TRY(row_uses_open(s->data, s->fit, &w->reading, err));
+    return cursor_open(s->data, &w->cursor, err);
+}
+
+static void walk_close(struct walk *w)
+{
+    cursor_close(w->cursor);
+    row_uses_close(&w->reading);
+}
+
+/* ---- counting ---- */
+
+static enum status count_slice(void *walk, const struct page_slice *rows, UNUSED struct error *err)
+{
+    const struct walk *w = walk;
+    const struct label_sample *s = w->sample;
+    const size_t n_tasks = n_tasks_of(s);
+    for (size_t i = 0; i < rows->n; i++) {
+        row_uses_read(&w->reading, rows, i);
+        for (size_t k = 0; k < n_tasks; k++) {
+            struct sampled_task *t = &s->tasks[k];
+            const double label = (double)w->reading.labels[k], weight = (double)w->reading.weights[k];
+            t->n_scores += w->reading.uses[k] == LEARNS_SCORE;
+            if (w->reading.uses[k] != LEARNS_LABEL || !(weight > 0)) continue;
+            t->n_labels++;
+            t->n_positive += label;
+            t->weight += weight;
+            t->positive_weight += weight * label;
+        }
+    }
+    return ST_OK;
+}
+
+static bool needs_more(const struct label_sample *s)
+{
+    if (s->n_spans == smaller(all_spans(s), MOST_SPANS)) return false;
+    for (size_t k = 0; k < n_tasks_of(s); k++)
+        if (s->tasks[k].is_wanted && s->tasks[k].n_positive < ENOUGH_POSITIVES) return true;
+    return s->n_spans < LEAST_SPANS;
+}
+
+enum status label_sample_count(struct label_sample *s, struct error *err)
+{
+    struct walk w;
+    enum status st = walk_open(s, &w, err);
+    while (st == ST_OK && needs_more(s)) st = visit(&w, s->n_spans++, count_slice, err);
+    walk_close(&w);
+    return st;
+}
+
+/* ---- reading ---- */
+
+static bool is_sampled(const struct walk *w, const struct page_slice *rows, size_t i)
+{
+    const struct label_sample *s = w->sample;
+    const uint64_t row = rows->first_row + rows->offsets[i];
+    if (!label_sample_has(&w->widest, row)) return false;
+    row_uses_read(&w->reading, rows, i);
+    for (size_t k = 0; k < n_tasks_of(s); k++)
+        if (s->tasks[k].is_wanted && w->reading.uses[k] != LEARNS_NOTHING && label_sample_has(&s->tasks[k], row))
+            return true;
+    return false;
+}
+
+static enum status read_slice(void *walk, const struct page_slice *rows, struct error *err)
+{
+    struct walk *w = walk;
+    struct store *store = w->sample->store;
+    uint32_t chosen[PAGE_ROWS], offsets[PAGE_ROWS];
+    struct page_slice own = {rows->page, chosen, 0, rows->first_row, offsets};
+    for (size_t i = 0; i < rows->n; i++) {
+        chosen[own.n] = rows->rows[i];
+        offsets[own.n] = rows->offsets[i];
+        own.n += is_sampled(w, rows, i);
+    }
+    if (!own.n) return ST_OK;
+    if (w->n_read + own.n > store->n) TRY(store_resize(store, w->n_read + own.n, err));
+    struct store_writer *writer = store_writer_at(store, 0, w->n_read);
+    w->n_read += own.n;
+    return store_add(writer, &own, err);
+}
+
+static enum status read_rows(struct walk *w, size_t n_rows, struct error *err)
+{
+    struct label_sample *s = w->sample;
+    for (struct sampled_task *t = s->tasks; t < s->tasks + n_tasks_of(s); t++) {
+        const double share = (double)n_rows / (t->n_labels + t->n_scores);
+        t->highest_hash = share < 1 ? (uint64_t)(share * 0x1p64) : UINT64_MAX;
+        if (t->is_wanted && t->highest_hash > w->widest.highest_hash) w->widest = *t;
+    }
+    TRY(record_open(s->data->spec.schema, s->fit, dataset_negative_weight(s->data), &s->record, err));
+    if (s->data->uses && s->data->uses->changed) s->record.uses = s->data->uses;
+    TRY(store_create(&s->record, 1, &s->store, err));
+    TRY(store_begin(s->store, smaller(n_rows, s->rows.end - s->rows.first), err));
+    for (size_t i = 0; i < s->n_spans; i++) TRY(visit(w, i, read_slice, err));
+    return store_resize(s->store, w->n_read, err);
+}
+
+enum status label_sample_read(struct label_sample *s, size_t n_rows, struct error *err)
+{
+    struct walk w;
+    enum status st = walk_open(s, &w, err);
+    if (st == ST_OK) st = read_rows(&w, n_rows, err);
+    walk_close(&w);
+    return st;
+}
+
+void label_sample_close(struct label_sample *s)
+{
+    store_destroy(s->store);
+    record_close(&s->record);
+}

@@ -1,0 +1,273 @@
+#include "worker/calibrate/odds_meter.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/cpu_account.h"
+#include "common/math/fmath.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/read/label_uses.h"
+#include "worker/calibrate/applied/session_factors.h"
+#include "worker/calibrate/factor_meter.h"
+
+#define WHAT "the factors of scores"
+
+enum {
+    RUN_SAMPLE = 32768, /* rows for each task; the mean score of a rare one is then known to about 1 % */
+    PASS_SAMPLE = 4096, /* the scores before and after a pass share most of their error */
+    FEW_POSITIVES = 100,
+    MOST_PAST = 500,   /* the most positive labels for which the earlier model counts */
+    BEYOND_CHANCE = 3, /* standard errors */
+    LEAST_OF_TENTH = 10,
+    MOST_ROUNDS = 12
+};
+
+/* ---- which tasks ---- */
+
+/* Returns the positive labels for which the earlier model counts, or 0 if the task gets a new factor. Scores that have
+ * never had a factor are about as far off as one from few labels. */
+static double past_of(const struct session *s, size_t task)
+{
+    return s->factors->exists[task] ? fmin(s->factor_sums[task].odds.past, MOST_PAST) : FEW_POSITIVES;
+}
+
+static bool has_enough(const struct session *s, size_t task, const struct sampled_task *t)
+{
+    if (past_of(s, task) > 0) return t->n_positive >= FEW_POSITIVES && t->positive_weight < t->weight;
+    const double least = s->spec.settings->data.shuffle ? 1 : LEAST_OF_TENTH;
+    return t->n_scores > 0 || fmin(t->n_positive, t->n_labels - t->n_positive) >= least;
+}
+
+static double rate_of(const struct sampled_task *t)
+{
+    return t->weight > 0 ? t->positive_weight / t->weight : 0;
+}
+
+/* A training in the order of the files ends near the rate of the newest rows. */
+static struct range measured_rows(const struct session *s)
+{
+    const uint64_t n = dataset_rows(s->train);
+    return (struct range){s->spec.settings->data.shuffle ? 0 : n - n / 10, n};
+}
+
+static enum status open_sample(struct odds_meter *m, const struct session *s, struct error *err)
+{
+    const size_t n_tasks = s->spec.settings->n_tasks;
+    struct sampled_task *tasks;
+    bool has_any = false;
+    if (m->sample.tasks) return ST_OK;
+    ARENA_ARRAY(&m->arena, tasks, n_tasks);
+    ARENA_ARRAY(&m->arena, m->may_renew, n_tasks);
+    TRY(arena_status(&m->arena, WHAT, err));
+    m->sample = (struct label_sample){s->train, s->fit, measured_rows(s), .tasks = tasks};
+    TRY(factor_meter_choose(s, UINT64_MAX, m->may_renew, err));
+    for (size_t k = 0; k < n_tasks; k++) {
+        tasks[k].is_wanted =
+            m->may_renew[k] && factor_suits_odds(s->spec.settings, k) && s->spec.settings->tasks[k].weight > 0;
+        has_any |= tasks[k].is_wanted;
+    }
+    if (has_any) TRY(label_sample_count(&m->sample, err));
+    has_any = false;
+    for (size_t k = 0; k < n_tasks; k++) {
+        tasks[k].is_wanted &= has_enough(s, k, &tasks[k]);
+        has_any |= tasks[k].is_wanted;
+    }
+    if (!has_any) return ST_OK;
+    TRY(label_sample_read(&m->sample, session_follows(s) ? PASS_SAMPLE : RUN_SAMPLE, err));
+    const size_t n_floats = m->sample.store->n * n_tasks;
+    ARENA_WITH(mem_array, &m->arena, m->logits, n_floats + 1);
+    ARENA_WITH(mem_array, &m->arena, m->scores, n_floats + 1);
+    ARENA_WITH(mem_array, &m->arena, m->shifted, n_floats + 1);
+    ARENA_ARRAY(&m->arena, m->weights, n_floats + 1);
+    ARENA_ARRAY(&m->arena, m->labels, n_floats + 1);
+    ARENA_ARRAY(&m->arena, m->is_taught, n_floats + 1);
+    ARENA_ARRAY(&m->arena, m->targets, n_tasks);
+    return arena_status(&m->arena, WHAT, err);
+}
+
+/* ---- the sample ---- */
+
+static enum status take_block(void *meter, uint64_t block, const struct batch *b, const float *logits,
+                              UNUSED struct error *err)
+{
+    const struct odds_meter *m = meter;
+    const struct label_uses *uses = m->sample.record.uses;
+    for (size_t row = 0, i = 0; row < b->n_rows; row++) {
+        const uint64_t taught = uses ? label_uses_taught_in(uses, b->row[row]) : 0;
+        for (size_t k = 0; k < b->n_tasks; k++, i++) {
+            const size_t at = block * SCORE_BLOCK * b->n_tasks + i;
+            const bool counts = label_sample_has(&m->sample.tasks[k], b->row[row]) && !isnan(b->labels[i]);
+            m->weights[at] = counts ? b->weights[i] : 0;
+            m->labels[at] = counts ? b->labels[i] : 0;
+            m->is_taught[at] = k < MOST_RULED_TASKS && taught >> k & 1;
+            m->logits[at] = logits[i];
+        }
+    }
+    return ST_OK;
+}
+
+/* Weighs the sample's positive and negative labels so that they have the rate of all rows. Otherwise a task that is
+ * easy to predict would need an absurd factor to make up for the sample's own rate. */
+static void match_rate(struct odds_meter *m, size_t task, size_t n_tasks)
+{
+    const size_t end = m->sample.store->n * n_tasks;
+    const double rate = rate_of(&m->sample.tasks[task]);
+    double all = 0, positive = 0;
+    for (size_t i = task; i < end; i += n_tasks) {
+        if (m->is_taught[i]) continue;
+        all += (double)m->weights[i];
+        positive += (double)(m->weights[i] * m->labels[i]);
+    }
+    if (!(positive > 0 && positive < all)) return;
+    const float up = (float)(rate * all / positive), down = (float)((1 - rate) * all / (all - positive));
+    for (size_t i = task; i < end; i += n_tasks)
+        if (!m->is_taught[i]) m->weights[i] *= m->labels[i] * up + (1 - m->labels[i]) * down;
+}
+
+static enum status score_sample(struct odds_meter *m, const struct scorer_spec *scorer, struct error *err)
+{
+    const size_t n_tasks = scorer->session->spec.settings->n_tasks;
+    struct scorer_spec raw = *scorer;
+    raw.stored = m->sample.store;
+    raw.uncalibrated = true;
+    struct scorer *open;
+    const struct range blocks = {0, (m->sample.store->n + SCORE_BLOCK - 1) / SCORE_BLOCK};
+    TRY(scorer_open(&raw, NULL, &open, err));
+    const enum status st = scorer_score_in_threads(open, blocks, &(struct scorer_takers){take_block, .args = m}, err);
+    scorer_close(open);
+    TRY(st);
+    for (size_t k = 0; k < n_tasks; k++)
+        if (m->sample.tasks[k].is_wanted) match_rate(m, k, n_tasks);
+    return ST_OK;
+}
+
+/* Computes the sample's scores with the session's factors. */
+static void apply_factors(struct odds_meter *m, const struct session *s)
+{
+    const size_t n_rows = m->sample.store->n, n = n_rows * s->spec.settings->n_tasks;
+    memcpy(m->shifted, m->logits, n * sizeof *m->logits);
+    factors_shift(s->factors, NULL, n_rows, m->shifted);
+    fmath_sigmoids(n, m->shifted, m->scores);
+}
+
+/* Weighted means over a task's sampled rows. */
+struct level {
+    double score, slope; /* the score, and its derivative by the logit */
+};
+
+static struct level level_of(const struct odds_meter *m, size_t task, size_t n_tasks)
+{
+    double all = 0, scores = 0, slopes = 0;
+    for (size_t i = task; i < m->sample.store->n * n_tasks; i += n_tasks) {
+        const double weight = (double)m->weights[i], score = (double)m->scores[i];
+        if (!(weight > 0)) continue;
+        all += weight;
+        scores += weight * score;
+        slopes += weight * score * (1 - score);
+    }
+    return (struct level){scores / all, slopes / all};
+}
+
+/* ---- the mean score that a task should have ---- */
+
+/* For a new factor, it is the rate of the labels. Rows whose score the source teaches count with the source's factor. */
+static double first_target(const struct odds_meter *m, size_t task, size_t n_tasks, struct odds_basis *basis)
+{
+    const struct sampled_task *t = &m->sample.tasks[task];
+    double all = 0, sum = 0;
+    for (size_t i = task; i < m->sample.store->n * n_tasks; i += n_tasks) {
+        const double score = (double)m->labels[i], odds = basis->source_factor * score;
+        all += (double)m->weights[i];
+        sum += (double)m->weights[i] * (m->is_taught[i] ? odds / (odds + 1 - score) : rate_of(t));
+    }
+    basis->positives = t->n_positive + (all > 0 ? t->n_scores * sum / all : 0);
+    return sum / all;
+}
+
+/* Returns NaN if the factor stays. */
+static double later_target(const struct sampled_task *t, double past, struct odds_basis *basis)
+{
+    if (!(basis->earlier_mean > 0)) return NAN;
+    const double due = t->n_positive * basis->earlier_mean / rate_of(t);
+    if (fabs(t->n_positive - due) > BEYOND_CHANCE * sqrt(due * (1 + due / past))) return NAN;
+    basis->positives = past + t->n_positive;
+    return (past * basis->earlier_mean + due * rate_of(t)) / (due + past);
+}
+
+static double logit_of(double p)
+{
+    return fmath_log(p / (1 - p));
+}
+
+/* Takes a step of Newton's method for each factor, and returns whether all have settled. The factors are found
+ * together, because a step of a funnel is capped by the one before it. */
+static bool improve(struct odds_meter *m, struct session *s)
+{
+    const size_t n_tasks = s->spec.settings->n_tasks;
+    bool has_settled = true;
+    apply_factors(m, s);
+    for (size_t k = 0; k < n_tasks; k++) {
+        if (!(m->targets[k] > 0 && m->targets[k] < 1)) continue;
+        const struct level now = level_of(m, k, n_tasks);
+        const double step = (logit_of(m->targets[k]) - logit_of(now.score)) * now.score * (1 - now.score) / now.slope;
+        if (!isfinite(step)) continue;
+        factors_set(s->factors, k, s->factors->of_task[k] * fmath_exp(fmax(-1, fmin(step, 1))));
+        has_settled &= fabs(step) < 1e-3;
+    }
+    return has_settled;
+}
+
+static enum status measure(struct odds_meter *m, struct session *s, const struct scorer_spec *scorer, uint64_t step,
+                           struct error *err)
+{
+    const size_t n_tasks = s->spec.settings->n_tasks;
+    TRY(open_sample(m, s, err));
+    if (!m->sample.store) return ST_OK;
+    TRY(factor_meter_choose(s, step, m->may_renew, err));
+    TRY(score_sample(m, scorer, err));
+    for (size_t k = 0; k < n_tasks; k++) {
+        struct odds_basis *basis = &s->factor_sums[k].odds;
+        const double past = past_of(s, k);
+        m->targets[k] = NAN;
+        if (!m->sample.tasks[k].is_wanted || !m->may_renew[k]) continue;
+        m->targets[k] = past > 0 ? later_target(&m->sample.tasks[k], past, basis) : first_target(m, k, n_tasks, basis);
+        if (isnan(m->targets[k])) continue;
+        basis->past = session_follows(s) ? basis->positives : past;
+        factors_set(s->factors, k, 1); /* so that the result does not depend on earlier checkpoints */
+    }
+    for (int i = 0; i < MOST_ROUNDS && !improve(m, s); i++) continue;
+    return ST_OK;
+}
+
+enum status odds_meter_run(struct odds_meter *m, struct session *s, const struct scorer_spec *scorer, uint64_t step,
+                           struct error *err)
+{
+    if (!s->factor_sums || !step) return ST_OK;
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
+    const enum status st = measure(m, s, scorer, step, err);
+    cpu_account_mark(before);
+    return st;
+}
+
+enum status odds_meter_begin(struct odds_meter *m, struct session *s, const struct scorer_spec *scorer,
+                             struct error *err)
+{
+    const size_t n_tasks = s->spec.settings->n_tasks;
+    bool has_past = false;
+    for (size_t k = 0; s->factor_sums && k < n_tasks; k++)
+        has_past |= factor_suits_odds(s->spec.settings, k) && past_of(s, k) > 0;
+    if (has_past) TRY(open_sample(m, s, err));
+    if (!m->sample.store) return ST_OK;
+    TRY(score_sample(m, scorer, err));
+    apply_factors(m, s);
+    for (size_t k = 0; k < n_tasks; k++)
+        if (m->sample.tasks[k].is_wanted) s->factor_sums[k].odds.earlier_mean = level_of(m, k, n_tasks).score;
+    return ST_OK;
+}
+
+void odds_meter_close(struct odds_meter *m)
+{
+    label_sample_close(&m->sample);
+    arena_close(&m->arena);
+    *m = (struct odds_meter){0};
+}
