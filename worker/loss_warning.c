@@ -96,7 +96,7 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     bool varies = seen.low < seen.high, varied = trained.low < trained.high;
     if (known && c.trained_size == 0) /* the input was always 0 in training, so its weights have learnt nothing */
         c.cause = varies ? WAS_CONSTANT : NO_CAUSE;
-    else if (known && c.size > FAR_OUTSIDE * c.trained_size)
+    else if (known && (c.size > FAR_OUTSIDE * c.trained_size || fit_reaches_limit(s->fit, k, seen.low, seen.high)))
         c.cause = OUTSIDE;
     else if (c.size > LARGE_INPUT)
         c.cause = LARGE;
@@ -265,6 +265,8 @@ static void judge_task(struct warning *w, size_t k, const struct metric_result *
     double constant = binary ? metric_constant_logloss(r->label_mean) : sqrt(r->label_variance);
     bool can_judge = r->rows >= MIN_ROWS && constant > 0;
     if (!can_judge || !is_poor(t->loss, r, constant, steps >= MIN_STEPS)) return;
+    /* A loss_expression need not give probabilities. */
+    if (binary && t->loss_expression.text && !w->settings->calibration.given && orders_rows(r)) return;
     if (!binary)
         warn(w, k, "RMSE", r->rmse, constant);
     else if (t->list_weight > 0 && !w->settings->calibration.given && orders_rows(r))

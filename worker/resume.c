@@ -24,6 +24,7 @@
 #include "common/store/run_dir.h"
 #include "common/upgrade/config.h"
 #include "model/assemble/tables.h"
+#include "worker/calibrate/applied/session_factors.h"
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
@@ -343,6 +344,7 @@ enum status resume_plan_hot(const struct resume_spec *spec, struct error *err)
     /* A followed job that hot-starts from its own checkpoint continues its step numbers. It skips one, because
      * checkpoints are named by their step, and the next must not get the old one's name. */
     if (spec->from_journal) hot->plan->first_step = ckpt_meta(hot->ckpt)->step + 1;
+    if (hot->plan) TRY(session_review_factors(spec->session, hot->plan, err));
     return session_after_model(spec->session, NULL, hot->plan, err);
 }
 

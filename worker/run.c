@@ -13,6 +13,7 @@
 #include "common/config/shape.h"
 #include "common/store/unfinished_run.h"
 #include "data/prepared/learnt/record.h"
+#include "worker/calibrate/applied/session_factors.h"
 #include "worker/ckpt/spares.h"
 #include "worker/eval/evaluator.h"
 #include "worker/report/data_file.h"
@@ -379,6 +380,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (unseen && ends_with_validation(r)) TRY(validation_look(r, &better, err));
     uint64_t scored;
     TRY(validation_load_best(r, &scored, err));
+    TRY(session_share_factors(r->spec->session, err));
     TRY(validation_load_calibration(r, err));
     TRY(session_open_eval(r->spec->session, err));
     TRY(held_out_check(r->spec->session, err));

@@ -82,7 +82,7 @@ static const struct cli_option options[] = {
          "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
          "is the training rows without the validation rows"},
     {"uncalibrated", AS_FLAG(uncalibrated),
-     .help = "measure the scores without the checkpoint's calibration and factors on the odds"},
+     .help = "measure the scores without the checkpoint's calibration"},
     {0}};
 
 static const struct cli_syntax command_line = {

@@ -115,8 +115,8 @@ enum status measure_rows(struct job *j, const struct measure_spec *spec, struct 
     struct findings f = {.n_members = model_n_members(s->model)};
     f.results = mem_zeroed(j->settings->n_scores * (1 + f.n_members), sizeof *f.results);
     if (!f.results) return mem_error(err, "results", sizeof *f.results);
-    const struct scorer_spec scorer = {s,        spec->data, j->client,
-                                       &j->crew, j->threads, .uncalibrated = spec->uncalibrated};
+    const struct scorer_spec scorer = {
+        .session = s, .data = spec->data, .client = j->client, .crew = &j->crew, .threads = j->threads};
     struct scorer_spec watched = scorer;
     watched.members = true;
     if (spec->uncalibrated) session_set_calibration(s, NULL);

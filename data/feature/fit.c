@@ -188,6 +188,12 @@ bool fit_input_range(const struct fit *f, size_t k, double *low, double *high)
     return o->count != FIT_COUNT_UNKNOWN;
 }
 
+bool fit_reaches_limit(const struct fit *f, size_t k, double low, double high)
+{
+    const struct fit_column *c = &f->columns[k];
+    return c->has_range && (low <= (double)c->least || high >= (double)c->most);
+}
+
 bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out)
 {
     const struct fit_column *c = &f->columns[k];

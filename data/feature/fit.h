@@ -81,6 +81,9 @@ enum status fit_from_arrays(const struct schema *schema, const struct fit_source
  * statistics come from. False when they were not recorded. */
 bool fit_input_range(const struct fit *f, size_t k, double *low, double *high);
 
+/* Whether inputs of dense column k from `low` to `high` reach one of its limits (number_ranges.h). */
+bool fit_reaches_limit(const struct fit *f, size_t k, double low, double high);
+
 /* The values that the first `standardize` of a dense column was fitted on. */
 struct fit_spread {
     double count;    /* the number of values that were not missing */

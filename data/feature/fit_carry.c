@@ -194,6 +194,8 @@ static const char *refit_column(const struct fit_pair *p, size_t j, bool keep)
 static void carry_range(const struct fit_pair *p, size_t j, bool keep, bool is_refitted, struct fit_observed own)
 {
     const size_t k = feature_of(p->now, p->feature)->place + j;
+    own.low = fmin(own.low, p->now->ranges[k][0]);
+    own.high = fmax(own.high, p->now->ranges[k][1]);
     if (!keep || (is_refitted && feature_of(p->now, p->feature)->width == 1)) {
         number_ranges_set(p->now, k, own.low, own.high);
         return;

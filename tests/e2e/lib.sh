@@ -153,6 +153,23 @@ digest() { # RUN-DIR-OR-CHECKPOINT
     "$MTPS" ckpt digest "$1" --json 2>/dev/null | json digest
 }
 
+# The factor on a task's scores in a run's newest checkpoint; nothing if it has none.
+factor_of() { # RUN TASK
+    local file
+    file=$(find "$1/checkpoints/" -name train_state.h5 | sort | tail -n 1)
+    { h5dump -d "/state/factor/$2" -m %.17g "$file" 2>&1 || true; } | sed -n 's/.*(0): //p'
+}
+
+# Takes the factors on the odds of some tasks out of the scores on stdin, which have a header line.
+without_factors() { # RUN TASK...
+    local task factors=''
+    for task in "${@:2}"; do factors+="$task=$(factor_of "$1" "$task") "; done
+    awk -F, -v OFS=, -v OFMT=%.9g -v CONVFMT=%.9g -v factors="$factors" '
+        BEGIN { for (n = split(factors, all, " "); n; n--) if (split(all[n], pair, "=") && pair[2] != "") of[pair[1]] = pair[2] }
+        NR == 1 { for (i = 1; i <= NF; i++) if ($i in of) at[i] = of[$i] }
+        NR > 1 { for (i in at) if ($i != "") $i = $i / ($i + at[i] * (1 - $i)) } 1'
+}
+
 ranks() { # N command...: on N ranks of this machine
     "$TOP/launch/local.sh" "$@"
 }

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/text_table.h"
+#include "model/assemble/factors.h"
 #include "worker/calibrate/maps.h"
 #include "worker/eval/evaluator.h"
 #include "worker/calibrate/applied/session_calibration.h"
@@ -101,6 +102,14 @@ static enum status fit_maps(const struct schema *schema, const struct evidence *
     return ST_OK;
 }
 
+/* A calibration replaces a task's factor, so the maps of a task that is left as it is must stand for that. */
+static void keep_factors(const struct factors *f, const struct evidence *e, struct calibration *c)
+{
+    for (size_t k = 0; f && k < f->settings->n_tasks; k++)
+        for (size_t i = 0; c->maps[k] && !maps_can_fit(e, k) && i <= c->n_segments; i++)
+            for (size_t j = 0; j < CALIBRATION_KNOTS; j++) c->maps[k][i].shift[j] = f->shift[k];
+}
+
 enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, struct calibration **out,
                            struct error *err)
 {
@@ -115,6 +124,7 @@ enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, s
     if (st == ST_OK) st = histograms_join(&histograms, &team, &evidence, err);
     if (st == ST_OK) {
         if (!team.self) st = fit_maps(schema, &evidence, what, out, err);
+        if (!team.self && st == ST_OK) keep_factors(scorer->session->factors, &evidence, *out);
         st = team_agree(&team, st, err);
     }
     histograms_close(&histograms);

@@ -13,12 +13,15 @@
 #define WHAT "the factors of scores"
 
 enum {
-    RUN_SAMPLE = 32768, /* rows for each task; the mean score of a rare one is then known to about 1 % */
-    PASS_SAMPLE = 4096, /* the scores before and after a pass share most of their error */
+    /* A task's sample has about so many positive rows, within these numbers of rows. Its mean score is then known to
+     * about 1 %. A pass needs fewer, because the scores before and after it share most of their error. */
+    SAMPLED_POSITIVES = 1500,
+    LEAST_SAMPLE = 4096,
+    MOST_SAMPLE = 32768,
+    FEWER_IN_PASS = 4,
     FEW_POSITIVES = 100,
     MOST_PAST = 500,   /* the most positive labels for which the earlier model counts */
     BEYOND_CHANCE = 3, /* standard errors */
-    LEAST_OF_TENTH = 10,
     MOST_ROUNDS = 12
 };
 
@@ -34,13 +37,21 @@ static double past_of(const struct session *s, size_t task)
 static bool has_enough(const struct session *s, size_t task, const struct sampled_task *t)
 {
     if (past_of(s, task) > 0) return t->n_positive >= FEW_POSITIVES && t->positive_weight < t->weight;
-    const double least = s->spec.settings->data.shuffle ? 1 : LEAST_OF_TENTH;
+    /* A last tenth or a pass is only a part of what the model learns, so its labels' noise would be added. */
+    const double least = s->spec.settings->data.shuffle && !session_follows(s) ? 1 : FEW_POSITIVES;
     return t->n_scores > 0 || fmin(t->n_positive, t->n_labels - t->n_positive) >= least;
 }
 
 static double rate_of(const struct sampled_task *t)
 {
     return t->weight > 0 ? t->positive_weight / t->weight : 0;
+}
+
+static size_t sample_size(const struct session *s, const struct sampled_task *t)
+{
+    const double n = SAMPLED_POSITIVES * (t->n_labels + 1) / (t->n_positive + 1);
+    const double of_run = t->n_scores > 0 ? MOST_SAMPLE : fmax(LEAST_SAMPLE, fmin(n, MOST_SAMPLE));
+    return (size_t)of_run / (session_follows(s) ? FEWER_IN_PASS : 1);
 }
 
 /* A training in the order of the files ends near the rate of the newest rows. */
@@ -70,10 +81,11 @@ static enum status open_sample(struct odds_meter *m, const struct session *s, st
     has_any = false;
     for (size_t k = 0; k < n_tasks; k++) {
         tasks[k].is_wanted &= has_enough(s, k, &tasks[k]);
+        tasks[k].n_wanted = sample_size(s, &tasks[k]);
         has_any |= tasks[k].is_wanted;
     }
     if (!has_any) return ST_OK;
-    TRY(label_sample_read(&m->sample, session_follows(s) ? PASS_SAMPLE : RUN_SAMPLE, err));
+    TRY(label_sample_read(&m->sample, err));
     const size_t n_floats = m->sample.store->n * n_tasks;
     ARENA_WITH(mem_array, &m->arena, m->logits, n_floats + 1);
     ARENA_WITH(mem_array, &m->arena, m->scores, n_floats + 1);
@@ -176,7 +188,7 @@ static double first_target(const struct odds_meter *m, size_t task, size_t n_tas
     const struct sampled_task *t = &m->sample.tasks[task];
     double all = 0, sum = 0;
     for (size_t i = task; i < m->sample.store->n * n_tasks; i += n_tasks) {
-        const double score = (double)m->labels[i], odds = basis->source_factor * score;
+        const double score = (double)m->labels[i], odds = basis->earlier_factor * score;
         all += (double)m->weights[i];
         sum += (double)m->weights[i] * (m->is_taught[i] ? odds / (odds + 1 - score) : rate_of(t));
     }
@@ -184,14 +196,40 @@ static double first_target(const struct odds_meter *m, size_t task, size_t n_tas
     return sum / all;
 }
 
+/* Whether a mean score that rests on `past` positive labels cannot explain the task's labels. */
+static bool is_beyond_chance(const struct sampled_task *t, double mean, double past)
+{
+    const double due = t->n_positive * mean / rate_of(t);
+    return fabs(t->n_positive - due) > BEYOND_CHANCE * sqrt(due * (1 + due / past));
+}
+
 /* Returns NaN if the factor stays. */
 static double later_target(const struct sampled_task *t, double past, struct odds_basis *basis)
 {
-    if (!(basis->earlier_mean > 0)) return NAN;
+    if (!(basis->earlier_mean > 0) || is_beyond_chance(t, basis->earlier_mean, past)) return NAN;
     const double due = t->n_positive * basis->earlier_mean / rate_of(t);
-    if (fabs(t->n_positive - due) > BEYOND_CHANCE * sqrt(due * (1 + due / past))) return NAN;
     basis->positives = past + t->n_positive;
     return (past * basis->earlier_mean + due * rate_of(t)) / (due + past);
+}
+
+/* Losses ignore the factor, so the weights reach a new rate without it. A factor that has stayed is then all that is
+ * left of the error, and would stay for ever. This drops it, as if the task had never had one. */
+static void drop_outlived(struct odds_meter *m, struct session *s, size_t task)
+{
+    const size_t n_tasks = s->spec.settings->n_tasks;
+    const struct sampled_task *t = &m->sample.tasks[task];
+    struct odds_basis *basis = &s->factor_sums[task].odds;
+    if (!s->factors->exists[task]) return;
+    factors_set(s->factors, task, basis->earlier_factor);
+    basis->positives = basis->past;
+    apply_factors(m, s);
+    const double with = level_of(m, task, n_tasks).score;
+    if (!is_beyond_chance(t, with, past_of(s, task))) return;
+    fmath_sigmoids(m->sample.store->n * n_tasks, m->logits, m->scores);
+    const double without = level_of(m, task, n_tasks).score;
+    if (is_beyond_chance(t, without, FEW_POSITIVES) || fabs(without - rate_of(t)) > fabs(with - rate_of(t)) / 2) return;
+    factors_set(s->factors, task, 1);
+    basis->positives = fmin(basis->past, FEW_POSITIVES);
 }
 
 static double logit_of(double p)
@@ -231,11 +269,18 @@ static enum status measure(struct odds_meter *m, struct session *s, const struct
         m->targets[k] = NAN;
         if (!m->sample.tasks[k].is_wanted || !m->may_renew[k]) continue;
         m->targets[k] = past > 0 ? later_target(&m->sample.tasks[k], past, basis) : first_target(m, k, n_tasks, basis);
+        if (isnan(m->targets[k]) && past > 0) drop_outlived(m, s, k);
         if (isnan(m->targets[k])) continue;
-        basis->past = session_follows(s) ? basis->positives : past;
+        basis->past = past;
         factors_set(s->factors, k, 1); /* so that the result does not depend on earlier checkpoints */
     }
     for (int i = 0; i < MOST_ROUNDS && !improve(m, s); i++) continue;
+    for (size_t k = 0; session_follows(s) && k < n_tasks; k++) {
+        struct odds_basis *basis = &s->factor_sums[k].odds;
+        if (!m->sample.tasks[k].is_wanted) continue;
+        basis->past = basis->positives;
+        basis->earlier_factor = s->factors->of_task[k];
+    }
     return ST_OK;
 }
 

@@ -201,9 +201,11 @@ static void infer_block(const struct scorer *s, struct scorer_thread *h)
     }
     infer_forward(s->infer, h->batch, &rows, h->work, h->logits);
     size_t n_members = s->spec->members ? model_n_members(s->spec->session->model) : 0;
-    if (s->spec->also_uncalibrated)
-        memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, n_members), h->logits,
-               h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
+    if (s->spec->also_uncalibrated) {
+        float *copy = (float *)(uintptr_t)scorer_member(h->batch, h->logits, n_members);
+        memcpy(copy, h->logits, h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
+        factors_shift(s->spec->session->factors, NULL, h->batch->n_rows, copy);
+    }
     if (!s->spec->uncalibrated) session_calibrate(s->spec->session, h->batch, h->logits);
     for (size_t i = 0; i < n_members; i++)
         memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i), infer_member(h->work, i),

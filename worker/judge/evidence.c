@@ -184,7 +184,7 @@ void task_evidence_of(const struct model_task *task, const struct scored_row *ro
         loss_pair_add(&out->worth, task, r, (double)r->after, constant, most);
         out->finite = out->finite && isfinite(r->after);
         if (!loss_is_binary(task->loss)) continue;
-        task_evidence_add_level(out, task, r);
+        if (!task->formula) task_evidence_add_level(out, task, r); /* a formula need not aim at the mean label */
         out->movement += movement(r);
     }
 }

@@ -246,6 +246,16 @@ static enum status restore(struct row_comparison *rows, struct error *err)
     return apply_uses(rows, err);
 }
 
+static bool holds_old_scores(const struct session *s, const struct learnt_plan *plan)
+{
+    const struct settings *settings = s->spec.settings;
+    const struct train_cfg *t = &settings->train;
+    const double n_rows = (double)dataset_expected_rows(s->train) * t->epochs;
+    const double n_alone = (double)settings->hot_start.new_task.only_new * (double)t->base_batch_size;
+    if (plan->is_idle || s->freeze.learners || (t->has_max_steps && !t->max_steps)) return true;
+    return (plan->new_tasks && n_alone >= n_rows) || source_record_frozen(s, s->hot, (uint64_t)n_rows);
+}
+
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct row_notes *notes,
                             struct error *err)
 {
@@ -256,6 +266,7 @@ enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan 
         st = restore(&rows, err);
     else if (st == ST_OK)
         st = s->spec.settings->data.one_pass ? one_pass_rows_choose(&rows, notes, err) : choose(&c, err);
+    if (st == ST_OK && s->hot) s->freeze.holds_scores = holds_old_scores(s, plan);
     settings_destroy(c.then);
     comparison_close(&rows);
     return st;

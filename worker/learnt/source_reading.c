@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "data/prepared/dataset_impl.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/fit/trained_model.h"
 
@@ -49,16 +50,42 @@ void source_reading_redirect(const struct data_cfg *now, bool has_training, stru
             then->joins[i].source.files = now->joins[i].source.files;
 }
 
-static enum status build_schema(const struct session *s, struct settings *then, struct error *err)
+static bool reads_column(const struct schema *s, const char *name)
+{
+    for (size_t i = 0; i < s->plan->n_columns; i++)
+        if (!strcmp(s->plan->columns[i].name, name)) return true;
+    return false;
+}
+
+/* Sets *reads_more if the source reads a column of these files that the run does not read. */
+static enum status check_columns(const struct session *s, const struct settings *then, const struct source_cfg *source,
+                                 bool *reads_more, struct error *err)
 {
     struct schema *schema = NULL;
+    TRY(session_schema(then, source, true, NULL, &schema, err));
+    for (size_t i = 0; i < schema->plan->n_columns; i++)
+        *reads_more |= !reads_column(s->schema, schema->plan->columns[i].name);
+    schema_destroy(schema);
+    return ST_OK;
+}
+
+static enum status build_schema(const struct session *s, struct settings *then, struct error *err)
+{
     TRY(lists_attach(then, lists_of_ckpt(s->hot), then, err));
     source_reading_redirect(&s->spec.settings->data, true, &then->data);
     then->follow.enabled = false;
     TRY(trained_model_attach_features(then, s->hot, err));
-    const enum status st = session_schema(then, &then->data.train, true, NULL, &schema, err);
-    schema_destroy(schema);
-    return st;
+    bool reads_more = false;
+    TRY(check_columns(s, then, &then->data.train, &reads_more, err));
+    /* That has looked only at the first file, and the log may have lost such a column since. */
+    const struct inputs *inputs = &s->train->inputs;
+    struct source_cfg one = then->data.train;
+    for (size_t i = 1; reads_more && !one.command.n && i < inputs->n_files; i++) {
+        const char *path = inputs->files[i].path;
+        one.files = (struct list_cfg){&path, 1, one.files.at};
+        TRY(check_columns(s, then, &one, &reads_more, err));
+    }
+    return ST_OK;
 }
 
 enum status source_reading_obstacle(const struct session *s, const char **out, struct error *err)

@@ -13,7 +13,7 @@
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
-#include "worker/calibrate/applied/session_factors.h"
+#include "model/assemble/factors.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/row_checks.h"
@@ -174,7 +174,6 @@ enum status session_after_model(struct session *s, struct ckpt *ckpt, const stru
                                 struct error *err)
 {
     struct run_parts state = {.session = s, .plan = plan};
-    if (plan) TRY(session_review_factors(s, plan, err));
     return state_start(STATE_AFTER_MODEL, &state, session_origin(s, ckpt), err);
 }
 

@@ -15,7 +15,6 @@
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
 #include "data/feature/fit_impl.h"
-#include "worker/learnt/source_record.h"
 #include "worker/session/label_decisions.h"
 #include "worker/session/session.h"
 #include "worker/state/part_functions.h"
@@ -90,14 +89,6 @@ static enum status check_features(const struct session *s, struct error *err)
     return counter_check_sampling(s->schema, s->changes ? s->changes->old_settings : NULL, err);
 }
 
-/* Whether some old task learns nothing from the hot start's rows. A followed job decides that for each pass. */
-static bool keeps_old_scores(const struct session *s, struct ckpt *from)
-{
-    const struct train_cfg *t = &s->spec.settings->train;
-    if (s->is_idle || s->freeze.learners || session_follows(s) || (t->has_max_steps && !t->max_steps)) return true;
-    return source_record_frozen(s, from, dataset_rows(s->train)) != 0;
-}
-
 enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -108,7 +99,7 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struc
     TRY(assemble_settle_units(settings, s->tables->graph, s->fit, err));
     if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.explained);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
-    s->fit->keeps_ranges = from && keeps_old_scores(s, from);
+    s->fit->keeps_ranges = s->freeze.holds_scores || session_follows(s); /* a followed job widens them by passes */
     if (from) TRY(hot_changes_make(s->schema, s->fit, from, &s->changes, err));
     TRY(check_features(s, err));
     if (!team_self(s->team)) label_decisions_record(settings, s->fit);

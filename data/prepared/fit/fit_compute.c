@@ -1,4 +1,5 @@
 /* Turns the summary of the training rows into the model's statistics. */
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -404,8 +405,12 @@ static enum status take_round(struct fitting *g, struct summary *s, struct error
     if (g->needs_round) return ST_OK;
     fit_settle_constants(g->fit, dataset_rows(g->d));
     open_numbers_settle(g->fit);
-    for (size_t k = 0; k < schema->n_dense; k++)
-        number_ranges_set(g->fit, k, g->fit->observed[k].low, g->fit->observed[k].high);
+    /* The sample of data.one_pass may miss values that training learns, so it sets no limits. */
+    const bool is_sample = dataset_expected_rows(g->d) > dataset_rows(g->d);
+    for (size_t k = 0; k < schema->n_dense; k++) {
+        const struct fit_observed *o = &g->fit->observed[k];
+        number_ranges_set(g->fit, k, is_sample ? (double)-FLT_MAX : o->low, is_sample ? (double)FLT_MAX : o->high);
+    }
     for (size_t f = 0; f < schema->n_features; f++)
         if (schema->features[f].kind == FEATURE_DENSE)
             TRY(check_logs(g, &schema->features[f], err));

@@ -135,27 +135,27 @@ static enum status read_slice(void *walk, const struct page_slice *rows, struct 
     return store_add(writer, &own, err);
 }
 
-static enum status read_rows(struct walk *w, size_t n_rows, struct error *err)
+static enum status read_rows(struct walk *w, struct error *err)
 {
     struct label_sample *s = w->sample;
     for (struct sampled_task *t = s->tasks; t < s->tasks + n_tasks_of(s); t++) {
-        const double share = (double)n_rows / (t->n_labels + t->n_scores);
+        const double share = (double)t->n_wanted / (t->n_labels + t->n_scores);
         t->highest_hash = share < 1 ? (uint64_t)(share * 0x1p64) : UINT64_MAX;
         if (t->is_wanted && t->highest_hash > w->widest.highest_hash) w->widest = *t;
     }
     TRY(record_open(s->data->spec.schema, s->fit, dataset_negative_weight(s->data), &s->record, err));
     if (s->data->uses && s->data->uses->changed) s->record.uses = s->data->uses;
     TRY(store_create(&s->record, 1, &s->store, err));
-    TRY(store_begin(s->store, smaller(n_rows, s->rows.end - s->rows.first), err));
+    TRY(store_begin(s->store, smaller(w->widest.n_wanted, s->rows.end - s->rows.first), err));
     for (size_t i = 0; i < s->n_spans; i++) TRY(visit(w, i, read_slice, err));
     return store_resize(s->store, w->n_read, err);
 }
 
-enum status label_sample_read(struct label_sample *s, size_t n_rows, struct error *err)
+enum status label_sample_read(struct label_sample *s, struct error *err)
 {
     struct walk w;
     enum status st = walk_open(s, &w, err);
-    if (st == ST_OK) st = read_rows(&w, n_rows, err);
+    if (st == ST_OK) st = read_rows(&w, err);
     walk_close(&w);
     return st;
 }

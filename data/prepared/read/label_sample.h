@@ -14,6 +14,7 @@ struct sampled_task {
     /* Sums over the rows whose label the task learns. Of many millions of rows, they cover an even part. */
     double n_positive, weight, positive_weight;
     double n_labels, n_scores; /* those rows, and the rows on which it learns the scores of a hot start's source */
+    size_t n_wanted;           /* the caller sets it before the rows are read */
     uint64_t highest_hash;     /* the task's sample has its rows whose hash is at most this */
 };
 
@@ -30,8 +31,8 @@ struct label_sample {
 
 /* Fills in the sums of the wanted tasks. */
 enum status label_sample_count(struct label_sample *s, struct error *err) MUST_USE;
-/* Afterwards, reads about so many rows for each task that is still wanted. */
-enum status label_sample_read(struct label_sample *s, size_t n_rows, struct error *err) MUST_USE;
+/* Afterwards, reads about n_wanted rows for each task that is still wanted. */
+enum status label_sample_read(struct label_sample *s, struct error *err) MUST_USE;
 void label_sample_close(struct label_sample *s);
 
 /* Whether a row belongs to the task's sample, if it has a label. The store also has the rows of other tasks. */

@@ -190,7 +190,7 @@ static enum status compare_slice(const struct counting *c, const struct page_sli
     for (uint64_t left = u->taught; st == ST_OK && left; left &= left - 1, place++) {
         const size_t k = (size_t)__builtin_ctzll(left);
         const struct column *labels = s->page->columns + s->page->layout->labels + k;
-        for (size_t i = 0; c->d->spec.schema->settings->tasks[k].loss == LOSS_BCE && i < s->n; i++) {
+        for (size_t i = 0; loss_is_binary(c->d->spec.schema->settings->tasks[k].loss) && i < s->n; i++) {
             const uint64_t row = s->first_row + s->rows[i];
             if (has_row(u->of[k].learnt, row) && !has_row(u->of[k].unlabelled, row))
                 compare(&c->counts[k], scores[s->rows[i] * width + place], column_number(labels, s->rows[i]));

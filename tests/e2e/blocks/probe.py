@@ -76,7 +76,7 @@ class Probe:
 
     parameters  by name, as parameters_of() gives them
     gradients   of the sum over the tasks of the mean loss
-    scores      by task
+    scores      by task, without their factors
     sections    of the bundle `first-bundle`, which is exported from the run `first` of first.yaml
     """
 
@@ -91,4 +91,7 @@ class Probe:
         after = parameters_of(sections_of(folder / "last-bundle"))
         self.gradients = {name: (values - after[name]) / RATE for name, values in self.parameters.items()}
         rows = list(csv.DictReader(mtps(folder, "predict", "first-bundle", "rows.csv", "-q").splitlines()))
-        self.scores = {task: np.array([float(row[task]) for row in rows]) for task in config["tasks"]}
+        self.scores = {}
+        for task in config["tasks"]:
+            scores, factor = np.array([float(row[task]) for row in rows]), self.sections.get(f"state/factor/{task}", 1)
+            self.scores[task] = scores / (scores + factor * (1 - scores))

@@ -37,7 +37,9 @@ deliver 14 24
 expect_exit 0 "a job is killed between checkpoints, and resumes" "${follow[@]}" --run-dir killed --publish killed/out "${until_idle[@]}"
 expect_exit 0 "one without calibration" "${follow[@]}" --run-dir raw --publish raw/out "${until_idle[@]}" --set calibration=null
 same "trains the same model" "$(digest raw)" "$(digest killed)"
-same "a young model is not calibrated yet" "$(scores raw/out/4)" "$(scores killed/out/4)"
+check "a young model is not calibrated yet, so it only lacks the factor" awk -F, '
+    { ratio = $5 / (1 - $5) / ($11 / (1 - $11)) } NR == 1 { first = ratio } (ratio / first - 1) ^ 2 > 1e-9 { bad = 1 } END { exit bad || NR < 2000 }' \
+    <(paste -d, <(scored --bundle raw/out/4 drifted.csv) <(scored --bundle killed/out/4 drifted.csv))
 holds "a version is close to the truth before the change" "$(scored --bundle killed/out/8 calm.csv | mean "$distance") < 0.04"
 holds "without calibration it stays far from it afterwards" "$(scored --bundle raw/out drifted.csv | mean "$distance") > 0.09"
 holds "with it, the old rows are forgotten" "$(scored --bundle killed/out drifted.csv | mean "$distance") < 0.04"

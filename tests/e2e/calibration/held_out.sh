@@ -36,7 +36,9 @@ same "small and unseen segments have the map of all rows" \
 same "so three segments have their own" 3 "$(json segments <result.json)"
 
 # ---- before and after
-for stage in before:raw after:pages; do
+# A run with a calibration has no factors.
+awk -F, -v OFS=, -v CONVFMT=%.9g -v f="$(factor_of raw click)" '{ $5 = $5 / ($5 + f * (1 - $5)) } 1' raw.csv >plain.csv
+for stage in before:plain after:pages; do
     when=${stage%:*} scores=${stage#*:}.csv
     holds "the log loss and pcoc $when calibration are those of the predictions" \
         "abs($(click "$when" logloss <result.json) - $(mean "$logloss" <"$scores")) < 1e-5 &&
@@ -44,7 +46,8 @@ for stage in before:raw after:pages; do
 done
 same "eval shows the same" "$(sed 's/.*"calibrated"//; s/"buy".*//' result.json)" \
     "$("$MTPS" eval -q pages --json | sed 's/.*"calibrated"//; s/"buy".*//')"
-same "and can leave the calibration out" "$("$MTPS" eval -q raw --by page)" "$("$MTPS" eval -q pages --by page --uncalibrated)"
+same "and can leave the calibration out" "$(click before logloss <result.json)" \
+    "$("$MTPS" eval -q pages --uncalibrated --json | json logloss)"
 check "the report has them" grep -q '"calibrated":{"on":"data.eval"' pages/report.html
 
 # ---- the same bits, however the run went
@@ -94,7 +97,7 @@ expect_error 73 'already contains checkpoints' "an output is not overwritten" "$
 expect_error 78 'calibration' "training does not add one to a finished run" "${train[@]}" --run-dir raw "${by_page[@]}"
 check "but names the command" grep -q 'mtps calibrate raw -o NEW' "$err"
 expect_exit 0 "a hot start" "${train[@]}" --run-dir hot --set hot_start.from=pages --set hot_start.mode=all --set train.max_steps=0
-same_bytes "does not inherit a calibration" <(scored --ckpt hot eval.csv) raw.csv
+same "does not inherit a calibration" "$("$MTPS" eval -q hot)" "$("$MTPS" eval -q pages --uncalibrated)"
 
 # ---- weights, some tasks, funnels
 expect_exit 0 "a task with row weights" "${train[@]}" --run-dir weighted --set tasks.click.row_weight=weight \

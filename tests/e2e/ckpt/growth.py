@@ -65,7 +65,7 @@ def a_grown_model_skips_learnt_rows():
         (["model.experts.count=6"], 500),
         ([WIDER, 'features=[{names: ["*e*"], except: [user]}]'], 0),  # the task learns the source's scores
         ([WIDER, "data.one_pass=true"], 500),
-        ([WIDER, "data.train=2.csv"], 0),
+        ([WIDER, "data.train=2.csv"], 500),
         ([WIDER, "hot_start.relearn=null"], 500),
         ([WIDER, "hot_start.relearn=true"], 0),
     ):
@@ -76,8 +76,11 @@ def a_grown_model_skips_learnt_rows():
 
 def a_wider_attention_keeps_its_scores_or_learns_all_rows():
     def scores(run):
+        """Without the factor, which each run measures."""
         lines = subprocess.check_output([os.environ["MTPS"], "predict", run, "-i", "4.csv", "-o", "-"], text=True)
-        return np.array(lines.split()[1:], float)
+        odds = 1 / (1 / np.array(lines.split()[1:], float) - 1)
+        with h5py.File(max(run.glob("checkpoints/step-*/train_state.h5"))) as file:
+            return 1 / (1 + file["state/factor/click"][0] / odds)
 
     features = 'features=[item, {name: user, split: " ", max_len: 2, pool: %s}]'
     pooled = [features % "{attention: {target: item}}", "model.members=2"]
@@ -113,7 +116,7 @@ def sums_of_squares_carry_over():
 
 
 def linear_sums_follow_their_tasks():
-    old = train("model={type: lr}")
+    old = train("model={type: lr}", OPTIMIZER + "adagrad")
     new = hot(old, "model={type: lr}", "tasks={skip: 1 - click, click: click}", OPTIMIZER + "ftrl", NO_STEP)
     np.testing.assert_allclose(table(new)["n"], (table(old)["n"] - INITIAL["adagrad"]) * [0, 1], rtol=1e-5)
 

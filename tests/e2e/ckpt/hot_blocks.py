@@ -3,6 +3,7 @@
 import copy
 import csv
 import json
+import math
 import os
 import random
 import subprocess
@@ -70,9 +71,11 @@ def insert(config, before, *entries):
 
 
 def scores(run):
+    """Gives each task's logits less their first, since a run measures the factors on its odds anew."""
     mtps("predict", "--ckpt", run, "--input", "old.csv", "-o", f"{run}.csv", "-q")
     with open(f"{run}.csv") as file:
-        return [float(row[task]) for row in csv.DictReader(file) for task in ("click", "like")]
+        logits = [[-math.log(1 / float(row[task]) - 1) for task in ("click", "like")] for row in csv.DictReader(file)]
+    return [z - first for row in logits for z, first in zip(row, logits[0])]
 
 
 def train(run, config):

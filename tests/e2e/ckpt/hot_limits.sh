@@ -65,9 +65,9 @@ rewrite() { # sed expression over the manifest, with its hash put right
 }
 rewrite 's/"format": "mtps-checkpoint"/"format": "other"/'
 bad 66 'not a checkpoint manifest' "one of something else" --set "hot_start.from=$foreign"
-rewrite 's/"format": "other"/"format": "mtps-checkpoint"/; s/"version": 7,/"version": 9,/'
+rewrite 's/"format": "other"/"format": "mtps-checkpoint"/; s/"version": 8,/"version": 9,/'
 bad 66 'version' "one of another format version" --set "hot_start.from=$foreign"
-rewrite 's/"version": 9,/"version": 7,/; s/"hash_version": 1,/"hash_version": 7,/'
+rewrite 's/"version": 9,/"version": 8,/; s/"hash_version": 1,/"hash_version": 7,/'
 bad 66 'hash_version' "one whose ids have another hash" --set "hot_start.from=$foreign"
 bad 78 "'tower/clack' matches nothing" "a pattern that fits nothing" "${from[@]}" --set 'hot_start.exclude=[tower/clack]'
 check "names the nearest" grep -q "^hint: .*tower/click" "$err"

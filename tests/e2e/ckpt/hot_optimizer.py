@@ -198,9 +198,9 @@ def ftrl_leaves_the_loaded_weights():
         {**ftrl(lr=1e-8, l1=1e6, l2=1e6), "hot_start.state": {"sparse": "reset", "dense": "reset"}},
         {**ftrl(lr=1e-8, beta=1), "hot_start.perturb": {"*": {"shrink": 0.5}}},
     ):
-        before, after = (hot(source, WIDE, new, {"train.max_steps": n})["logloss"] for n in (0, 10))
+        before, after = (hot(source, WIDE, new, {"train.max_steps": n})["auc"] for n in (0, 10))
         if abs(before - after) > 1e-4:
-            yield f"{new}: the log loss went from {before} to {after}"
+            yield f"{new}: the AUC went from {before} to {after}"
 
 
 def padding_keeps_products():

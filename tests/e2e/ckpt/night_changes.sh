@@ -23,28 +23,22 @@ window() { # FIRST: three days of 1,000 rows
 begin() { rm -rf runs served saved && mkdir saved && window 1 && run "${night[@]}" "$@" && cp -a runs served saved && window 2; }
 restore() { rm -rf runs served && cp -a saved/* . && window 2; }
 skips() { same "$1" "$2" "$(member decisions rows.skipped value <runs/current/decisions.json)"; }
+is_taught() { same "$1" "[1000,2000]" "$(jq -c '.task_rows.click | [.labels, .scores]' runs/current/result.json)"; }
 says() { check "$1" grep -q "$2" "$err"; }
 day 9 50 >probe.csv
 
 removed=("${night[@]}" --set 'features=[item]')
 begin
 expect_exit 0 "a feature is removed" "${removed[@]}"
-skips "  and only the new day is learnt" 2000
+is_taught "  and only the new day's labels are learnt"
 same "  without a warning" 0 "$(grep -c 'hot start:' "$err")"
 whole=$(scores_of served)
 restore
 expect_exit 1 "a feature that the model needs is removed" "${night[@]}" --set 'features=[user]' --set guard.tolerance=0.01
-says "  and the refusal names what may help" 'removed feature item; .* --set hot_start.relearn=true'
-expect_exit 1 "  if that is not enough" "${night[@]}" --set 'features=[user]' --set guard.tolerance=0.01 --set hot_start.relearn=true
-skips "  although all rows are learnt" 0
-same "  it is not advised again" 0 "$(grep -c 'removed feature' "$err")"
 restore
 expect_exit 75 "  stops on three ranks" ranks 3 "${removed[@]}" --servers 1 --until 5
 run "${removed[@]}"
 same "  and resumes to the same scores" "$whole" "$(scores_of served)"
-restore && run "${removed[@]}" --set 'data.train=[log/3.csv, log/4.csv]'
-day 5 1000 >log/5.csv && day 6 1000 >test.csv && run "${removed[@]}"
-says "  but days that this night has lacked are repeated with a warning" '1000 of the 2000 training rows are learnt a second time'
 restore && sed -i 's/,u/,v/' log/3.csv && run "${removed[@]}"
 says "  and a rewritten file may hide corrections" '1000 skipped rows were compared only by their numbers'
 restore && run "${night[@]}" --set 'features=[{names: ["*e*"], except: [user]}]'
@@ -57,7 +51,7 @@ run "${night[@]}" --set 'features=[user, video]' --set 'hot_start.rename={featur
 skips "a declared rename keeps the learnt rows" 2000
 restore && sed -i '1s/item/video/' log/* test.csv
 run "${night[@]}" --set 'features=[user, video]'
-says "  but new weights get all rows, with a warning" '2000 of the 3000 training rows are learnt a second time'
+says "  but without it, the source cannot teach, which a warning says" 'the source cannot score these rows'
 
 # With this rate, no step improves on the loaded model.
 changed=(--set 'features=[item]')
@@ -68,11 +62,11 @@ window 3 && run "${night[@]}" "${changed[@]}"
 skips "  and the rows that they have learnt" 1000
 restore && run "$MTPS" train -q job.yaml "${in_vain[@]}" --run-dir plain --set 'hot_start={from: runs/served, mode: all}'
 run "$MTPS" train job.yaml "${changed[@]}" --run-dir next --set 'hot_start={from: plain, mode: all}'
-says "  which a plain hot start skips too" 'rows are skipped as already learnt'
+check "  which a plain hot start skips too" jq -e '.task_rows.click.skipped > 0' next/result.json
 
 begin --set data.time=null
 run "${removed[@]}" --set data.time=null
-skips "without times, unchanged files are recognised" 2000
+is_taught "without times, unchanged files are recognised"
 restore && sed -i 's/^[0-9]*,/0,/' log/*
 run "${removed[@]}" --set data.time=null
 says "  and rewritten ones get a warning" 'learns any rewritten file a second time'

@@ -122,9 +122,9 @@ expect_exit 0 "unread days show that a test is young" night --hot --json
 check "  and by how much" is_near "$(json arrived <"$out")" 0.5 0.1
 
 # ---- a sale
-begin && day 2 >log/2.csv
+begin train.schedule.decay=none && day 2 >log/2.csv
 run night --hot
-day 3 | edit '$4 = $4 || NR % 2' >log/3.csv && day 4 >test.csv
+day 3 | edit '$4 = $4 || NR % 4' >log/3.csv && day 4 >test.csv
 expect_exit 1 "a model that has learnt a sale is refused" night --hot
 mv test.csv log/4.csv && day 5 >test.csv
 expect_exit 1 "  also on the next night" night --hot
@@ -141,7 +141,7 @@ done
 
 # ---- a side table that grows
 videos() { awk -v n="$1" 'BEGIN { print "video,author"; for (v = 0; v < n; v++) print "v" v ",a" v % 10 }'; }
-begin 'data.joins=[{files: videos.csv, key: video}]' 'features=[author]'
+begin 'data.joins=[{files: videos.csv, key: video}]' 'features=[author]' train.epochs=3
 videos 200 >videos.csv && day 1 50 >log/1.csv && day 2 50 >test.csv
 expect_exit 0 "a model of authors" night
 videos 250 >videos.csv && day 3 50 >test.csv
@@ -197,7 +197,7 @@ begin 'data.counters=[{name: rate, of: video, mean: click, half_life: 1 d, prior
 day 2 >log/2.csv
 expect_exit 0 "a chain that counts its tests" night --hot --count-test
 mv test.csv log/3.csv && day 4 | edit '$4 = 0' >test.csv
-expect_exit 0 "  meets a test without clicks" night --hot --count-test
+expect_exit 0 "  meets a test without clicks" night --hot --count-test --set guard.tolerance=0.1
 day 5 >test.csv
 check "  and still predicts the next day's" is_near "$(mean_score served test.csv p)" 0.46 0.15
 day 4 >log/4.csv

@@ -305,7 +305,7 @@ expect_exit 0 "0.10.0: a hot start from the estimator's checkpoint" "$MTPS" trai
 mv later/day-[34].csv log
 expect_exit 0 "0.10.0: a third night" "${night[@]}" --count-test --test later/day-5.csv
 same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
-scores "  with the scores that the release reached" scores/bundle-third-night.csv --bundle bundles/night --input test.csv
+scores_but_factors "  with the scores that the release reached" scores/bundle-third-night.csv runs/retrain/run-3 --bundle bundles/night --input test.csv
 
 resumes() { # RELEASE NAME STEPS [FOLDER]
     expect_exit 0 "$1, $2: the paused run resumes" "$MTPS" train "${4:-$2.yaml}"
@@ -324,7 +324,7 @@ two_nights() { # RELEASE OTHER-BUNDLE...
     mv later/day-4.csv log
     expect_exit 0 "$1: a third night" "${night[@]}" --test later/day-5.csv
     same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
-    scores "  with the scores that the release reached" scores/bundle-third-night.csv --bundle bundles/night --input test.csv
+    scores_but_factors "  with the scores that the release reached" scores/bundle-third-night.csv runs/retrain/run-3 --bundle bundles/night --input test.csv
 }
 
 unpack 11

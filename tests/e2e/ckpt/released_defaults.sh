@@ -53,7 +53,7 @@ printf 'version: 1\n' | cat - old.yaml >first.yaml && echo 'include: first.yaml'
 expect_exit 0 "a file that includes one of version 1" "$MTPS" train outer.yaml --run-dir outer
 reads_by_meaning "  does so too" outer
 expect_exit 0 "version: 1 itself" "$MTPS" train first.yaml --run-dir first --set model.experts.levels=1
-scores "  gives the model of the old release" scores.csv first test.csv
+scores_but_factors "  gives the model of the old release" scores.csv first first test.csv
 expect_exit 0 "vectors are imported" "$MTPS" ckpt import --table item --csv vectors.csv -o imported-now
 for start in imported imported-now; do
     expect_exit 0 "a run starts from $start" "$MTPS" train old.yaml --from "$start" --run-dir "from-$start"

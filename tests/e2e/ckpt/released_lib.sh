@@ -23,6 +23,14 @@ scores() { # SENTENCE EXPECTED.csv predict-option...
     check "$sentence" close got.csv "$expected"
 }
 
+# The same for a run that has learnt since, and so has gained factors on its odds.
+scores_but_factors() { # SENTENCE EXPECTED.csv RUN predict-option...
+    rm -f got.csv
+    run "$MTPS" predict "${@:4}" -o got.csv
+    without_factors "$3" click like <got.csv >plain.csv
+    check "$1, but for its factors" close plain.csv "$2"
+}
+
 lists() { # SENTENCE EXPECTED.csv BUNDLE [OPTION...]
     rm -f got.csv
     run "$MTPS" recommend --top-k 5 "${@:3}" -i users.csv -o got.csv

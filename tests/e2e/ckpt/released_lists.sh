@@ -31,11 +31,11 @@ warns "  warns"
 scores "  and ends with the scores of the old release" scores.csv paused test.csv
 
 expect_exit 0 "a resume after the first training of data.holdout" "$MTPS" train job.yaml --run-dir begun --set 'data.holdout=item > 15'
-scores "  ends with them too" scores.csv begun test.csv
+scores_but_factors "  ends with them too" scores.csv begun begun test.csv
 
 expect_exit 0 "the same after a pretraining without the list" "$MTPS" train job.yaml --run-dir pretrained \
     --set 'data.holdout=item > 15' --set 'pretrain={data: log, labels: {c: click}, features: [item]}'
-scores "  keeps the old rule too" pretrained.csv pretrained test.csv
+scores_but_factors "  keeps the old rule too" pretrained.csv pretrained pretrained test.csv
 
 expect_exit 0 "a hot start that adds a task" "$MTPS" train --from whole --add-task like --run-dir added \
     --set hot_start.new_task.only_new=1000
@@ -62,7 +62,7 @@ cp later.csv log/2.csv
 follow=(train job.yaml --follow --set follow.stop_when_idle=0)
 expect_exit 0 "the followed job goes on" "$MTPS" "${follow[@]}" --run-dir stream --publish versions
 warns "  with a warning"
-scores "  and publishes what the old release would" stream.csv versions test.csv
+scores_but_factors "  and publishes what the old release would" stream.csv stream versions test.csv
 expect_exit 0 "a new followed job" "$MTPS" "${follow[@]}" --run-dir new-stream --publish new-versions
 run "$MTPS" predict new-stream bare.csv -o bare-scores.csv
 scores "  publishes versions that ignore the padding" bare-scores.csv new-versions test.csv

@@ -73,7 +73,7 @@ same "  and gets its loss from the rows" '"mse"' "$("$MTPS" config get spend/con
 lose_clicks() { day $(($1 - 1)) 'c = l = 0' >"log/$(($1 - 1)).csv" && day "$1" 'c = l = 0' >test.csv; }
 restore && job "$funnel" ctr like "$rename" && lose_clicks 4
 expect_exit 65 "a renamed task's lost labels are noticed" "${night[@]}"
-check "  under its new name" grep -q 'task ctr has 0% positive labels' "$err"
+check "  under its new name" grep -q 'no positive label of task ctr' "$err"
 restore && job "$funnel" like click "$swap" && day 4 'c = l = 0' >test.csv && lose_clicks 4 && run "${night[@]}"
 day 3 >log/3.csv && day 4 >test.csv
 expect_exit 0 "a swap is published after a refused night" "${night[@]}"

@@ -31,19 +31,19 @@ run night other
 same "another folder is another place" "published 1" "$(outcome)"
 
 expect_exit 0 "a run" train --run-dir base --set data.eval_counters=continued --publish bundle
-expect_exit 75 "a hot start is stopped" train --run-dir hot --set hot_start.from=base --until 2
-expect_exit 0 "  and resumes" train --run-dir hot --set hot_start.from=./base/
+expect_exit 75 "a hot start is stopped" train --run-dir hot --set hot_start.from=base --set hot_start.relearn=true --until 2
+expect_exit 0 "  and resumes" train --run-dir hot --set hot_start.from=./base/ --set hot_start.relearn=true
 same "  without a word about its source" 0 "$(grep -c hot_start.from "$err")"
 
 ln -s base latest
-expect_exit 75 "a hot start from a link is stopped" train --run-dir linked --set hot_start.from=latest --until 2
+expect_exit 75 "a hot start from a link is stopped" train --run-dir linked --set hot_start.relearn=true --set hot_start.from=latest --until 2
 expect_exit 0 "a night starts from that link" night third --runs nights --set hot_start.from=latest
 ln -sfn hot latest
-expect_exit 0 "the link's new target is another source" train --run-dir linked --set hot_start.from=hot
+expect_exit 0 "the link's new target is another source" train --run-dir linked --set hot_start.relearn=true --set hot_start.from=hot
 check "  which a resume cannot use" grep -q 'hot_start.from is ignored' "$err"
 run night third --runs nights --set hot_start.from=hot
 same "  and which makes another night" run-2 "$(readlink nights/current)"
-own=(--runs nights --set 'tables.default.init={normal: 0.03}' --set hot_start.from=nights/served --until 2)
+own=(--runs nights --set 'tables.default.init={normal: 0.03}' --set hot_start.from=nights/served --set hot_start.relearn=true --until 2)
 expect_exit 75 "a night with --hot is stopped" night third "${own[@]}"
 run "$MTPS" retrain -q job.yaml --test test.csv --publish third "${own[@]}"
 same "  and does not pass for a start from the link served" run-4 "$(readlink nights/current)"

@@ -50,7 +50,7 @@ expect_exit 0 "calibrate" "$MTPS" calibrate -q run test.csv -o calibrated --set 
 expect_exit 0 "  keeps the patterns" "$MTPS" predict -q calibrated test.csv -c m.yaml
 awk 'BEGIN { FS = OFS = "," } NR == 1 { $0 = $0 ",kind" } NR > 1 { $3 += 20; $0 = $0 ",x" } 1' log.csv >later.csv
 expect_exit 0 "a hot start on rows with a new column" "$MTPS" train m.yaml --run-dir next --json \
-    --set hot_start.from=run --set data.train=later.csv --set data.eval=null --set data.valid=0.2
+    --set hot_start.from=run --set data.train=later.csv --set data.eval=null --set data.valid=0.2 --set hot_start.relearn=true
 check "  measures the old model" jq -e '.old_tasks[0].before > 0' "$out"
 
 # A slot that no scored row has is missing in each, as it is in some training rows.

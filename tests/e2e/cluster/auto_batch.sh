@@ -38,7 +38,7 @@ same "has a lane for each worker" '2 2 0 f32' "$(shape short)"
 expect_exit 75 "made longer" train short --until 30
 same "it keeps its shape too" '2 2 0 f32' "$(shape short)"
 
-MTPS_VERBOSE=1 expect_exit 75 "a hot start with another batch" train hot --set 'hot_start={from: runs/whole, mode: all}' \
+MTPS_VERBOSE=1 expect_exit 75 "a hot start with another batch" train hot --set 'hot_start={from: runs/whole, mode: all, relearn: true}' \
     --set train.epochs=4 --until 2
 same "chooses its own" '128 16 1 bf16' "$(shape hot)"
 check "and keeps the optimisers' state as it is" test "$(grep -cE 'converted|reset' "$err")" = 0

@@ -6,7 +6,7 @@ rows() { awk 'BEGIN { for (i = 0; i < 96; i++) print i % 5 "," i % 3 "," i % 7 "
 { echo 'default,new?,null,km/h,leak[0],user id,Clicked (1=yes)' && rows; } >odd.csv
 { echo 'a,c,d,b,leak,user,y' && rows; } >plain.csv
 common='version: 2
-tables: {default: {init: zero}}
+tables: {default: {init: zero, optimizer: adagrad}}
 model: {type: lr}
 train: {batch_size: 8}'
 cat >odd.yaml <<YAML
@@ -44,7 +44,7 @@ check "a misspelt exception is reported" grep -q "except: the data has no column
 { printf 'a,"c\n(per day)",d,b,leak,user,y\n' && rows; } >broken.csv
 broken=(--set data.train=broken.csv --set data.eval=broken.csv)
 expect_exit 0 "a name of two lines" "$MTPS" train -c plain.yaml "${broken[@]}" --run-dir runs/broken --set train.epochs=2 \
-    --set 'features=[{names: [a, b, d]}, {name: c, column: "c\n(per day)"}]'
+    --set 'features=[{name: a}, {name: c, column: "c\n(per day)"}, {names: [d, b]}]'
 expect_exit 0 "is scored" "$MTPS" predict runs/broken -o broken.scores
 check "like a plain one" cmp broken.scores plain.scores
 expect_exit 0 "and drafted" "$MTPS" init --quick --data broken.csv --label y -o draft.yaml

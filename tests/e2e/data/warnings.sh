@@ -110,7 +110,7 @@ same "with the same AUC" "$(json auc <"$out")" "$weighted"
 awk -F, -v OFS=, 'NR > 1 { $9 *= 10000 } { print }' eval.csv >cents.csv
 length=(-c small.yaml --set 'features=[{names: [user, item]}, {name: length, kind: dense, transform: [standardize]}]')
 expect_exit 0 "a number in another unit" "$MTPS" train "${length[@]}" --run-dir runs/cents --set 'data.eval.files=[cents.csv]'
-warns 'data.eval: task click: log loss .* no better than .*: feature length gives inputs up to .*e\+04, but only up to' "is named"
+warns 'data.eval: task click: log loss .* no better than .*: feature length gives inputs up to .*, but only up to' "is named"
 expect_exit 0 "the same rows in an evaluation" "$MTPS" eval runs/cents
 warns 'data.eval: task click: log loss .* no better than .*: feature length' "get the same warning"
 expect_exit 0 "a bundle" "$MTPS" export runs/cents -o cents

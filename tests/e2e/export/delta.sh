@@ -18,7 +18,7 @@ same "have the same bits" 3 "$(grep -c 'bit-identical' "$out")"
 
 # A few steps more touch some of the rows.
 "$MTPS" train -c small.yaml --set train.batch_size=16 --set train.max_steps=40 --set "data.train.where=user == \"u7\" or user == \"u8\"" \
-    --set train.epochs=20 --set "hot_start={from: runs/small, mode: all}" --run-dir runs/next >/dev/null 2>&1
+    --set train.epochs=20 --set "hot_start={from: runs/small, mode: all, relearn: true}" --run-dir runs/next >/dev/null 2>&1
 expect_exit 0 "a delta of the next model" "$MTPS" export --ckpt runs/next -o b --version 3 --delta-from b/1 --json
 cp "$out" delta.json
 check "has some rows" test "$(json rows <delta.json)" -gt 0
@@ -30,7 +30,7 @@ check "its card names the base" grep -q 'version 1 (id' b/3/MODEL_CARD.md
 
 # Each from the one before. Of a few steps more the rows are fewer than since the complete version.
 "$MTPS" train -c small.yaml --set train.batch_size=16 --set train.max_steps=4 --set "data.train.where=user == \"u9\"" \
-    --set train.epochs=20 --set "hot_start={from: runs/next, mode: all}" --run-dir runs/third >/dev/null 2>&1
+    --set train.epochs=20 --set "hot_start={from: runs/next, mode: all, relearn: true}" --run-dir runs/third >/dev/null 2>&1
 "$MTPS" export --ckpt runs/third -o b --version 5 --delta-from b/1 --json >"$out"
 since_first=$(json rows <"$out")
 expect_exit 0 "a delta of a delta" "$MTPS" export --ckpt runs/third -o b --version 6 --delta-from b/3 --mmap --json

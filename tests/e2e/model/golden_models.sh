@@ -17,7 +17,7 @@ declare -A golden=(
     [bf16]=4a44dea6f4b2b5e83921749f1a3d471b
 )
 # shellcheck disable=SC2034
-golden_scores=dc032d6baceeac1fafe4a90f2159b513 # the SHA-256 of mmoe's scores, shortened
+golden_scores=95fa153caf02e6581f86e8debe39f152 # the SHA-256 of mmoe's scores, shortened
 # shellcheck disable=SC2034
 f32_models=(mmoe ple cgc deepfm wide_deep two_tower aitm esmm)
 

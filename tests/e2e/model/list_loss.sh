@@ -48,7 +48,7 @@ expect_error 78 list_weight "a resume with another weight" "${lists[@]}" --run-d
 hot=("${lists[@]}" --set hot_start.from=plain --set hot_start.mode=all)
 expect_exit 0 "a hot start switches it on" "${hot[@]}" --run-dir loaded --set train.max_steps=0
 same "  and keeps the weights" "$("$MTPS" predict -q --ckpt loaded -i two.csv)" "$("$MTPS" predict -q --ckpt plain -i two.csv)"
-expect_exit 0 "  It trains on" "${hot[@]}" --run-dir hot
+expect_exit 0 "  It trains on" "${hot[@]}" --run-dir hot --set hot_start.relearn=true
 check "  to the true slope" slope_is hot 0.85 1.15
 
 # Here blocks with memory of their own go backward in other chunks than they went forward.

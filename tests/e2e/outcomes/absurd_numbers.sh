@@ -41,9 +41,11 @@ has_limit later 180 179 9999
 cut -d, -f1-3,5 2.csv >likes.csv
 train frozen --from first --data likes.csv --add-task like=like
 same "  frozen tasks keep their scores" "$(score first 150)" "$(score frozen 150)"
+train held --from first --data 2.csv --add-task like=like --set hot_start.new_task.only_new=1000
+same "  also with only_new" "$(score first 150)" "$(score held 150)"
 
 mkdir log && cp 1.csv 2.csv log
 train followed job.yaml --set data.train=log --follow --set guard.passes=off \
-    --set 'follow={stop_when_idle: 1s, settle: 0s, pass_rows: 3000}'
+    --set=follow.{stop_when_idle=0s,settle=0s,pass_rows=3000}
 has_limit followed 180 179 9999
 finish

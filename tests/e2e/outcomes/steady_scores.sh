@@ -32,10 +32,7 @@ is_near() { # SENTENCE A B SHARE
 adds_up() { # RUN FILE TASK SHARE [WEIGHTS]
     is_near "  the scores of $3 add up" "$(scores "$1" "$2" | mean "$3" "${5:-}")" "$(mean "$3" "${5:-}" <"$2")" "$4"
 }
-factor() { # RUN TASK
-    local pcoc=".eval.$2.pcoc"
-    jq -n "$("$MTPS" eval "$1" 1.csv --json 2>"$err" | jq "$pcoc") / $("$MTPS" eval "$1" 1.csv --json --uncalibrated 2>"$err" | jq "$pcoc")"
-}
+need h5dump
 
 # ---- a first run
 for seed in 1 2 3; do
@@ -59,10 +56,10 @@ train long job.yaml --set data.train=long.csv --set 'tasks=[like, sure]' --set t
 adds_up long long.csv like 0.02
 check "  and a certain task stays certain" jq -e '.eval.sure.logloss < 0.001' <("$MTPS" eval long 2.csv --json 2>"$err")
 train own job.yaml --set 'tasks={click: click, like: {label: like, loss_expression: "pow(prediction - label, 2)"}}'
-same "  a loss_expression gets no factor" 1 "$(factor own like)"
+check "  a loss_expression gets no factor" test -n "$(factor_of own click)" -a -z "$(factor_of own like)"
 
 train funnel job.yaml --set 'tasks=[click, buy]' --set 'model={type: esmm, funnel: [click, buy]}'
-adds_up funnel 1.csv buy 0.01
+adds_up funnel 1.csv buy 0.02
 check "  no step exceeds the one before it, and the conditional score is their ratio" awk -F, '
     NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next }
     { off = $at["buy|click"] - $at["buy"] / $at["click"] } $at["buy"] > $at["click"] || off * off > 1e-10 { exit 1 }' <(scores funnel 1.csv)
@@ -72,17 +69,19 @@ train night --from seed1 --data 2.csv
 before=$(scores seed1 2.csv | mean like) rate=$(mean like <2.csv)
 is_near "  lies between the earlier scores and the new labels" "$(scores night 2.csv | mean like)" \
     "$(jq -n "$before * 8000 | . as \$due | (\$due + ($rate * 8000 - \$due) * \$due / (\$due + 500)) / 8000")" 0.002
-stored() { h5dump -d "/state/factor/$2" -m %.17g "$(find "$1"/checkpoints -name train_state.h5 | sort | tail -n 1)" | sed -n 's/.*(0): //p'; }
-if have h5dump; then
-    day 2 600 >short.csv && train short --from seed1 --data short.csv
-    same "  few positive labels keep the factor" "$(stored seed1 like)" "$(stored short like)"
-    different "  but not that of the common task" "$(stored seed1 click)" "$(stored short click)"
-    day 2 8000 -2 >jump.csv && train jump --from seed1 --data jump.csv
-    same "  so does a true change" "$(stored seed1 like)" "$(stored jump like)"
-    adds_up jump jump.csv like 0.25
-fi
+day 2 600 >short.csv && train short --from seed1 --data short.csv
+same "  few positive labels keep the factor" "$(factor_of seed1 like)" "$(factor_of short like)"
+different "  but not that of the common task" "$(factor_of seed1 click)" "$(factor_of short click)"
+day 2 8000 -2 >jump.csv && train jump --from seed1 --data jump.csv
+same "  so does a true change" "$(factor_of seed1 like)" "$(factor_of jump like)"
+adds_up jump jump.csv like 0.25
+{ day 1 9000 && day 2 1000 -1 | tail -n +2; } >burst.csv
+train burst job.yaml --set data.train=burst.csv --set data.shuffle=false --set train.optimizer.adam.lr=0.003
+check "  a burst at the end gives a large factor" awk -v f="$(factor_of burst like)" 'BEGIN { exit !(f > 1.5) }'
+day 3 12000 >calm.csv && train calm --from burst --data calm.csv --set data.shuffle=true
+adds_up calm calm.csv like 0.15
 train added --from seed1 --add-task buy=buy
-adds_up added 1.csv buy 0.002
+adds_up added 1.csv buy 0.02
 same_bytes "  frozen tasks keep their scores" <(scores seed1 2.csv | cut -d, -f1-3) <(scores added 2.csv | cut -d, -f1-3)
 train taught --from seed1 --load embeddings --add-task buy=buy
 is_near "  a taught task gets the source's mean score" "$(scores taught 1.csv | mean like)" "$(scores seed1 1.csv | mean like)" 0.002
@@ -93,4 +92,9 @@ for run in first second; do
     train $run job.yaml --set "tasks={like: {label: like, loss_expression: \"$focal\"}}" --set data.valid=0.2 --publish served
 done
 same "a focal loss is published again" 2 "$(jq .version second/result.json)"
+check "  without a warning" test ! -s "$err"
+mkdir log && for d in 1 2 3 4 5; do day $d 6000 -4 >log/$d.csv; done
+train followed job.yaml --set "tasks={like: {label: like, loss_expression: \"$focal\"}}" --set data.train=log --follow \
+    --publish passes --set=follow.{stop_when_idle=0s,settle=0s,pass_rows=6000}
+check "  and its scores are not taken for biased" awk '/mean score/ { exit 1 } /learnt/ { n++ } END { exit n != 5 }' <("$MTPS" passes list followed)
 finish

@@ -27,7 +27,7 @@ for key in min_count max_age; do
     same "  and its version has the vectors" "$(scores $key)" "$(scores "$key-versions")"
 done
 
-frozen=(m.yaml --run-dir frozen --set 'hot_start={from: max_age, mode: all, lr_scale: {"*": 0}}')
+frozen=(m.yaml --run-dir frozen --set 'hot_start={from: max_age, mode: all, relearn: true, lr_scale: {"*": 0}}')
 expect_exit 75 "a frozen layer that reads a feature and a block is saved" "$MTPS" train "${frozen[@]}" --until 3
 expect_exit 0 "  and resumed" "$MTPS" train "${frozen[@]}"
 same "  with its old scores" "$(scores max_age)" "$(scores frozen)"

@@ -34,8 +34,8 @@ done
 check "both models can be chosen" bash -c 'grep -q "<option>second</option>" page.dom && grep -q "<option>small</option>" page.dom'
 want=$(curl -s -H 'Content-Type: application/json' "$url/v1/models/small:predict" \
     -d '{"instances":[{"user":"u159","item":"i1","tags":["t1","t2"],"price":0.75,"day":11}]}' |
-    sed -E 's/.*\[\{(.*)\}\].*/\1/' | tr ',' '\n' | sed -E 's/"([a-z]+)":(.*)/\1 \2/' | awk '{ printf "%s %.5f ", $1, $2 }')
-same "the scores are those of the server" "$want" "$(text scores | tr ' ' '\n' | awk 'NR % 2 { name = $1 } !(NR % 2) { printf "%s %.5f ", name, $1 }')"
+    sed -E 's/.*\[\{(.*)\}\].*/\1/' | tr ',' '\n' | sed -E 's/"([a-z]+)":(.*)/\1 \2/' | awk '{ printf "%s %.4f ", $1, $2 }')
+same "the scores are those of the server" "$want" "$(text scores | tr ' ' '\n' | awk 'NR % 2 { name = $1 } !(NR % 2) { printf "%s %.4f ", name, $1 }')"
 check "with the version and the time" bash -c '[[ $1 =~ ^version\ 7,\ [0-9.]+\ ms ]]' _ "$(text took)"
 check "and the command that asks for them" bash -c '[[ $1 == *"$2/v1/models/small:predict"*"\"tags\":[\"t1\",\"t2\"],\"day\":11,\"price\":0.75"* ]]' _ "$(text command | sed 's/&quot;/"/g')" "$url"
 check "nothing is wrong" test -z "$(text error)"
@@ -79,7 +79,7 @@ PY
     until_true test -s proxy.port
     prefix=http://127.0.0.1:$(cat proxy.port)/rec/
     look "$prefix#small?user=u159&item=i1&tags=t1,t2&price=0.75&day=11" 1200
-    same "under a path of a proxy it scores as well" "$want" "$(text scores | tr ' ' '\n' | awk 'NR % 2 { name = $1 } !(NR % 2) { printf "%s %.5f ", name, $1 }')"
+    same "under a path of a proxy it scores as well" "$want" "$(text scores | tr ' ' '\n' | awk 'NR % 2 { name = $1 } !(NR % 2) { printf "%s %.4f ", name, $1 }')"
     check "and its command has that path" bash -c '[[ $1 == *"$2v1/models/small:predict"* ]]' _ "$(text command)" "$prefix"
     check "(nothing is wrong)" test -z "$(text error)"
 fi

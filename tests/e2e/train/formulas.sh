@@ -37,7 +37,8 @@ agree() { # SENTENCE RUN "var=value ...": the run's scores are those of the form
     for one in $3; do
         if [[ $one == data=* ]]; then data=${one#data=}; else vars+=(-v "$one"); fi
     done
-    run "$MTPS" predict --ckpt "runs/$2" --input "$data" -o got.csv -q
+    run "$MTPS" predict --ckpt "runs/$2" --input "$data" -o scores.csv -q
+    if [[ $3 == *loss=* ]]; then cp scores.csv got.csv; else without_factors "runs/$2" y <scores.csv >got.csv; fi
     awk -f "$TOP/tests/e2e/train/linear.awk" "${vars[@]}" "$data" >want.txt 2>n_cut.txt
     # Floats have 24 bits, and a few dozen roundings are on the way.
     if tail -n +2 got.csv | paste -d, - want.txt | awk -F, '
@@ -125,11 +126,11 @@ run train parts "${adam[@]}" "${cosine[@]}" --set train.max_steps=3
 run train parts "${adam[@]}" "${cosine[@]}"
 agree "a resumed run goes on with its schedule and its optimisers' state" parts "$by_adam warmup=2 fall=cosine"
 run train day "${adam[@]}" "${cosine[@]}"
-hot=("${adam[@]}" "${cosine[@]}" --set hot_start.from=runs/day)
+hot=("${adam[@]}" "${cosine[@]}" --set hot_start.from=runs/day --set hot_start.relearn=true)
 after="$by_adam warmup=2 fall=cosine total=6 from=6"
 run train all "${hot[@]}" --set hot_start.mode=all
 agree "after a hot start the schedule begins anew, and adam's steps go on" all "$after steps=12"
-run train third "${adam[@]}" "${cosine[@]}" --set hot_start.from=runs/all --set hot_start.mode=all
+run train third "${adam[@]}" "${cosine[@]}" --set hot_start.from=runs/all --set hot_start.relearn=true --set hot_start.mode=all
 agree "also over a second one" third "$after steps=18"
 run train sparse "${hot[@]}" --set hot_start.mode=sparse
 agree "for the tables alone, when they alone are loaded" sparse "$after steps=12 reset=dense"

@@ -66,7 +66,7 @@ expect_exit 0 "a task with labels only in the newest rows" train added "${added[
 same "  is tested on half of them" 60 "$(tested)"
 run train twice "${added[@]}" --set 'data.holdout=newest(ts, 0.1)' --set hot_start.from=added
 same "  a hot start on the same rows warns once" 1 "$(grep -c 'takes no step' "$err")"
-check "  and names the cold start" grep -q 'start without hot_start.from' "$err"
+check "  and names the key that trains all the same" grep -q 'hot_start.relearn: true' "$err"
 expect_exit 0 "if those labels have one date" ranks 3 "$MTPS" train m.yaml --run-dir undivided "${added[@]}" --set 'data.holdout=newest(date, 0.4)'
 check "  it is learnt without a test" grep -q 'no held-out metrics' "$err"
 expect_exit 0 "so is one whose older labels are all 0" train zeros "${held[@]}" --set data.valid=null \

@@ -42,7 +42,7 @@ static void test_fewer_values_than_buckets(void **state)
     expect(NULL, NULL, 0, 3, FLOATS(0, 0));
 }
 
-/* The model's input for `value`, after a training in which x was one of two texts. */
+/* The transforms' result for `value`, before its limits, after a training in which x was one of two texts. */
 static double input_for(struct data_sample *s, const char *even, const char *odd, const char *keys, float value)
 {
     char rows[4096] = "x,click\n", body[512];
@@ -58,7 +58,7 @@ static double input_for(struct data_sample *s, const char *even, const char *odd
     fit_transform_many(&s->fit->columns[0], many, 70, got);
     for (size_t i = 0; i < 70; i++) many[i] = fit_transform(&s->fit->columns[0], many[i]);
     assert_memory_equal(got, many, sizeof many);
-    return got[0];
+    return fit_transform_first(&s->fit->columns[0], value, s->fit->columns[0].cfg->n_transforms);
 }
 
 static void test_rounding_noise_is_no_scale(void **state)

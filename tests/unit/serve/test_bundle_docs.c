@@ -78,13 +78,15 @@ static void check_bundle(struct page *p, const char *path)
     assert_int_equal(unlink(path), 0);
 }
 
-/* Gives the first task the state that only some tasks have: limits, a funnel's fill and a factor. */
+/* Gives the first task the state that only some tasks have: limits, a funnel's fill and a factor. A number gets
+ * a range. */
 static void check_optional_state(struct page *p, struct bundle_sample *s, const char *path)
 {
     struct fit *f = s->fit;
     struct factors *factors;
     f->limits[0].label = 100;
     f->funnel_fills[0] = true;
+    f->columns[0].has_range = true;
     assert_int_equal(fit_list_arrays(f, &s->err), ST_OK);
     assert_int_equal(factors_read(s->settings, NULL, &factors, &s->err), ST_OK);
     factors_set(factors, 0, 3);

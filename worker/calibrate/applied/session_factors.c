@@ -113,7 +113,7 @@ static void inherit_task(struct session *s, size_t task, const struct factors *o
     const enum loss_kind loss = s->spec.settings->tasks[task].loss;
     struct factor_sums *own = &s->factor_sums[task];
     const bool is_old = t && t->old != SIZE_MAX, is_binary = loss_is_binary(loss);
-    if (is_binary) own->odds.source_factor = is_old ? old->of_task[t->old] : 1;
+    if (is_binary) own->odds.earlier_factor = is_old ? old->of_task[t->old] : 1;
     if (!is_old || t->other_output || old->settings->tasks[t->old].loss != loss) {
         factors_set(s->factors, task, 1);
         return;
@@ -154,7 +154,7 @@ enum status session_review_factors(struct session *s, const struct hot_plan *pla
         TRY(hot_remains_of(plan, &m, change, k, &remains, err));
         if (remains.is_intact) continue;
         s->factor_sums[k].odds.past = 0;
-        factors_set(s->factors, k, remains.has_new_weights ? 1 : s->factors->of_task[k]);
+        factors_set(s->factors, k, s->factors->of_task[k]); /* it has one now, also if the source had none */
     }
     return ST_OK;
 }

@@ -16,7 +16,7 @@ struct odds_basis {
     double past;          /* the positive labels behind the factor before this run or pass; 0: it gets a new one */
     double earlier_mean;  /* the mean score that the model before this run or pass gives its rows; 0: not measured */
     double positives;     /* the positive labels behind the present factor */
-    double source_factor; /* the factor of a hot start's source, for the scores that it teaches */
+    double earlier_factor; /* the factor before this run or pass, which the scores that a source teaches lack */
 };
 
 /* What one task's factor comes from. Plain data, which checkpoints store. */
