@@ -352,8 +352,6 @@ static void log_summary(const struct hot_start *h, const struct hot_coverage *co
              count_loaded(p->targets + p->n_tables, p->n_tensors), p->n_tensors, tasks.n ? tasks.text : "");
     buffer_close(&tasks);
     char line[HOT_NAME];
-    for (size_t k = 0; k < p->settings->n_tasks; k++)
-        if (p->new_task[k] && own_line(p, coverage, k, line)) log_line(LOG_BRIEF, "hot", "%s", line);
     for (size_t k = 0; k < p->settings->n_tasks && task_rows_line(p->settings, k, line); k++)
         log_line(LOG_BRIEF, "hot", "%s", line);
     if (p->advice) log_line(LOG_BRIEF, "hot", "%s", p->advice);

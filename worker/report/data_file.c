@@ -108,7 +108,8 @@ static void put_tasks(struct buffer *line, const json_t *tasks)
     if (n > TASKS_IN_LINE) buffer_printf(line, ", and %zu more in " RUN_DATA_READ, n - TASKS_IN_LINE);
 }
 
-static void log_lines(const json_t *doc, enum log_level level)
+/* A hot start has a line for each task of its own, so the labels are then a detail. */
+static void log_lines(const struct settings *s, const json_t *doc, enum log_level level)
 {
     const json_t *train = json_object_get(doc, "training");
     struct buffer rows = {0}, tasks = {0};
@@ -117,7 +118,7 @@ static void log_lines(const json_t *doc, enum log_level level)
     put_rows(&rows, ", ", doc, "testing");
     put_tasks(&tasks, json_object_get(train, "labels"));
     if (rows.n && !rows.failed) log_line(level, "data", "%s", rows.text);
-    if (tasks.n && !tasks.failed) log_line(level, "data", "%s", tasks.text);
+    if (tasks.n && !tasks.failed) log_line(s->hot_start.from ? LOG_DETAIL : level, "data", "%s", tasks.text);
     buffer_close(&rows);
     buffer_close(&tasks);
 }
@@ -137,7 +138,7 @@ void data_file_show(const struct session *s)
     json_t *doc = data_file_json(s);
     /* With data.holdout there are two trainings on the same files. The first, which has split_by set, logs its
      * summary of the data only as a detail, so that the user does not see it twice. */
-    log_lines(doc, s->spec.settings->split_by ? LOG_DETAIL : LOG_INFO);
+    log_lines(s->spec.settings, doc, s->spec.settings->split_by ? LOG_DETAIL : LOG_INFO);
     if (overview_of(s->fit) && write_file(s, doc, &why) != ST_OK)
         log_line(LOG_WARN, "report", RUN_DATA_READ " could not be written: %s", why.text);
     json_decref(doc);
