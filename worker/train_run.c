@@ -96,7 +96,8 @@ enum status run_measure_factors(struct train_run *r, struct error *err)
     const struct scorer_spec scorer = scorer_of(r);
     if (r->factor_step == r->state.step) return ST_OK;
     r->factor_step = r->state.step;
-    return factor_meter_run(r->spec->session, &scorer, r->state.step, err);
+    TRY(factor_meter_run(r->spec->session, &scorer, r->state.step, err));
+    return odds_meter_run(&r->odds, r->spec->session, &scorer, r->state.step, err);
 }
 
 enum status run_begin_odds(struct train_run *r, struct error *err)
@@ -125,8 +126,6 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     enum status st = dwa_collect(r->dwa, err);
     const bool measures = leads(r) && !session_follows(r->spec->session);
     if (st == ST_OK && measures) st = run_measure_factors(r, err);
-    const struct scorer_spec scorer = scorer_of(r);
-    if (st == ST_OK && measures) st = odds_meter_run(&r->odds, r->spec->session, &scorer, r->state.step, err);
     if (st == ST_OK && measures) st = run_measure_skew(r, maps, err);
     if (st != ST_OK || !leads(r)) {
         stale_state_destroy(stale_state);
@@ -185,8 +184,9 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     r->start_rows = r->state.position.rows;
     r->results = mem_zeroed(r->settings->n_scores * (1 + model_n_members(r->spec->session->model)), sizeof *r->results);
     r->undefined = mem_zeroed(r->settings->n_scores, sizeof *r->undefined);
-    r->valid = mem_zeroed(r->settings->n_scores, sizeof *r->valid);
+    r->valid = mem_zeroed(2 * r->settings->n_scores, sizeof *r->valid);
     if (!r->results || !r->undefined || !r->valid) return mem_error(err, "results", sizeof *r->results);
+    r->watched = r->valid + r->settings->n_scores;
     if (r->spec->start_path && !(r->path = mem_strdup(r->spec->start_path)))
         return mem_error(err, "path", strlen(r->spec->start_path));
     return ST_OK;

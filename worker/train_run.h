@@ -40,8 +40,9 @@ struct train_run {
     struct skip_cause skip_cause;  /* why the latest consecutive steps were skipped */
     struct metric_result *results; /* the metrics of the last evaluation (evaluator.h) */
     struct metric_result *valid;   /* [n_scores] the metrics on data.valid, measured at valid_step */
+    struct metric_result *watched; /* [n_scores] the last of those as early stopping sees them; a part of `valid` */
     uint64_t valid_step;
-    uint64_t factor_step;   /* the step at which the leader last measured the regressions' correction factors */
+    uint64_t factor_step;   /* the step at which the leader last measured the factors on the scores */
     struct odds_meter odds; /* at the leader */
     json_t *calibrated;     /* the metrics before and after calibration, or NULL */
     bool *undefined;        /* [n_scores] scratch of early stopping */
@@ -74,8 +75,7 @@ void run_close(struct train_run *r, enum status st);
 /* Begins a checkpoint of this step, after waiting for the previous one. Without `must`, a failure is only a warning,
  * until several come in a row. */
 enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_USE;
-/* At the leader of a run whose data has an end: gives the session the regression tasks' correction factors for this
- * step's model. */
+/* At the leader of a run whose data has an end: gives the session the factors on the scores of this step's model. */
 enum status run_measure_factors(struct train_run *r, struct error *err) MUST_USE;
 /* Before the first step of a run or pass, measures the model that it begins with, for the factors on the odds. */
 enum status run_begin_odds(struct train_run *r, struct error *err) MUST_USE;

@@ -66,7 +66,7 @@ static bool watches_equal_labels(const struct train_run *r)
 static bool replace_rule(struct train_run *r, struct settings *s, const char *names)
 {
     if (!s->hot_start.from || s->hot_start.mode == HOT_COLD || watches_equal_labels(r)) return false;
-    const size_t k = early_stop_other_task(s, r->results, r->undefined);
+    const size_t k = early_stop_other_task(s, r->watched, r->undefined);
     if (k == SIZE_MAX) return false;
     const char *written = s->train.early_stop_metric, *task = s->tasks[k].name;
     const char *metric = stop_rule_metric(loss_is_binary(s->tasks[k].loss));
@@ -90,17 +90,17 @@ static bool replace_rule(struct train_run *r, struct settings *s, const char *na
     return true;
 }
 
-/* Gives the metric in r->results that early stopping watches. *s gets a copy of the settings. If the configured
+/* Gives the metric in r->watched that early stopping watches. *s gets a copy of the settings. If the configured
  * metric is undefined on the validation rows, that copy may name another task and metric, which are then used. In a
  * mean over tasks, a task whose metric is undefined is left out, and is named in the log once. */
 static enum status watch(struct train_run *r, struct settings *s, double *value, struct error *err)
 {
     char names[512];
     *s = *r->settings;
-    *value = early_stop_value(s, has_factors(r), r->results, r->undefined);
+    *value = early_stop_value(s, has_factors(r), r->watched, r->undefined);
     put_names(s, r->undefined, names, sizeof names);
     if (isnan(*value) && replace_rule(r, s, names)) {
-        *value = early_stop_value(s, has_factors(r), r->results, r->undefined);
+        *value = early_stop_value(s, has_factors(r), r->watched, r->undefined);
         put_names(s, r->undefined, names, sizeof names);
     }
     if (isfinite(*value)) {
@@ -151,6 +151,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data, const 
     struct scorer_spec scorer = scorer_of(r, data);
     scorer.members = last;
     scorer.uncalibrated = !last; /* early stopping must not depend on the calibration */
+    scorer.keeps_factors = true;
     enum status st = health_create(session->model, &scorer.health, err);
     if (st == ST_OK && last) st = unseen_create(session, &scorer.unseen, err);
     if (st == ST_OK && last)
@@ -194,7 +195,7 @@ enum status validation_trace(struct train_run *r, struct error *err)
     TRY(held_out_check(s, err));
     struct scorer_spec scorer = scorer_of(r, s->eval ? s->eval : s->valid);
     if (!scorer.data) return ST_OK;
-    scorer.uncalibrated = true;
+    scorer.uncalibrated = scorer.keeps_factors = true;
     const double start = clock_seconds();
     TRY(trainer_settle(r->trainer, err));
     TRY(update_factors(r, err));
@@ -226,16 +227,29 @@ static void warn_of_frozen_watch(struct train_run *r, const struct settings *s)
              s->train.early_stop_task);
 }
 
+/* Fills r->watched, after r->results has got the metrics on data.valid. Early stopping ignores the factors on the odds,
+ * so an error is measured again without them. They do not change a metric of the order. */
+static enum status measure_watched(struct train_run *r, struct error *err)
+{
+    struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
+    bool has_odds = false;
+    for (size_t k = 0; k < r->settings->n_tasks; k++) has_odds |= factor_suits_odds(r->settings, k);
+    memcpy(r->watched, r->results, r->settings->n_scores * sizeof *r->watched);
+    scorer.uncalibrated = true;
+    return has_odds && has_factors(r) && !early_stop_rises(r->settings) ? evaluate(&scorer, r->watched, err) : ST_OK;
+}
+
 /* Records this step's model as the best so far, and sets *better, if the metric that early stopping watches in
- * r->results beats the earlier best. */
+ * r->watched beats the earlier best. */
 static enum status compete(struct train_run *r, uint64_t step, bool *better, struct error *err)
 {
     struct settings s;
     double value;
+    TRY(measure_watched(r, err));
     TRY(watch(r, &s, &value, err));
     const uint8_t *trains = rates_sole_tasks(r->spec->session->rates);
     if (trains) {
-        const double stand_in = early_stop_stand_in(&s, has_factors(r), r->results, trains);
+        const double stand_in = early_stop_stand_in(&s, has_factors(r), r->watched, trains);
         if (isfinite(stand_in)) value = stand_in;
     }
     /* If the watched value is exactly unchanged because only frozen tasks decide it, the new model counts as better.
@@ -354,7 +368,7 @@ static enum status judge_earlier_best(struct train_run *r, uint64_t step, struct
 {
     struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
     bool is_loaded = false, better;
-    scorer.uncalibrated = true;
+    scorer.uncalibrated = scorer.keeps_factors = true;
     if (leads(r)) TRY(load_earlier_best(r, step, &is_loaded, err));
     TRY(crew_tell(r->spec->crew, &is_loaded, sizeof is_loaded, "the best checkpoint to be loaded", err));
     if (is_loaded) TRY(session_share_factors(r->spec->session, err));

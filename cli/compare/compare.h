@@ -78,7 +78,6 @@ struct compare_cell {
     uint64_t epoch_steps;
     const char **scores; /* [n_scores] names of the tasks' scores, as configured */
     size_t n_scores;
-    bool has_binary_task; /* validation during training then lacks the factors on its odds */
     bool early_stop;
     const char *watch_task, *watch_metric; /* of early stopping; NULL: the mean, any */
 };

@@ -20,7 +20,6 @@
 #include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
 #include "common/config/rules/rules.h"
-#include "common/kinds/loss.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
@@ -544,7 +543,6 @@ static enum status describe_training(struct planner *p, struct compare_cell *cel
 static enum status name_scores(struct planner *p, struct compare_cell *cell,
                                const struct settings *s)
 {
-    for (size_t k = 0; k < s->n_tasks; k++) cell->has_binary_task |= loss_is_binary(s->tasks[k].loss);
     cell->n_scores = s->n_scores;
     cell->scores = arena_take(p->c->arena, s->n_scores, sizeof *cell->scores);
     if (!cell->scores) return no_memory(p->err);

@@ -314,7 +314,7 @@ static enum status go_on(struct crowd *w, struct child *ch)
     enum status st = ST_OK;
     if (ch->need.step == STEP_EVAL)
         st = keep_output(w, ch, &err);
-    else if (compare_measures(c, ON_VALID) && !c->cells[r->cell].has_binary_task)
+    else if (compare_measures(c, ON_VALID))
         st = compare_reuse_valid(c, r, &err);
     if (st != ST_OK) {
         fail_run(w, ch, st, arena_strdup(c->arena, err.text));

@@ -207,6 +207,8 @@ static void infer_block(const struct scorer *s, struct scorer_thread *h)
         factors_shift(s->spec->session->factors, NULL, h->batch->n_rows, copy);
     }
     if (!s->spec->uncalibrated) session_calibrate(s->spec->session, h->batch, h->logits);
+    if (s->spec->uncalibrated && s->spec->keeps_factors)
+        factors_shift(s->spec->session->factors, NULL, h->batch->n_rows, h->logits);
     for (size_t i = 0; i < n_members; i++)
         memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i), infer_member(h->work, i),
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);

@@ -35,6 +35,7 @@ struct scorer_spec {
         members; /* the outputs of each member follow those of their mean: scorer_member */
     bool
         uncalibrated; /* the session's calibration and factors on the odds are not applied; members never get them */
+    bool keeps_factors;     /* the factors on the odds are applied although `uncalibrated` is set */
     bool also_uncalibrated; /* the outputs with factors in place of the calibration follow those of the members */
     struct unseen *unseen; /* counts ids that training never met; NULL: nobody asks */
     /* Keeps so many bytes of the embedding rows that other ranks have sent (row_cache.h). The

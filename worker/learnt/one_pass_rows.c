@@ -74,8 +74,8 @@ static enum status choose_learners(struct row_comparison *c, const struct settin
     }
     const bool user_decides = h->new_task.only_new || h->n_freeze || h->lr_scale.n;
     if (user_decides || (!harmed && (!added || FEW_NEW * n_new >= n_rows))) return ST_OK;
-    s->freeze =
-        (struct hot_freeze){learners, harmed, .reason = harmed ? "the new rows would harm an old task" : "next to no row is new"};
+    s->freeze = (struct hot_freeze){learners, harmed,
+                                    .reason = harmed ? "the new rows would harm an old task" : "next to no row is new"};
     return ST_OK;
 }
 

@@ -119,7 +119,8 @@ static enum status score(struct measuring *m, struct error *err)
                                        .client = j->client,
                                        .crew = &j->crew,
                                        .threads = j->threads,
-                                       .uncalibrated = m->rows != SESSION_EVAL};
+                                       .uncalibrated = m->rows != SESSION_EVAL,
+                                       .keeps_factors = m->rows == SESSION_VALID};
     enum status st = j->leader ? load(m, scorer.data, err) : ST_OK;
     if (st != ST_OK && !saver_may_be_damage(st)) return st;
     if (st != ST_OK) m->obstacle = *err;

@@ -74,7 +74,8 @@ static double rate_of_ids(const struct node *root)
 {
     const struct node *features = child(root, "features");
     size_t n = 0;
-    for (size_t i = 0; features && features->kind == NODE_LIST && i < features->n; i++) n += count_ids(features->items[i]);
+    for (size_t i = 0; features && features->kind == NODE_LIST && i < features->n; i++)
+        n += count_ids(features->items[i]);
     return n <= 4 ? 0.4 : fmax(0.1, 0.8 / sqrt((double)n));
 }
 

@@ -75,7 +75,7 @@ def scores(run):
     mtps("predict", "--ckpt", run, "--input", "old.csv", "-o", f"{run}.csv", "-q")
     with open(f"{run}.csv") as file:
         logits = [[-math.log(1 / float(row[task]) - 1) for task in ("click", "like")] for row in csv.DictReader(file)]
-    return [z - first for row in logits for z, first in zip(row, logits[0])]
+    return [z - first for row in logits for z, first in zip(row, logits[0], strict=True)]
 
 
 def train(run, config):

@@ -49,8 +49,9 @@ print(max(runs, key=lambda r: sum(t["auc"] for t in r["eval"].values()))["run_di
 }
 if have python3; then same "and has the same winner" "$(best some.json)" "$(best "$out")"; fi
 
-# ---- the metrics of a finished run are those of its final scores
+# ---- what training has validated is not scored again
 finished=$(dirname "$stopped")
+check "by a second process" bash -c '! grep -q health "$1"' _ "$finished/eval-valid.json"
 expect_exit 0 "mtps eval" "$MTPS" eval --ckpt "$finished" --on valid --json
 metrics() { sed -E 's/.*"eval"://; s/\}\}.*//; s/([0-9]{9})[0-9]*/\1/g' "$1"; }
 same "gives the same metrics in the same order" "$(metrics "$out")" "$(metrics "$finished/eval-valid.json")"

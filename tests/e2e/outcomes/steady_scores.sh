@@ -58,6 +58,10 @@ check "  and a certain task stays certain" jq -e '.eval.sure.logloss < 0.001' <(
 train own job.yaml --set 'tasks={click: click, like: {label: like, loss_expression: "pow(prediction - label, 2)"}}'
 check "  a loss_expression gets no factor" test -n "$(factor_of own click)" -a -z "$(factor_of own like)"
 
+train stopped job.yaml --set data.valid=2.csv --set 'train.early_stop={task: like, metric: logloss}' --set 'train.eval_every=40 steps'
+best=$(jq .best_step stopped/result.json)
+is_near "  validation has the factor" "$(jq "select(.kind == \"valid\" and .step == $best).tasks.like.pcoc" stopped/metrics.jsonl)" \
+    "$("$MTPS" eval -q stopped --on valid --json | jq .eval.like.pcoc)" 0.00001
 train funnel job.yaml --set 'tasks=[click, buy]' --set 'model={type: esmm, funnel: [click, buy]}'
 adds_up funnel 1.csv buy 0.02
 check "  no step exceeds the one before it, and the conditional score is their ratio" awk -F, '

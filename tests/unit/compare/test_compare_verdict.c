@@ -23,7 +23,8 @@ static struct compare study(size_t n_cells, size_t n_seeds)
     c.runs = arena_take(c.arena, c.n_runs, sizeof *c.runs);
     for (size_t i = 0; i < n_cells; i++) c.cells[i].label = letters[i];
     for (size_t i = 0; i < c.n_runs; i++)
-        c.runs[i] = (struct compare_run){.cell = i / n_seeds, .state = RUN_DONE, .steps = 1, .metrics = {json_object()}};
+        c.runs[i] =
+            (struct compare_run){.cell = i / n_seeds, .state = RUN_DONE, .steps = 1, .metrics = {json_object()}};
     return c;
 }
 

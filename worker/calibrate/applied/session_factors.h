@@ -13,9 +13,9 @@ struct amount_sums {
 
 /* What the factor on a binary task's odds rests on. */
 struct odds_basis {
-    double past;          /* the positive labels behind the factor before this run or pass; 0: it gets a new one */
-    double earlier_mean;  /* the mean score that the model before this run or pass gives its rows; 0: not measured */
-    double positives;     /* the positive labels behind the present factor */
+    double past;           /* the positive labels behind the factor before this run or pass; 0: it gets a new one */
+    double earlier_mean;   /* the mean score that the model before this run or pass gives its rows; 0: not measured */
+    double positives;      /* the positive labels behind the present factor */
     double earlier_factor; /* the factor before this run or pass, which the scores that a source teaches lack */
 };
 
