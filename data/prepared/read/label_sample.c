@@ -65,12 +65,37 @@ static void walk_close(struct walk *w)
 
 /* ---- counting ---- */
 
+/* Whether each label that a page has is learnt as it is, with the weight 1. */
+static bool has_plain_labels(const struct label_sample *s)
+{
+    const struct schema *schema = s->data->spec.schema;
+    return !schema->plan->row_weights && !schema->settings->model.steps.n && dataset_negative_weight(s->data) == 1 &&
+           !(s->data->uses && s->data->uses->changed);
+}
+
+/* Counts such labels by the column's distinct values, which is several times as fast as by rows. */
+static void count_plain(const struct page_slice *rows, const struct column *c, struct sampled_task *t)
+{
+    uint32_t counts[PAGE_ROWS];
+    slice_count(rows, c, counts);
+    for (size_t v = 0; v < c->n_values; v++) {
+        if (isnan(c->numbers[v])) continue;
+        /* In units of 2^-24, the sum is exact, and so does not depend on the pages. */
+        t->positive_weight = t->n_positive += counts[v] * (rint((double)c->numbers[v] * 0x1p24) * 0x1p-24);
+        t->weight = t->n_labels += counts[v];
+    }
+}
+
 static enum status count_slice(void *walk, const struct page_slice *rows, UNUSED struct error *err)
 {
     const struct walk *w = walk;
     const struct label_sample *s = w->sample;
     const size_t n_tasks = n_tasks_of(s);
-    for (size_t i = 0; i < rows->n; i++) {
+    const bool is_plain = has_plain_labels(s);
+    for (size_t k = 0; is_plain && k < n_tasks; k++)
+        if (s->tasks[k].is_wanted)
+            count_plain(rows, rows->page->columns + rows->page->layout->labels + k, &s->tasks[k]);
+    for (size_t i = 0; !is_plain && i < rows->n; i++) {
         row_uses_read(&w->reading, rows, i);
         for (size_t k = 0; k < n_tasks; k++) {
             struct sampled_task *t = &s->tasks[k];
@@ -109,7 +134,6 @@ static bool is_sampled(const struct walk *w, const struct page_slice *rows, size
 {
     const struct label_sample *s = w->sample;
     const uint64_t row = rows->first_row + rows->offsets[i];
-    if (!label_sample_has(&w->widest, row)) return false;
     row_uses_read(&w->reading, rows, i);
     for (size_t k = 0; k < n_tasks_of(s); k++)
         if (s->tasks[k].is_wanted && w->reading.uses[k] != LEARNS_NOTHING && label_sample_has(&s->tasks[k], row))
@@ -124,9 +148,9 @@ static enum status read_slice(void *walk, const struct page_slice *rows, struct 
     uint32_t chosen[PAGE_ROWS], offsets[PAGE_ROWS];
     struct page_slice own = {rows->page, chosen, 0, rows->first_row, offsets};
     for (size_t i = 0; i < rows->n; i++) {
+        if (!label_sample_has(&w->widest, rows->first_row + rows->offsets[i]) || !is_sampled(w, rows, i)) continue;
         chosen[own.n] = rows->rows[i];
-        offsets[own.n] = rows->offsets[i];
-        own.n += is_sampled(w, rows, i);
+        offsets[own.n++] = rows->offsets[i];
     }
     if (!own.n) return ST_OK;
     if (w->n_read + own.n > store->n) TRY(store_resize(store, w->n_read + own.n, err));
