@@ -76,7 +76,7 @@ static double rate_of_ids(const struct node *root)
     size_t n = 0;
     for (size_t i = 0; features && features->kind == NODE_LIST && i < features->n; i++)
         n += count_ids(features->items[i]);
-    return n <= 4 ? 0.4 : fmax(0.1, 0.8 / sqrt((double)n));
+    return n <= 6 ? 0.4 : fmax(0.1, 2.4 / (double)n);
 }
 
 static enum status add(struct arena *a, struct node *map, const struct node *earlier, const struct linear_default *d,
