@@ -8,6 +8,10 @@
 name: kuairand-road
 include: kuairand-mmoe.yaml
 
+# Each type gets its default optimisers, since those of a network would leave lr undertrained.
+tables: {default: {optimizer: null}}
+train: {optimizer: null}
+
 model:
   type: mmoe
   # --equal-params scales these widths until each type has as many parameters as the first.
@@ -16,7 +20,7 @@ model:
   gates: {layers: []}
   towers: {layers: [32]}
   # wide_deep: the ids that the linear part memorises.
-  wide: {features: [user_id, video_id, author_id, music_id, tab, duration_bucket], optimizer: {ftrl: {lr: 0.1}}}
+  wide: {features: [user_id, video_id, author_id, music_id, tab, duration_bucket]}
   # two_tower: user and context features in one tower, video features in the other.
   user:
     features: [user_id, tab, hour, user_active_degree, "is_*", "*_range", onehot_feat0..17,

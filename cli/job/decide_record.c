@@ -1,5 +1,6 @@
 #include "cli/job/decide_record.h"
 
+#include <jansson.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
@@ -9,6 +10,7 @@
 #include "common/config/shape.h"
 #include "common/kinds/optimizer.h"
 #include "common/math/optim_convert.h"
+#include "common/store/run_dir.h"
 #include "worker/early_stop.h"
 #include "worker/hot/plan/rates.h"
 
@@ -22,6 +24,17 @@ static void put_key(const struct settings *s, struct decision d, const char *rea
 {
     d.key = d.name;
     decisions_put(s, d, "%s", config_given(s, d.key) ? WRITTEN : reason);
+}
+
+bool decide_record_was_chosen(const char *run, const char *key)
+{
+    char path[PATH_MAX];
+    json_t *file = json_load_file(run_dir_path(path, run, RUN_DECISIONS), 0, NULL);
+    const json_t *decision = json_object_get(json_object_get(file, "decisions"), key);
+    const char *reason = json_string_value(json_object_get(decision, "reason"));
+    const bool was = reason && strcmp(reason, WRITTEN) != 0;
+    json_decref(file);
+    return was;
 }
 
 static const char *why_batch(const struct settings *s)

@@ -18,4 +18,7 @@ void decide_record(const struct session *session, const struct hot_plan *plan, c
  * Call it once that first training has made its own decisions. */
 void decide_record_holdout(const struct settings *s, bool is_skipped);
 
+/* Whether the decisions of a stored run say that mtps has chosen this batch setting, and not the user. */
+bool decide_record_was_chosen(const char *run, const char *key);
+
 #endif

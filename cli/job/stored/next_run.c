@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/job/decide_record.h"
 #include "cli/job/stored/named_run.h"
 #include "cli/job/stored/new_labels.h"
 #include "cli/job/stored/run_home.h"
@@ -24,6 +25,8 @@
 
 /* ---- what is inherited ---- */
 
+static const char *const OPEN_LANES = "train.lanes=null";
+
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err)
 {
@@ -41,6 +44,10 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
      * them, so they go back to their defaults. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
+    /* Lanes that only suited the old job's workers would leave some of the new job's idle. Those of a raised batch
+     * follow from that batch, which is inherited. */
+    const bool is_raised = stored->train.batch_size > stored->train.base_batch_size;
+    if (!is_raised && decide_record_was_chosen(run, "train.lanes")) key_changes_add(keys, &OPEN_LANES, 1);
     stored_keys_unresolve(stored, keys);
     if (!file_is_same(home.path, ".")) stored_keys_anchor_sources(stored, home.path, keys);
     return ST_OK;
@@ -199,11 +206,11 @@ void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes 
 /* ---- the folder ---- */
 
 /* Whether a KEY=VALUE setting enters the hash in the new run's name. hot_start.from does not, nor do the sections
- * log, cluster and checkpoint, which only say how a job runs. */
+ * log, cluster and checkpoint, which only say how a job runs, nor the lanes that it leaves open. */
 static bool tells_runs_apart(const char *set)
 {
     return !is_in_section(set, "log") && !is_in_section(set, "cluster") && !is_in_section(set, "checkpoint") &&
-           strncmp(set, "hot_start.from=", strlen("hot_start.from=")) != 0;
+           strcmp(set, OPEN_LANES) != 0 && strncmp(set, "hot_start.from=", strlen("hot_start.from=")) != 0;
 }
 
 static void put_sets(struct buffer *text, const char *const *sets, size_t n)

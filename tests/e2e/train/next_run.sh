@@ -15,6 +15,15 @@ train small.yaml --set tasks.like=null --publish served --set cluster.servers=3 
     --set data.valid=0.2 --set 'train.early_stop={patience: 2}' >/dev/null
 old=$(digest runs/small)
 
+# ---- lanes ----
+
+train small.yaml --set train.lanes=null --run-dir open >/dev/null && train open >/dev/null
+train small.yaml --set train.lanes=1 --run-dir written >/dev/null
+for pair in open:2 written:1; do
+    expect_exit 0 "two workers go on from ${pair%:*}" train --from "${pair%:*}" --data new/1.csv --workers 2 --run-dir "${pair%:*}-next"
+    same "  with these lanes" "${pair#*:}" "$(get "${pair%:*}-next" train.lanes)"
+done
+
 # ---- a new task on rows with all labels ----
 
 expect_exit 0 "a task is added" train --from runs/small --add-task like --add-task 'long=play >= 10' --data 'new/*.csv'
