@@ -83,7 +83,7 @@ ALWAYS_INLINE void prefetch_block(const struct server *s, size_t f, size_t n)
         PREFETCH_FAR(s->mean_counts + f);
         PREFETCH_FAR(s->mean_spans + f);
     }
-    if (!s->spec.bf16) return;
+    if (!s->sent.last) return;
     prefetch_bytes(s->sent.last + f, n * sizeof *s->sent.last);
     prefetch_bytes(s->sent.differences + f, n);
 }
@@ -95,7 +95,8 @@ static void step_dense(struct server *s, struct shard *h)
         size_t n = smaller(h->dense.end - f, DENSE_BLOCK);
         if (learns) prefetch_block(s, f + n, smaller(h->dense.end - f - n, DENSE_BLOCK));
         if (learns && h->status == ST_OK) apply_block(s, h, f, n);
-        if (s->spec.bf16) dense_delta_update(&s->sent, f, n, s->params + f);
+        if (s->rounded) bfloat16_copy_rounded(n, s->params + f, s->rounded + f);
+        if (s->sent.last) dense_delta_update(&s->sent, f, n, s->params + f);
     }
 }
 
@@ -185,10 +186,10 @@ static enum status answer_pulls(struct server *s, struct shard *h, size_t sender
     for (size_t t = 0; t < s->spec.n_tables; t++) {
         const struct wire_keys *k = &slot->view.pulls[t];
         struct range r = bucket_range(k->keys, k->n, s->buckets, h->buckets);
-        size_t at = (size_t)(slot->answer[t] - slot->rows) + r.first * s->tables[t].dim;
+        size_t at = (size_t)(slot->answer->of_table[t] - slot->answer->floats) + r.first * s->tables[t].dim;
         h->requests[t] = (struct pull_request){0};
         if (r.end > r.first)
-            h->requests[t] = (struct pull_request){r.end - r.first, k->keys + r.first, slot->rows + at};
+            h->requests[t] = (struct pull_request){r.end - r.first, k->keys + r.first, slot->answer->floats + at};
     }
     TRY(pulls_answer(&h->pulls[sender], h->tables, h->requests, &h->err));
     for (size_t t = 0; t < s->spec.n_tables; t++) {

@@ -30,6 +30,7 @@ static void port_pull(const void *s, size_t table, size_t n, const uint64_t *key
 struct server_port server_port(struct server *s)
 {
     return (struct server_port){.server = s,
+                                .kept_answers = s->spec.kept_answers,
                                 .accept = port_accept,
                                 .update = port_update,
                                 .answer = port_answer,

@@ -47,7 +47,10 @@ static void make_dense(struct server *s)
     struct arena *a = &s->arena;
     ARENA_WITH(mem_huge, a, s->params, s->n_dense);
     if (s->spec.only_scores) return;
-    if (s->spec.bf16) dense_delta_encoder_init(a, s->n_dense, &s->sent);
+    if (s->spec.bf16 && s->spec.kept_answers)
+        ARENA_WITH(mem_huge, a, s->rounded, s->n_dense);
+    else if (s->spec.bf16)
+        dense_delta_encoder_init(a, s->n_dense, &s->sent);
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
@@ -187,6 +190,14 @@ static enum status make_shards(struct server *s, const struct server_spec *spec,
     return status_of_shards(s, err);
 }
 
+static void make_slot(struct server *s, struct worker_slot *slot)
+{
+    ARENA_ARRAY(&s->arena, slot->n_rows, s->spec.n_tables);
+    slot->answer = ARENA_ARRAY(&s->arena, slot->ring, s->n_answers);
+    for (size_t i = 0; slot->ring && i < s->n_answers; i++)
+        ARENA_ARRAY(&s->arena, slot->ring[i].of_table, s->spec.n_tables);
+}
+
 static enum status fill(struct server *s, const struct server_spec *spec,
                         struct error *err)
 {
@@ -197,6 +208,7 @@ static enum status fill(struct server *s, const struct server_spec *spec,
     s->n_dense = s->dense.end - s->dense.first;
     s->n_blocks = (s->n_dense + DENSE_BLOCK - 1) / DENSE_BLOCK;
     s->n_senders = spec->n_workers;
+    s->n_answers = spec->kept_answers ? spec->kept_answers : 1;
     struct arena *a = &s->arena;
     ARENA_ARRAY(a, s->boundaries, spec->n_servers + 1);
     ARENA_ARRAY(a, s->tables, spec->n_tables);
@@ -208,10 +220,7 @@ static enum status fill(struct server *s, const struct server_spec *spec,
         s->boundaries[i + 1] = partition_buckets(i, spec->n_servers).end;
     copy_tables(s, spec);
     make_dense(s);
-    for (size_t w = 0; w < spec->n_workers; w++) {
-        ARENA_ARRAY(a, s->workers[w].answer, spec->n_tables);
-        ARENA_ARRAY(a, s->workers[w].n_rows, spec->n_tables);
-    }
+    for (size_t w = 0; w < spec->n_workers; w++) make_slot(s, &s->workers[w]);
     ARENA_ARRAY(a, s->chains, spec->n_tables);
     join_plan_make(a, spec->n_lanes, spec->bf16, &s->plan);
     ARENA_ARRAY(a, s->sender_of_part, spec->n_lanes);
@@ -248,7 +257,8 @@ void server_destroy(struct server *s)
     changed_rows_close(s);
     for (size_t i = 0; s->shards && i < s->spec.n_shards; i++)
         close_shard(&s->shards[i], s->spec.n_tables, s->spec.n_workers);
-    for (size_t w = 0; s->workers && w < s->spec.n_workers; w++) mem_free(s->workers[w].rows);
+    for (size_t w = 0; s->workers && w < s->spec.n_workers; w++)
+        for (size_t i = 0; s->workers[w].ring && i < s->n_answers; i++) mem_free(s->workers[w].ring[i].floats);
     mem_free(s->decay);
     arena_close(&s->rates_arena);
     arena_close(&s->arena);
@@ -277,19 +287,21 @@ static enum status place_answer(struct server *s, struct worker_slot *slot,
         slot->n_rows[t] = pulls ? pulls[t].n : 0;
         floats += (slot->n_rows[t] * s->tables[t].dim + 1) / 2 * 2;
     }
-    if (floats > slot->capacity) {
+    if (++slot->answer == slot->ring + s->n_answers) slot->answer = slot->ring;
+    struct answer_rows *rows = slot->answer;
+    if (floats > rows->capacity) {
         size_t capacity = floats + floats / 2;
-        mem_free(slot->rows);
-        slot->capacity = 0;
-        slot->rows = mem_array(capacity, sizeof *slot->rows);
-        if (!slot->rows)
-            return mem_error(err, "embedding rows of a reply", capacity * sizeof *slot->rows);
-        slot->capacity = capacity;
+        mem_free(rows->floats);
+        rows->capacity = 0;
+        rows->floats = mem_array(capacity, sizeof *rows->floats);
+        if (!rows->floats)
+            return mem_error(err, "embedding rows of a reply", capacity * sizeof *rows->floats);
+        rows->capacity = capacity;
     }
-    float *at = slot->rows;
+    float *at = rows->floats;
     for (size_t t = 0; t < s->spec.n_tables; t++) {
         size_t n = slot->n_rows[t] * s->tables[t].dim;
-        slot->answer[t] = at;
+        rows->of_table[t] = at;
         if (n & 1) at[n] = 0;
         at += (n + 1) / 2 * 2;
     }
@@ -411,9 +423,9 @@ enum status server_answer(struct server *s, size_t worker, struct wire_answer *o
                                 .updates = s->updates + (s->half == WIRE_DENSE_HALF && s->pushing),
                                 .n_tables = s->spec.n_tables,
                                 .n_dense = wire_dense_floats(s->half, s->n_dense),
-                                .dense = s->spec.bf16 ? NULL : s->params,
+                                .dense = s->spec.bf16 ? s->rounded : s->params,
                                 .dense16 = s->sent.last,
-                                .rows = slot->answer,
+                                .rows = slot->answer->of_table,
                                 .rows16 = s->rows16,
                                 .n_rows = slot->n_rows};
     return ST_OK;
@@ -431,7 +443,7 @@ uint64_t server_rows(const struct server *s, size_t table)
 
 uint64_t server_bytes(const struct server *s)
 {
-    uint64_t n = s->n_dense * (sizeof *s->params + (s->sent.last ? 2 * sizeof *s->sent.last : 0));
+    uint64_t n = s->n_dense * (sizeof *s->params + (s->sent.last || s->rounded ? sizeof(float) : 0));
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
     if (s->mean) n += s->n_dense * (sizeof *s->mean + sizeof *s->mean_counts + sizeof *s->mean_spans);
@@ -439,6 +451,6 @@ uint64_t server_bytes(const struct server *s)
         for (size_t t = 0; t < STORES_PER_TABLE * s->spec.n_tables; t++)
             if (s->shards[i].tables[t]) n += table_bytes(s->shards[i].tables[t]);
     for (size_t w = 0; w < s->spec.n_workers; w++)
-        n += s->workers[w].capacity * sizeof(float);
+        for (size_t i = 0; i < s->n_answers; i++) n += s->workers[w].ring[i].capacity * sizeof(float);
     return n;
 }

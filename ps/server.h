@@ -73,6 +73,9 @@ struct server_spec {
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */
     bool ahead; /* workers send the next step's message before they have the answer */
     size_t staleness; /* a pull's keys are pushed so many steps late; it only saves look-ups */
+    /* For a worker in this process that copies no answer: the embedding rows of so many answers stay valid, and the
+     * dense parameters of the last one are floats even with bf16. 0: answers are sent or copied. */
+    size_t kept_answers;
     /* The threads that will update the shards, or NULL. Each makes its own shards, so that their
      * memory is on its NUMA node. They are borrowed, and also copy the rows to publish. */
     struct threads *threads;

@@ -60,14 +60,19 @@ struct shard {
     struct error err;
 };
 
+/* The embedding rows of one answer. */
+struct answer_rows {
+    float *floats; /* of all tables, packed, each table rounded up to 8 bytes */
+    size_t capacity;
+    const float **of_table; /* [n_tables] into floats */
+};
+
 /* What one worker sent and gets back in the step at work. */
 struct worker_slot {
     bool here;
     struct wire_step view;
-    float *rows; /* answers of all tables, packed, each table rounded up to 8 bytes */
-    size_t capacity;
-    const float **answer; /* [n_tables] into rows */
-    size_t *n_rows;       /* [n_tables] */
+    struct answer_rows *ring, *answer; /* [n_answers]; the one of this step */
+    size_t *n_rows;                    /* [n_tables] */
 };
 
 /* Loads of buckets, and how far rows have left after new boundaries (bucket_move.c). */
@@ -83,11 +88,12 @@ struct server {
     struct server_table *tables;
     bool *rows16; /* [n_tables] weights are bf16, and travel so */
     struct range buckets, dense; /* of the whole; dense in floats */
-    size_t n_dense, n_blocks;
+    size_t n_dense, n_blocks, n_answers;
     size_t *boundaries; /* [n_servers + 1] first bucket of each server */
 
     float *params;                 /* [n_dense] */
     struct dense_delta_encoder sent;    /* params as they travel, with spec.bf16 */
+    float *rounded;                /* [n_dense] replaces `sent` with spec.kept_answers */
     float *slots[OPTIM_MAX_SLOTS]; /* [n_dense] or NULL; both optimisers' */
     size_t n_slots;
     float *mean, *mean_counts;     /* [n_dense] with spec.averages (mean.c), else NULL */

@@ -1,5 +1,6 @@
 /* Finds what `mtps train` would decide for a cell, above all the batch size, which becomes a part of the cell's
  * name. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "cli/compare/compare_planner.h"
@@ -61,12 +62,24 @@ static enum status settle_period(struct planner *p, struct compare_cell *cell, c
                                         (unsigned long long)shape_steps(&batch, every.steps), epochs, seconds));
 }
 
-static enum status settle_beta2(struct planner *p, struct compare_cell *cell, struct run_shape shape)
+/* Writes the settings that a training would derive from this batch and these lanes. */
+static enum status settle_derived(struct planner *p, struct compare_cell *cell, const struct settings *s,
+                                  struct run_shape shape)
 {
+    struct arena *a = p->c->arena;
+    shape = shape_for_lanes(s, shape);
+    /* A start from a stored run has no cell.yaml to read, and would choose its lanes for --workers. */
+    if (cell->start || shape.lanes != s->train.lanes)
+        TRY(planner_add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
+    if (shape.staleness != s->train.staleness) {
+        TRY(planner_add_set(p, cell, arena_printf(a, "train.staleness=%" PRIu64, shape.staleness)));
+        TRY(planner_add_set(p, cell, arena_printf(a, "train.network_staleness=%" PRIu64, shape.network_staleness)));
+    }
+    if (shape.wire != s->cluster.wire) TRY(planner_add_set(p, cell, "cluster.wire=bf16"));
     return shape.rescales_beta2 ? planner_add_set(p, cell, "train.rescale_beta2=true") : ST_OK;
 }
 
-static enum status settle_shape(struct planner *p, struct compare_cell *cell, const struct settings *s,
+static enum status settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s,
                                 struct run_shape shape)
 {
     struct arena *a = p->c->arena;
@@ -76,13 +89,7 @@ static enum status settle_shape(struct planner *p, struct compare_cell *cell, co
         TRY(settle_period(p, cell, "checkpoint.every", s->checkpoint.every, shape));
         TRY(settle_period(p, cell, "log.every", s->log.every, shape));
     }
-    TRY(planner_add_set(p, cell, arena_printf(a, "train.base_batch_size=%zu", shape.base)));
-    TRY(planner_add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
-    TRY(planner_add_set(p, cell, arena_printf(a, "train.staleness=%llu", (unsigned long long)shape.staleness)));
-    TRY(planner_add_set(p, cell,
-                        arena_printf(a, "train.network_staleness=%llu", (unsigned long long)shape.network_staleness)));
-    TRY(settle_beta2(p, cell, shape));
-    return planner_add_set(p, cell, shape.wire == WIRE_FORMAT_BF16 ? "cluster.wire=bf16" : "cluster.wire=f32");
+    return planner_add_set(p, cell, arena_printf(a, "train.base_batch_size=%zu", shape.base));
 }
 
 enum status planner_settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s)
@@ -90,10 +97,11 @@ enum status planner_settle_batch(struct planner *p, struct compare_cell *cell, c
     struct length length;
     struct small_batch small;
     if (!shape_batch_is_auto(s) && !small_batch_is_allowed(s))
-        return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
+        return settle_derived(p, cell, s, shape_begun(s, shape_of(s)));
     TRY(session_shape(p->session, s, 1, &length.shape, p->err));
     TRY(session_small_batch(p->session, s, 1, length.shape, &small, p->err));
     length.shape = small.shape;
     if (s->split_by || planner_may_skip_rows(s)) TRY(planner_decide_length(p, cell, true, &length));
-    return length.shape.batch == s->train.batch_size ? ST_OK : settle_shape(p, cell, s, length.shape);
+    if (length.shape.batch != s->train.batch_size) TRY(settle_batch(p, cell, s, length.shape));
+    return settle_derived(p, cell, s, length.shape);
 }

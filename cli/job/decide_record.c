@@ -74,16 +74,26 @@ static void record_rate(const struct settings *s, const char *name, const char *
                   cfg.lr, s->train.base_batch_size, s->train.batch_size);
 }
 
-static void record_raised(const struct settings *s, const char *taken)
+static const char *why_exchange(const struct settings *s, bool is_raised)
+{
+    if (is_raised) return "with a large batch, this shortens the wait for the servers";
+    if (s->train.lanes == 1) return "one lane has one worker, which needs no network";
+    return s->data.shuffle ? "with several lanes, this shortens the wait for the servers"
+                           : "with data.shuffle: false, the model must follow its rows without delay";
+}
+
+static void record_exchange(const struct settings *s, const char *taken, bool is_raised)
 {
     const struct train_cfg *t = &s->train;
+    const char *why = taken ? taken : why_exchange(s, is_raised);
+    const char *wire = s->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32";
     const char *network = t->network_staleness ? "train.staleness also applies to the dense network"
-                                               : "with a large batch, outdated dense weights would lower the AUC";
-    put_key(s, (struct decision){"train.network_staleness", DECIDED_COUNT(t->network_staleness)},
-            taken ? taken : network);
-    if (!optimizer_entry(&t->optimizer)->raises_rate) return;
-    put_key(s, (struct decision){"train.rescale_beta2", DECIDED_FLAG(t->optimizer.rescales_beta2)},
-            taken ? taken : "Adam must forget old gradients after as many rows as with the base batch");
+                                               : "outdated dense weights would lower the AUC";
+    put_key(s, (struct decision){"train.staleness", DECIDED_COUNT(t->staleness)}, why);
+    put_key(s, (struct decision){"cluster.wire", DECIDED_TEXT(wire)}, why);
+    if (t->batch_size > t->base_batch_size || t->staleness != t->network_staleness)
+        put_key(s, (struct decision){"train.network_staleness", DECIDED_COUNT(t->network_staleness)},
+                taken ? taken : network);
 }
 
 void decide_record_shape(const struct settings *s, const char *taken)
@@ -92,14 +102,12 @@ void decide_record_shape(const struct settings *s, const char *taken)
     const bool is_raised = t->batch_size != t->base_batch_size && !config_given(s, "train.batch_size");
     const char *lanes = is_raised ? "this many parts of a batch suit its size and the model's"
                                   : "this many parts of a batch suit the number of workers";
-    const char *traffic = is_raised ? "with a large batch, this shortens the wait for the servers"
-                                    : "it is the default unless mtps chooses a large batch";
-    const char *wire = s->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32";
     put_key(s, (struct decision){"train.batch_size", DECIDED_COUNT(t->batch_size)}, taken ? taken : why_batch(s));
     put_key(s, (struct decision){"train.lanes", DECIDED_COUNT(t->lanes)}, taken ? taken : lanes);
-    put_key(s, (struct decision){"train.staleness", DECIDED_COUNT(t->staleness)}, taken ? taken : traffic);
-    put_key(s, (struct decision){"cluster.wire", DECIDED_TEXT(wire)}, taken ? taken : traffic);
-    if (t->batch_size > t->base_batch_size) record_raised(s, taken);
+    record_exchange(s, taken, is_raised);
+    if (t->batch_size > t->base_batch_size && optimizer_entry(&t->optimizer)->raises_rate)
+        put_key(s, (struct decision){"train.rescale_beta2", DECIDED_FLAG(t->optimizer.rescales_beta2)},
+                taken ? taken : "Adam must forget old gradients after as many rows as with the base batch");
     record_rate(s, "train.adam_lr.dense", NULL, t->optimizer);
     for (const struct table_cfg *table = s->tables; table < s->tables + s->n_tables; table++)
         record_rate(s, "train.adam_lr.tables.*", table->name, table->optimizer);

@@ -133,7 +133,8 @@ static enum status keep_followed_weights(struct settings *s, const char *run_dir
     return st;
 }
 
-enum status inherit_from_journal(struct settings *s, const char *replay, struct hot_start *hot, struct error *err)
+enum status inherit_from_journal(struct settings *s, size_t workers, const char *replay, struct hot_start *hot,
+                                 struct error *err)
 {
     bool found;
     TRY(inherit_from_run(s, s->run_dir, &found, err));
@@ -146,7 +147,7 @@ enum status inherit_from_journal(struct settings *s, const char *replay, struct 
         TRY(inherit_from_checkpoint(s, NULL, hot, err));
         open_keys_warn_of_kept(s);
     }
-    return job_shape_begin_followed(s, err);
+    return job_shape_begin_followed(s, workers, err);
 }
 
 enum status inherit_share(struct job *j, struct mirror *mirror, struct error *err)

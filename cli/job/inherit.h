@@ -14,7 +14,7 @@ enum status inherit_from_checkpoint(struct settings *s, const char *resume, cons
 
 /* Takes the settings that a followed job inherits from its own run, or else from the replayed one, or else from
  * hot_start.from, which is then left open in `hot`. `replay` may be NULL. */
-enum status inherit_from_journal(struct settings *s, const char *replay, struct hot_start *hot,
+enum status inherit_from_journal(struct settings *s, size_t workers, const char *replay, struct hot_start *hot,
                                  struct error *err) MUST_USE;
 
 /* Gives the settings that the leader has inherited from a checkpoint to the other ranks, and to the mirror, which

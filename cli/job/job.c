@@ -473,6 +473,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
             .max_rows = cfg.evict.max_rows,
             .empty_every = cfg.evict.each_epoch && !s->follow.enabled ? epoch_steps : 0};
     }
+    const struct staleness stale = staleness_of(&s->train);
     struct server_spec spec = {
         .index = j->net ? j->topology.index : 0,
         .n_servers = j->net ? j->topology.n_servers : 1,
@@ -498,6 +499,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .averages = s->train.average_weights,
         .increments = s->checkpoint.increments > 0,
         .staleness = (size_t)s->train.staleness,
+        .kept_answers = j->net || stale.network ? 0 : staleness_depth(&stale),
         .threads = j->threads,
         .version_files = server_files_answer,
         .ahead = s->train.staleness || s->train.network_staleness,

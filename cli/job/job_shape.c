@@ -58,10 +58,12 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
     return st == ST_OK ? shape_reopen_lanes(s, err) : st;
 }
 
-enum status job_shape_begin_followed(struct settings *s, struct error *err)
+enum status job_shape_begin_followed(struct settings *s, size_t workers, struct error *err)
 {
-    const struct run_shape shape = shape_begun(s, shape_of(s));
-    if (shape_equal(shape, shape_of(s))) return ST_OK;
+    struct run_shape own = shape_of(s);
+    if (settings_lanes_auto(s)) own.lanes = settings_lanes_for(s, workers);
+    const struct run_shape shape = shape_for_lanes(s, shape_begun(s, own));
+    if (shape_equal(shape, own)) return ST_OK;
     TRY(shape_set(s, shape, err));
     return shape_reopen_lanes(s, err);
 }
@@ -95,7 +97,7 @@ static enum status set_lowered(struct job *j, struct run_shape shape, const char
                  "train.batch_size: auto gives this small log batches of %zu rows instead of %zu, because %s; "
                  "to use the smaller batch all the same, set train.batch_size: %zu",
                  small.shape.batch, small.wanted, small.obstacle, small.wanted);
-    return shape_set(j->settings, small.shape, err);
+    return shape_set(j->settings, shape_for_lanes(j->settings, small.shape), err);
 }
 
 static void warn_of_missed_batch(const struct job *j)
@@ -124,7 +126,7 @@ enum status job_shape_choose(struct job *j, const char **obstacle, struct error 
                  "the dense network has staleness %llu",
                  shape.batch, shape.lanes, shape.lanes == 1 ? "" : "s", (unsigned long long)shape.staleness,
                  shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32", (unsigned long long)shape.network_staleness);
-    if (!obstacle) return shape_set(j->settings, shape, err);
+    if (!obstacle) return shape_set(j->settings, shape_for_lanes(j->settings, shape), err);
     TRY(set_lowered(j, shape, obstacle, err));
     warn_of_missed_batch(j);
     return ST_OK;

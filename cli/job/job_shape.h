@@ -22,8 +22,8 @@ enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
  * and its batch is never lowered. */
 enum status job_shape_choose(struct job *j, const char **obstacle, struct error *err) MUST_USE;
 enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
-/* Settles the batch settings of a followed job that has no journal yet. */
-enum status job_shape_begin_followed(struct settings *s, struct error *err) MUST_USE;
+/* Settles the batch settings of a followed job that has no journal yet, and begins on so many workers. */
+enum status job_shape_begin_followed(struct settings *s, size_t workers, struct error *err) MUST_USE;
 /* Warns, at the leader, of what the chosen batch settings may cost in quality. */
 void job_shape_warn(const struct job *j);
 

@@ -75,6 +75,7 @@ struct planner {
     struct session *session;
     bool batch_is_auto, lanes_are_auto; /* the configuration file says auto */
     bool lanes_follow_hosts;
+    struct run_shape written; /* the batch settings before any choice */
     struct auto_batch auto_batch;
     double byte_s;
     struct step_setup setup; /* the configured job, as input for estimating the time of a step */
@@ -142,13 +143,13 @@ static enum status decide(struct planner *p, struct run_start *start, struct err
     struct settings *s = p->settings;
     struct job j = decide_alone(s, p->args->hosts);
     TRY(excuse_hot_start(decide_origin(s, start, err), err));
-    const size_t written_batch = s->train.batch_size;
+    p->written = shape_of(s);
     p->batch_is_auto = shape_batch_is_auto(s);
     p->lanes_are_auto = settings_lanes_auto(s);
     enum status st = decide_steps(&j, start, err);
     p->session = j.session;
     TRY(st);
-    p->lanes_follow_hosts = p->lanes_are_auto && s->train.batch_size <= written_batch;
+    p->lanes_follow_hosts = p->lanes_are_auto && s->train.batch_size <= p->written.batch;
     st = decide_model(&j, start, err);
     TRY(p->session->model ? excuse_hot_start(st, err) : st);
     return find_auto_batch(p, err);
@@ -156,9 +157,14 @@ static enum status decide(struct planner *p, struct run_start *start, struct err
 
 static struct run_shape shape_on(const struct planner *p, size_t hosts, bool auto_batch)
 {
+    if (auto_batch) return p->auto_batch.shape;
     struct run_shape shape = shape_of(p->settings);
-    if (p->lanes_follow_hosts) shape.lanes = settings_lanes_for(p->settings, hosts);
-    return auto_batch ? p->auto_batch.shape : shape;
+    if (!p->lanes_follow_hosts) return shape;
+    shape.lanes = settings_lanes_for(p->settings, hosts);
+    shape.staleness = p->written.staleness;
+    shape.network_staleness = p->written.network_staleness;
+    shape.wire = p->written.wire;
+    return shape_for_lanes(p->settings, shape);
 }
 
 static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step_job *out, struct error *err)

@@ -207,7 +207,9 @@ static void add_messages(const struct step_sizes *z, struct step_memory *out)
     const struct memory_layout *l = z->layout;
     const size_t all_lanes = z->s->spec.settings->train.lanes;
     const bool relays = l->senders < l->workers && l->own_workers > 1 && l->own_servers;
-    if ((l->servers > 1 && !relays) || z->depth > 1 || z->bf16)
+    if (l->is_one_process && !z->stale.network) /* the worker reads the server's answers in place */
+        out->worker_messages = (z->depth - 1) * z->own.floats * sizeof(float);
+    else if ((l->servers > 1 && !relays) || z->depth > 1 || z->bf16)
         out->worker_messages = z->depth * (z->params + z->own.floats) * sizeof(float);
     const size_t senders = smaller(l->senders, all_lanes);
     const struct key_counts sent = keys_of_lanes(z, (all_lanes + senders - 1) / senders);

@@ -75,6 +75,12 @@ void bfloat16_sum_narrow(size_t n, const uint16_t *a, const uint16_t *b, float *
 }
 
 NARROWING_CLONES
+void bfloat16_copy_rounded(size_t n, const float *x, float *restrict y)
+{
+    for (size_t i = 0; i < n; i++) y[i] = rounded(x[i]);
+}
+
+NARROWING_CLONES
 void bfloat16_to_floats(size_t n, const uint16_t *x, float *restrict out)
 {
     for (size_t i = 0; i < n; i++) out[i] = widened(x[i]);

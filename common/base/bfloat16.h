@@ -56,6 +56,8 @@ ALWAYS_INLINE float bfloat16_value(uint32_t u)
 
 void bfloat16_round(size_t n, float *x);               /* x = round(x) */
 void bfloat16_add(size_t n, const float *x, float *y); /* y = round(x + y) */
+/* y = round(x) */
+void bfloat16_copy_rounded(size_t n, const float *x, float *y);
 /* y = round(a + b) */
 void bfloat16_sum(size_t n, const float *a, const float *b, float *y);
 /* y = round(a + b), of terms in 16 bits */

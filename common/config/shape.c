@@ -340,6 +340,25 @@ struct run_shape shape_begun(const struct settings *s, struct run_shape shape)
     return shape;
 }
 
+/* Returns `shape` with the staleness and wire that shorten the wait for the servers, where these are open. */
+static struct run_shape overlapped(const struct settings *s, struct run_shape shape)
+{
+    if (shape_is_open(s, "cluster.wire")) shape.wire = WIRE_FORMAT_BF16;
+    if (!shape_is_open(s, "train.staleness")) return shape;
+    /* Lets only the embeddings lag by a step. A network with stale gradients would oscillate at the higher learning
+     * rate that Adam has for a raised batch. */
+    shape.staleness = 1;
+    if (shape_is_open(s, "train.network_staleness")) shape.network_staleness = 0;
+    return shape;
+}
+
+/* Rows in the order of time are exempt: their labels drift, and a model that follows a step late loses much AUC
+ * (tests/bench/studies.md). */
+struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape)
+{
+    return shape.lanes > 1 && s->data.shuffle ? overlapped(s, shape) : shape;
+}
+
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers)
 {
     struct run_shape shape = shape_of(s);
@@ -347,14 +366,7 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
     if (settings_lanes_auto(s)) shape.lanes = k > 1 ? lanes_for(k, facts.params) : settings_lanes_for(s, workers);
     if (k > 1) shape.batch = k * shape.base;
     shape = shape_begun(s, shape);
-    if (k == 1) return shape;
-    if (is_auto(s, "cluster.wire")) shape.wire = WIRE_FORMAT_BF16;
-    if (!is_auto(s, "train.staleness")) return shape;
-    /* Lets only the embeddings lag by a step. A network with stale gradients would oscillate at the higher learning
-     * rate that Adam has for a raised batch. */
-    shape.staleness = 1;
-    if (shape_is_open(s, "train.network_staleness")) shape.network_staleness = 0;
-    return shape;
+    return k > 1 ? overlapped(s, shape) : shape;
 }
 
 /* Returns the number of lanes after a resume has changed the batch size. A larger batch gets more lanes. A smaller

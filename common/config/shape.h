@@ -70,6 +70,9 @@ const char *shape_key_in_steps(const struct settings *s);
 
 /* Chooses the batch settings of a new run. `workers` matters only for the lanes of a batch that is not raised. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers);
+/* Returns `shape` with the staleness and wire that a new run gets for its lanes. Several lanes are meant for several
+ * workers, so they get those of a raised batch. Call it last, when the batch and the lanes are final. */
+struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape);
 /* Returns `shape` with the default of train.rescale_beta2 for a new run, which is true for a raised batch.
  * shape_for() applies the same default. Loading a configuration cannot apply it, because an old run whose stored
  * configuration lacks the key was trained without rescaling, and must resume so. */

@@ -28,9 +28,15 @@ static const char *obstacle_of_model(const struct settings *s)
 {
     if (s->train.epochs > 1) return "train.epochs is above 1, and a small batch overfits in later epochs";
     if (has_sparse_penalty(s)) return "the strength of l1 and l2 depends on the batch";
-    if (s->train.staleness) return "a smaller batch is untested with train.staleness";
     if (lists_are_learnt(s)) return "a smaller batch is untested with list_weight";
     return shape_why_fixed(s) ? "a smaller batch is untested with these optimisers" : NULL;
+}
+
+/* A staleness that mtps has chosen follows the choice of the batch, so only a written one is an obstacle. */
+static const char *obstacle_of_staleness(const struct settings *s)
+{
+    const bool is_written = s->train.staleness && !shape_is_open(s, "train.staleness");
+    return is_written ? "a smaller batch is untested with train.staleness" : NULL;
 }
 
 /* Looks for a setting, counted in steps, that ends or slows the learning, such as train.max_steps. With a smaller
@@ -92,6 +98,7 @@ struct small_batch small_batch_choose(const struct settings *s, uint64_t rows, s
            rows < SHAPE_SMALL_STEPS * out.wanted) {
         out.wanted /= 2;
         if (!out.obstacle) out.obstacle = obstacle_of_model(s);
+        if (!out.obstacle) out.obstacle = obstacle_of_staleness(s);
         const uint64_t steps = (rows + out.wanted - 1) / out.wanted;
         if (!out.obstacle) out.obstacle = obstacle_of_steps(s, steps);
         if (!out.obstacle) out.obstacle = obstacle_of_hot_start(s, rows, out.wanted, shape.batch);
@@ -105,7 +112,7 @@ struct small_batch small_batch_choose(const struct settings *s, uint64_t rows, s
 double small_batch_later_rate(const struct settings *s, const struct settings *then)
 {
     const size_t base = then->train.base_batch_size;
-    const bool was_lowered = small_batch_is_allowed(s) && !obstacle_of_model(then) && base >= SHAPE_LEAST_BATCH &&
-                             SHAPE_BASE_BATCH % base == 0;
+    const bool was_lowered = small_batch_is_allowed(s) && !obstacle_of_model(then) && !obstacle_of_staleness(s) &&
+                             base >= SHAPE_LEAST_BATCH && SHAPE_BASE_BATCH % base == 0;
     return was_lowered && s->train.epochs > 1 ? (double)base / SHAPE_BASE_BATCH : 1;
 }

@@ -10,6 +10,7 @@
 
 struct server_port {
     void *server; /* borrowed */
+    size_t kept_answers; /* as in the server's spec */
     enum status (*accept)(void *server, size_t worker, const struct wire_step *m,
                           struct error *err);
     enum status (*update)(void *server, struct threads *threads, struct error *err);

@@ -49,6 +49,7 @@ static enum status open_links(struct client *c, const struct topology *topology,
  * floats to widen. */
 static bool copies(const struct client *c)
 {
+    if (c->port && c->port->kept_answers >= c->depth) return false;
     return c->n_route > 1 || c->depth > 1 || c->spec.bf16;
 }
 
@@ -80,11 +81,12 @@ static enum status fill(struct client *c, const struct client_spec *spec,
     return arena_status(&c->arena, "client", err);
 }
 
-static enum status create(const struct client_spec *spec, struct transport *net,
+static enum status create(const struct client_spec *spec, const struct server_port *port, struct transport *net,
                           const struct topology *topology, struct client **out, struct error *err)
 {
     struct client *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "client", sizeof *c);
+    c->port = port;
     c->net = net;
     enum status st = fill(c, spec, topology, err);
     if (st == ST_OK)
@@ -98,16 +100,14 @@ enum status client_create_local(const struct client_spec *spec,
                                 const struct server_port *port, struct client **out,
                                 struct error *err)
 {
-    TRY(create(spec, NULL, NULL, out, err));
-    (*out)->port = port;
-    return ST_OK;
+    return create(spec, port, NULL, NULL, out, err);
 }
 
 enum status client_create_remote(const struct client_spec *spec, struct transport *t,
                                  const struct topology *topology, struct client **out,
                                  struct error *err)
 {
-    return create(spec, t, topology, out, err);
+    return create(spec, NULL, t, topology, out, err);
 }
 
 void client_destroy(struct client *c)

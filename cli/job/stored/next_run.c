@@ -25,7 +25,23 @@
 
 /* ---- what is inherited ---- */
 
-static const char *const OPEN_LANES = "train.lanes=null";
+/* The settings that follow from a job's workers, each with the assignment that leaves it open again. */
+static const struct {
+    const char *key, *open;
+} of_workers[] = {{"train.lanes", "train.lanes=null"},
+                  {"train.staleness", "train.staleness=null"},
+                  {"train.network_staleness", "train.network_staleness=null"},
+                  {"cluster.wire", "cluster.wire=null"}};
+enum { N_OF_WORKERS = sizeof of_workers / sizeof *of_workers };
+
+/* Lanes that only suited the old job's workers would leave some of the new job's idle. The settings of a raised batch
+ * follow from that batch, which is inherited. */
+static void reopen_chosen(const char *run, const struct settings *stored, struct key_changes *keys)
+{
+    if (stored->train.batch_size > stored->train.base_batch_size) return;
+    for (size_t i = 0; i < N_OF_WORKERS; i++)
+        if (decide_record_was_chosen(run, of_workers[i].key)) key_changes_add(keys, &of_workers[i].open, 1);
+}
 
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err)
@@ -44,10 +60,7 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
      * them, so they go back to their defaults. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
-    /* Lanes that only suited the old job's workers would leave some of the new job's idle. Those of a raised batch
-     * follow from that batch, which is inherited. */
-    const bool is_raised = stored->train.batch_size > stored->train.base_batch_size;
-    if (!is_raised && decide_record_was_chosen(run, "train.lanes")) key_changes_add(keys, &OPEN_LANES, 1);
+    reopen_chosen(run, stored, keys);
     stored_keys_unresolve(stored, keys);
     if (!file_is_same(home.path, ".")) stored_keys_anchor_sources(stored, home.path, keys);
     return ST_OK;
@@ -206,11 +219,13 @@ void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes 
 /* ---- the folder ---- */
 
 /* Whether a KEY=VALUE setting enters the hash in the new run's name. hot_start.from does not, nor do the sections
- * log, cluster and checkpoint, which only say how a job runs, nor the lanes that it leaves open. */
+ * log, cluster and checkpoint, which only say how a job runs, nor the settings that it leaves open. */
 static bool tells_runs_apart(const char *set)
 {
+    for (size_t i = 0; i < N_OF_WORKERS; i++)
+        if (!strcmp(set, of_workers[i].open)) return false;
     return !is_in_section(set, "log") && !is_in_section(set, "cluster") && !is_in_section(set, "checkpoint") &&
-           strcmp(set, OPEN_LANES) != 0 && strncmp(set, "hot_start.from=", strlen("hot_start.from=")) != 0;
+           strncmp(set, "hot_start.from=", strlen("hot_start.from=")) != 0;
 }
 
 static void put_sets(struct buffer *text, const char *const *sets, size_t n)

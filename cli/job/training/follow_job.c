@@ -355,7 +355,8 @@ static enum status settle_by_first_file(struct following *g, struct error *err)
 {
     struct job *j = g->j;
     enum status st = j->leader ? from_rows_settle_vectors(g->wanted, g->first_file, err) : ST_OK;
-    if (st == ST_OK && j->leader) st = inherit_from_journal(g->wanted, g->f->replay, g->f->hot, err);
+    if (st == ST_OK && j->leader)
+        st = inherit_from_journal(g->wanted, j->planned_workers, g->f->replay, g->f->hot, err);
     g->request.first_file = (struct first_file_check){0};
     *g->first_file = '\0';
     TRY(job_agree(j, st, "the configuration", err));

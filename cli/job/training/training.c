@@ -423,7 +423,7 @@ static enum status take_followed_place(const struct training_options *a, struct 
     }
     if (a->resume == RESUME_REQUIRE && !journal_exists(dir))
         return error_set(err, ST_NOINPUT, "--resume require: no journal in %s", dir);
-    TRY(inherit_from_journal(j->settings, a->replay, &p->start.hot, err));
+    TRY(inherit_from_journal(j->settings, j->planned_workers, a->replay, &p->start.hot, err));
     open_keys_tell_losses(j->settings, true);
     return ST_OK;
 }

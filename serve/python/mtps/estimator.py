@@ -35,7 +35,7 @@ Keys = Mapping[str, Any]
 _DRAFTING = ("user", "item", "group", "time", "ids", "join", "quick")  # the parameters that go to init()
 _ANY_TASK = "any-task"
 # A run writes its own choices of these into its configuration, and those of one process do not suit a cluster.
-_OF_ONE_PROCESS = ("train.lanes", "train.staleness", "train.network_staleness", "log.every")
+_OF_ONE_PROCESS = ("train.lanes", "train.staleness", "train.network_staleness", "cluster.wire", "log.every")
 _STALE_ADVICE = (
     ", with partial_fit(); to score a later log with mtps.Estimator, pass continue_counters=True and keep the labels in X, "
     "so that each row sees the earlier ones"
