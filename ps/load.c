@@ -24,6 +24,7 @@ struct sink {
     const struct ckpt_table *saved;
     const struct wire_load *how; /* NULL: as it is */
     bool carries_sums;           /* the saved state is of another optimiser */
+    bool copies_state;           /* the saved state is taken as it is */
     struct rng noise;
     float *row;                 /* [dim] a row on its way */
     float *flushed;             /* [dim] its weights without tiny values; they follow `row` */
@@ -106,6 +107,22 @@ static void fill_state(const struct sink *sink, const struct ckpt_rows *rows, si
             copy_columns(sink->how, width, old, saved, state);
         state += width;
     }
+}
+
+/* Whether the saved state fits the table's rows without any change. */
+static bool copies_state(const struct sink *sink)
+{
+    const struct wire_load *how = sink->how;
+    if (sink->saved->dim != sink->server->tables[sink->table].dim || sink->carries_sums) return false;
+    return !how || (how->keep_state && !how->converts_state && !how->anchors && !how->n_columns && !how->resize &&
+                    how->members == how->source_members);
+}
+
+static void copy_state(const struct sink *sink, const struct ckpt_rows *rows, size_t i, float *state)
+{
+    const struct optim_layout *layout = &sink->server->tables[sink->table].layout;
+    for (size_t k = 0; k < layout->n_slots; state += layout->width[k++])
+        tiny_flush_states(layout->width[k], rows->slots[k] + i * layout->width[k], state);
 }
 
 /* Sets *mean to the mean of the saved sums over the columns that are loaded, if there are any. */
@@ -220,6 +237,10 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
         table_changed(table, r, w);
     }
     if (sink->server->spec.only_scores) return ST_OK;
+    if (sink->copies_state) {
+        copy_state(sink, rows, i, state);
+        return ST_OK;
+    }
     if (sink->carries_sums)
         carry_sums(sink, rows, i, state);
     else if (!sink->how || sink->how->keep_state)
@@ -358,6 +379,7 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     TRY(find_table(&s->tables[sink->table], c, sink->how, &from, err));
     sink->saved = ckpt_table(c, from);
     sink->carries_sums = carries_sums(&s->tables[sink->table], sink->saved, sink->how);
+    sink->copies_state = copies_state(sink);
     sink->into = sink->shard->tables[sink->table];
     sink->noise = rng_named(s->spec.seed, RNG_HOT_NOISE, s->tables[sink->table].name);
     TRY(reserve(sink, ckpt_table_rows(c, from), err));
