@@ -34,9 +34,9 @@ expect_exit 75 "a resume with more epochs" train moved --set train.epochs=4 --un
 same "keeps the shape" "$long" "$(shape moved)"
 expect_error 78 'base_batch_size: 2 .checkpoint. != 4' "and refuses another base" train moved --set train.base_batch_size=4
 expect_exit 0 "a short run" on_two short --set train.epochs=0.0006
-same "has a lane for each worker" '2 2 0 f32' "$(shape short)"
+same "has a lane for each worker" '2 2 1 bf16' "$(shape short)"
 expect_exit 75 "made longer" train short --until 30
-same "it keeps its shape too" '2 2 0 f32' "$(shape short)"
+same "it keeps its shape too" '2 2 1 bf16' "$(shape short)"
 
 MTPS_VERBOSE=1 expect_exit 75 "a hot start with another batch" train hot --set 'hot_start={from: runs/whole, mode: all, relearn: true}' \
     --set train.epochs=4 --until 2
