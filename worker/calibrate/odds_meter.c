@@ -298,9 +298,9 @@ enum status odds_meter_begin(struct odds_meter *m, struct session *s, const stru
                              struct error *err)
 {
     const size_t n_tasks = s->spec.settings->n_tasks;
+    if (!s->factor_sums) return ST_OK;
     bool has_past = false;
-    for (size_t k = 0; s->factor_sums && k < n_tasks; k++)
-        has_past |= factor_suits_odds(s->spec.settings, k) && past_of(s, k) > 0;
+    for (size_t k = 0; k < n_tasks; k++) has_past |= factor_suits_odds(s->spec.settings, k) && past_of(s, k) > 0;
     if (has_past) TRY(open_sample(m, s, err));
     if (!m->sample.store) return ST_OK;
     TRY(score_sample(m, scorer, err));

@@ -131,7 +131,8 @@ enum status data_keys_add_sample(struct data_keys *k, struct dataset *data, uint
     enum { PARTS = 64 };
     const struct range all = {0, dataset_rows(data)};
     if (all.end <= most) return data_keys_add(k, data, all, err);
-    return parallel_for(k->n_threads, PARTS, count_stretch, &(struct stretches){k, data, all, PARTS, most / PARTS}, err);
+    return parallel_for(k->n_threads, PARTS, count_stretch, &(struct stretches){k, data, all, PARTS, most / PARTS},
+                        err);
 }
 
 /* ---- sorting ---- */

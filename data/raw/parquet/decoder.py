@@ -546,7 +546,9 @@ def keep_numpy_out() -> None:
 def load(out: IO[bytes]) -> bool:
     """Imports pyarrow, and tells mtps whether that has worked."""
     keep_numpy_out()
-    sys.modules.setdefault("cloudpickle", None)  # type: ignore[arg-type]  # optional, and a fifth of the time
+    # pyarrow imports these if it can, which takes a third of its time. mtps opens all files itself.
+    for unused in ("cloudpickle", "pyarrow._azurefs", "pyarrow._gcsfs", "pyarrow._hdfs", "pyarrow._s3fs"):
+        sys.modules.setdefault(unused, None)  # type: ignore[arg-type]
     try:
         importlib.import_module("pyarrow.parquet")
     except Exception as why:  # a pyarrow built for another numpy raises anything

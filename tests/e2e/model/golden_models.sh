@@ -62,8 +62,8 @@ features:
 tables:
   default: {dim: 8, init: {normal: 0.05}}
 tasks: {click: {label: click}, like: {label: like}}
-train: {batch_size: 256, lanes: 2, epochs: 2, max_steps: 6}
-cluster: {threads: 1}
+train: {batch_size: 256, lanes: 2, staleness: 0, epochs: 2, max_steps: 6}
+cluster: {threads: 1, wire: f32}
 YAML
 
 model_file() { # NAME, with its settings on stdin
