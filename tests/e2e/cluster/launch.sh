@@ -151,7 +151,7 @@ run "$MTPS" train "${common[@]}" --run-dir runs/short
 same "  with the model of one process" "$(digest runs/short)" "$(digest runs/relays)"
 BURST=4kb hosts_rate 2mbit
 expect_exit 0 "two hosts train over a slow link" on_host 1 "$MTPS" launch --hosts 10.77.0.1,10.77.0.2 train "${common[@]}" \
-    --set 'cluster.deadline=60 s' --run-dir runs/slow-link
-check "and the log advises one host, or the settings that are not yet in use" \
-    grep -q 'one host would be faster.*train.network_staleness=1.*train.batch_size' "$err"
+    --set 'cluster.deadline=60 s' --set cluster.wire=f32 --set train.staleness=0 --run-dir runs/slow-link
+check "and the log advises one host, or all settings" \
+    grep -q 'one host would be faster.*train.staleness=1.*cluster.wire=bf16.*train.batch_size' "$err"
 finish
