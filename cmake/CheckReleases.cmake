@@ -1,4 +1,4 @@
-# Checks that only common/upgrade knows of earlier releases: run by CTest as lint.releases.
+# Checks that only the folders `upgrade` know of earlier releases: run by CTest as lint.releases.
 #
 #   cmake -DROOT=<top of the tree> -P CheckReleases.cmake
 #
@@ -13,7 +13,7 @@ set(problems "")
 foreach(folder cli common data model ps serve worker)
   file(GLOB_RECURSE files RELATIVE ${ROOT} ${ROOT}/${folder}/*)
   list(FILTER files INCLUDE REGEX "\\.(c|h|def|py|js)$")
-  list(FILTER files EXCLUDE REGEX "^common/upgrade/")
+  list(FILTER files EXCLUDE REGEX "^${folder}/upgrade/")
   foreach(file ${files})
     file(STRINGS ${ROOT}/${file} lines REGEX "${number}|${comparison}")
     list(FILTER lines EXCLUDE REGEX "^__version__ = |MHD_") # today's release, and that of a library
@@ -23,5 +23,5 @@ foreach(folder cli common data model ps serve worker)
   endforeach()
 endforeach()
 if(problems)
-  message(FATAL_ERROR "These lines name a release or compare builds. Move the rule into common/upgrade.\n${problems}")
+  message(FATAL_ERROR "These lines name a release or compare builds. Move the rule into the layer's folder upgrade.\n${problems}")
 endif()

@@ -70,8 +70,8 @@ endif()
 # The folders that no profile of training or scoring shows. They are compiled with -O1, which takes less time.
 set(MTPS_COLD_FOLDERS
   cli/cmd cli/compare cli/config cli/data cli/hints cli/init/import cli/init/write cli/job cli/launch cli/passes cli/plan
-  cli/report cli/retrain cli/verify_export common/config common/remote common/store/mirror serve/export/onnx
-  serve/versions worker/hot/plan worker/report)
+  cli/report cli/retrain cli/upgrade cli/verify_export common/config common/remote common/store/mirror
+  serve/export/onnx serve/versions worker/hot/plan worker/report)
 
 # mtps_lower_cold_files(TARGET): gives -O1 to the target's sources in those folders, unless the build optimises less.
 function(mtps_lower_cold_files target)

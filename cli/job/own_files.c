@@ -11,6 +11,7 @@
 #include "data/prepared/cache/digest.h"
 #include "data/prepared/learnt/unread_copies.h"
 #include "data/raw/listing/left_out.h"
+#include "data/upgrade/cache.h"
 
 /* The most guesses at which files are new. Each lists the data files again, so a resume that will be refused must
  * not try all. */
@@ -88,8 +89,7 @@ static bool has_digest(const struct search *s, const struct dataset *d, const ch
     const struct former_paths *former = s->files.former.moved.n ? &s->files.former : NULL;
     char digest[DATASET_DIGEST];
     struct error ignored;
-    const enum status st = dataset_digest_is_released(then) ? digest_released(d, former, digest, &ignored)
-                                                            : digest_of_listed(d, former, digest, &ignored);
+    const enum status st = upgrade_digest_like(then, d, former, digest, &ignored);
     return st == ST_OK && *digest && !strncmp(digest, then, strlen(digest));
 }
 

@@ -23,7 +23,7 @@
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/shape.h"
 #include "common/store/output.h"
-#include "common/upgrade/id_words.h"
+#include "common/upgrade/config.h"
 #include "data/prepared/fit/trained_model.h"
 #include "data/prepared/learnt/stand_in.h"
 #include "data/prepared/learnt/unread_copies.h"

@@ -20,7 +20,7 @@
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
-#include "common/upgrade/stored_counters.h"
+#include "common/upgrade/config.h"
 #include "serve/versions/model_name.h"
 
 static bool has_state(const char *folder)
@@ -44,7 +44,7 @@ bool stored_config_has_old_counters(const char *run)
 {
     struct ckpt *ckpt;
     if (ckpt_peek_state(run, &ckpt, &(struct error){0}) != ST_OK) return false;
-    const bool has = stored_counters_were_opt_in(ckpt_meta(ckpt)->build);
+    const bool has = upgrade_counters_were_opt_in(ckpt_meta(ckpt)->build);
     ckpt_close(ckpt);
     return has;
 }

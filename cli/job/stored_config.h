@@ -20,7 +20,7 @@ enum status stored_config_check(const struct common_args *args, const struct tra
 enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells,
                                     struct error *err) MUST_USE;
 
-/* Whether the run's config.yaml has the former defaults of counters (common/upgrade/stored_counters.h). */
+/* Whether the run's config.yaml has the former defaults of counters (common/upgrade/config.h). */
 bool stored_config_has_old_counters(const char *run);
 
 /* Loads the command's configuration. A config.yaml that a run has stored is adapted in two ways. Its relative data

@@ -4,14 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/retrain/older_run.h"
 #include "cli/retrain/runs.h"
+#include "cli/upgrade/older_run.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/same_place.h"
 #include "common/store/sha256.h"
-#include "common/upgrade/state.h"
 
 enum status run_note_write(const char *dir, const char *name, const char *text, struct error *err)
 {
@@ -58,7 +57,7 @@ static bool find_working_folder(const char *run, char out[PATH_MAX])
 /* Takes the folder or address of the versions from the text of a run's file `settings`. */
 static bool parse_place(const char *note, char out[PATH_MAX])
 {
-    const char *space = upgrade_end_of_hash(note, SHA256_HEX - 1);
+    const char *space = older_run_end_of_hash(note, SHA256_HEX - 1);
     const char *end = space ? strrchr(space, '\n') : NULL;
     if (end) snprintf(out, PATH_MAX, "%.*s", (int)(end - space - 1), space + 1);
     return end != NULL;

@@ -10,9 +10,9 @@
 
 #include "cli/retrain/runs_impl.h"
 #include "cli/job/scoring.h"
-#include "cli/retrain/older_run.h"
 #include "cli/retrain/run_note.h"
 #include "cli/retrain/stored_run.h"
+#include "cli/upgrade/older_run.h"
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
@@ -108,7 +108,8 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
 }
 
 /* Updates the hash of the settings that the newest run and the served one have stored, if another release of mtps
- * has computed it differently (older_run.h). The same command then still recognises them after an upgrade. */
+ * has computed it differently (cli/upgrade/older_run.h). The same command then still recognises
+ * them after an upgrade. */
 static enum status renew_notes(const struct run_series *r, struct retrain_config *c, struct error *err)
 {
     char newest[PATH_MAX];

@@ -169,6 +169,16 @@ bool upgrade_lacks_auto_weight(const char *build)
     return release_is_before(build, 10);
 }
 
+bool upgrade_counters_were_opt_in(const char *build)
+{
+    return release_is_before(build, 15);
+}
+
+bool upgrade_refuses_id_words(const char *build)
+{
+    return release_is_before(build, 16);
+}
+
 /* ---- seen items ---- */
 
 bool upgrade_reads_seen_items(const struct settings *s)

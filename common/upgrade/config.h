@@ -50,6 +50,12 @@ void upgrade_join(struct join_cfg *join, const char *build);
 /* Whether this build is older than `weight: auto`. Its stored `weight: 1` may then be just the old default, and not
  * the user's choice. */
 bool upgrade_lacks_auto_weight(const char *build);
+/* Whether this build's defaults were `publish.with_counters: false` and `data.eval_counters: separate`. These values
+ * in its stored configuration are then not taken for the user's choice, and today's defaults replace them. */
+bool upgrade_counters_were_opt_in(const char *build);
+/* Gives schema_plan.refuses_id_words for scoring with a model of this build. Releases before 0.16.0 made a bad row of
+ * a word in a column that is read both as an id and as a number. */
+bool upgrade_refuses_id_words(const char *build);
 
 /* ---- seen items ----
  *

@@ -14,29 +14,8 @@ size_t upgrade_temp_target_length(const char *name)
     return (size_t)(dot - name);
 }
 
-static const char *behind(const char *name, const char *start)
-{
-    return strncmp(name, start, strlen(start)) == 0 ? name + strlen(start) : NULL;
-}
-
 bool upgrade_is_checkpoint_temp(const char *name)
 {
-    return behind(name, "LATEST.tmp-") || behind(name, "best.json.tmp-");
-}
-
-bool upgrade_is_cache_file(const char *name)
-{
-    const char *hash = behind(name, "contents-");
-    return hash && strspn(hash, HEX) == 16 && !hash[16];
-}
-
-const char *upgrade_end_of_hash(const char *note, size_t hash_length)
-{
-    const char *space = strchr(note, ' ');
-    return space && (size_t)(space - note) < hash_length ? strchr(space + 1, ' ') : space;
-}
-
-bool upgrade_is_other_build(const char *stored, const char *own)
-{
-    return strcmp(stored, own) != 0;
+    return !strncmp(name, "LATEST.tmp-", strlen("LATEST.tmp-")) ||
+           !strncmp(name, "best.json.tmp-", strlen("best.json.tmp-"));
 }

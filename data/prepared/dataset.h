@@ -77,8 +77,6 @@ enum status dataset_unused_newest_file(const struct dataset *d, bool by_time,
 /* Names the schema and the contents of the files, for checkpoints. */
 enum { DATASET_DIGEST = 33 }; /* with the final 0 */
 const char *dataset_digest(const struct dataset *d);
-/* Whether a checkpoint's digest is of the first kind, which hashes whole files. */
-bool dataset_digest_is_released(const char *digest);
 
 /* The largest U_f (batch.h) of a batch of `rows`, for each id feature. For a list it is
  * also the largest N. */

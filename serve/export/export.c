@@ -2,7 +2,6 @@
  * as a version. A running job uses the same description and the same writer (serve/publish). */
 #include "common/base/os/privacy.h"
 #include "common/config/seen.h"
-#include "common/upgrade/misread_counters.h"
 #include "data/prepared/learnt/record.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/listing/private_logs.h"
@@ -24,6 +23,7 @@
 #include "data/feature/vector_tables.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/raw.h"
+#include "data/upgrade/misread_counters.h"
 #include "model/assemble/calibration.h"
 #include "model/assemble/tables.h"
 #include "serve/export/newer_vectors.h"

@@ -8,6 +8,7 @@
 #include "common/config/seen.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/popularity.h"
+#include "data/upgrade/retrieval.h"
 #include "serve/export/export_impl.h"
 
 bool export_recommends(const struct export *e)
@@ -165,7 +166,7 @@ enum status export_read_catalogue(struct export *e, struct error *err)
     TRY(catalogue_unpack((struct text){a->data, a->rows}, &from, err));
     enum status st = export_take_catalogue(e, from, err);
     e->counters.split = catalogue_split_time(from);
-    if (catalogue_is_released((struct text){a->data, a->rows})) e->catalogue.lately = NULL;
+    if (upgrade_catalogue_lacks_latest_rows((struct text){a->data, a->rows})) e->catalogue.lately = NULL;
     catalogue_destroy(from);
     return st;
 }

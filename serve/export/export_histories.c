@@ -2,6 +2,7 @@
  * kind of run stores these histories with its model, and they are copied from there. */
 #include "common/config/seen.h"
 #include "data/prepared/retrieval/histories.h"
+#include "data/upgrade/retrieval.h"
 #include "serve/export/export_impl.h"
 
 static bool has_changed(const struct counter_histories *c, size_t i, uint64_t since)
@@ -58,6 +59,6 @@ enum status export_read_histories(struct export *e, struct error *err)
 void export_choose_seen(struct export *e)
 {
     const struct named_array *a = e->ckpt ? ckpt_find_state(e->ckpt, HISTORIES_ARRAY) : NULL;
-    if (a && a->type == DTYPE_U8 && histories_are_released((struct text){a->data, a->rows}))
+    if (a && a->type == DTYPE_U8 && upgrade_histories_lack_seen_items((struct text){a->data, a->rows}))
         seen_use_longest_list(e->settings);
 }

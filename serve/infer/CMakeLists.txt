@@ -5,6 +5,7 @@ mtps_library(infer_core
     input_needs.c learnt_items.c loaded_inputs.c lookup.c meter.c named.c named_load.c names.c row_parser.c row_values.c scorer.c version_parts.c
     deferred_counters.c deferred_features.c sent_vectors.c totals_cache.c training_profile.c
     counter_ages.c damage.c loaded_history.c packed_states.c paged.c pieces.c row_features.c row_history.c shown.c
+    ../upgrade/bundle.c
     rank/item_cache.c rank/item_groups.c rank/item_reader.c rank/rank.c rank/ranker.c rank/recent_items.c
     rank/encoded_lists.c rank/roles.c rank/shared.c rank/small_tables.c rank/warm_up.c
     recommend/blend.c recommend/item_counts.c recommend/item_source.c

@@ -14,11 +14,10 @@
 #include "common/base/os/memory_use.h"
 #include "common/base/text/raw_text.h"
 #include "common/math/tiny.h"
-#include "common/upgrade/bundle.h"
-#include "common/upgrade/id_words.h"
-#include "common/upgrade/misread_counters.h"
+#include "common/upgrade/config.h"
 #include "data/feature/feature.h"
 #include "data/feature/values/values.h"
+#include "data/upgrade/misread_counters.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
 #include "model/assemble/factors.h"
@@ -28,6 +27,7 @@
 #include "serve/infer/rank/shared.h"
 #include "serve/infer/rank/warm_up.h"
 #include "serve/infer/sent_vectors.h"
+#include "serve/upgrade/bundle.h"
 
 struct loaded_options {
     unsigned flags; /* enum bundle_flags */

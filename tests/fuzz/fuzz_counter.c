@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/arithmetic/rows.h"
 #include "data/counters/arithmetic/group_code.h"
 #include "data/counters/stored/group_table.h"
 #include "data/counters/stored/rewrite.h"
+#include "data/upgrade/fit_states.h"
 #include "serve/infer/packed_states.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/counter_kinds.h"
@@ -113,11 +113,11 @@ static bool use_past(const struct data_cfg *data, struct text past, struct state
 static void use_snapshots(struct counter_cfg cfg, struct text bytes)
 {
     const struct data_cfg data = {.counters = &cfg, .n_counters = 1};
-    const struct released_past released = {&data, {bytes, {0}}};
+    const struct text arrays[] = {bytes, {0}};
     struct state_writer *writer = empty_writer();
     struct buffer past = {0};
     if (counter_past_is_valid(bytes)) use_past(&data, bytes, writer);
-    if (upgrade_counter_past(&released, 0, writer, &past, NULL) == ST_OK)
+    if (upgrade_counter_past(&data, arrays, 0, writer, &past, NULL) == ST_OK)
         FUZZ_CHECK(use_past(&data, (struct text){past.text, past.n}, writer));
     buffer_close(&past);
 }

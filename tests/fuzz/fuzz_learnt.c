@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     FUZZ_CHECK(learnt_create(&l, &err) == ST_OK);
     if (learnt_unpack(l, &u, &err) == ST_OK) use(l);
     u = (struct unpacker){aligned, n, false};
-    if (learnt_unpack_periods(l, &u, &err) == ST_OK) use_periods(l);
+    if (learnt_unpack_periods(l, u, &err) == ST_OK) use_periods(l);
     learnt_destroy(l);
     free(aligned);
     return 0;

@@ -8,7 +8,6 @@
 #include "common/base/log.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "common/upgrade/checkpoint_data.h"
 #include "data/counters/overlap.h"
 #include "data/counters/stored/rewrite.h"
 #include "worker/counters/fates.h"
@@ -23,6 +22,7 @@
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session.h"
 #include "worker/state/part_functions.h"
+#include "worker/upgrade/counters.h"
 
 struct inheriting {
     const struct settings *now;

@@ -7,7 +7,6 @@
 #include <stdio.h>
 
 #include "common/base/containers/array.h"
-#include "common/upgrade/checkpoint_guard.h"
 
 enum { PERIOD_BITS = 64 };
 /* The number of periods after which the guard accepts that all of a feature's ids were replaced at once, as by a new
@@ -344,20 +343,17 @@ void baseline_pack(const struct baseline *base, struct buffer *out)
     pack(out, base->tracks, base->keys.n * sizeof *base->tracks);
 }
 
-static void unpack_aside(struct baseline *base, struct unpacker *u)
+enum status baseline_unpack(struct baseline *base, struct unpacker *u, struct error *err)
 {
+    base->turn = unpack_u64(u);
     uint64_t n = unpack_u64(u);
     const struct aside_pass *passes = unpack(u, n, sizeof *passes);
     for (size_t i = 0; passes && i < n; i++) baseline_add_aside(base, passes[i]);
+    return baseline_unpack_tracks(base, u, err);
 }
 
-enum status baseline_unpack(struct baseline *base, uint64_t version, struct unpacker *u, struct error *err)
+enum status baseline_unpack_tracks(struct baseline *base, struct unpacker *u, struct error *err)
 {
-    base->turn = unpack_u64(u);
-    if (version == 1)
-        upgrade_guard_baseline(base, u);
-    else
-        unpack_aside(base, u);
     uint64_t n = unpack_u64(u);
     const uint64_t *keys = unpack(u, n, sizeof *keys);
     const struct track *tracks = unpack(u, n, sizeof *tracks);

@@ -77,8 +77,10 @@ void baseline_forget(struct baseline *base, enum rule rule, uint64_t subject);
 enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, struct error *err) MUST_USE;
 
 void baseline_pack(const struct baseline *base, struct buffer *out);
-/* Fills an empty baseline from the guard's stored state, whose format has this `version`. Damaged bytes set u->bad. */
-enum status baseline_unpack(struct baseline *base, uint64_t version, struct unpacker *u, struct error *err) MUST_USE;
+/* Fills an empty baseline from the bytes of baseline_pack(). Damaged bytes set u->bad. */
+enum status baseline_unpack(struct baseline *base, struct unpacker *u, struct error *err) MUST_USE;
+/* Reads only the last part of those bytes, which follows the passes that are set aside. */
+enum status baseline_unpack_tracks(struct baseline *base, struct unpacker *u, struct error *err) MUST_USE;
 /* Remembers a pass that is set aside, in place of the oldest if the list is full. */
 void baseline_add_aside(struct baseline *base, struct aside_pass pass);
 

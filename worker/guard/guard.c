@@ -9,9 +9,9 @@
 
 #include "common/config/same_meaning.h"
 #include "common/math/target.h"
-#include "common/upgrade/checkpoint_guard.h"
 #include "data/prepared/follow/pass_file.h"
 #include "worker/eval/scorer_raw.h"
+#include "worker/upgrade/guard.h"
 
 enum { STATE_VERSION = 4 };
 _Static_assert((int)SAMPLE_BATCH == (int)SCORE_BLOCK, "the scorer takes the sample's batches");
@@ -138,17 +138,20 @@ static void unpack_record(struct guard *g, struct unpacker *u, const struct sett
     }
 }
 
-static enum status unpack_ids(struct guard *g, uint64_t version, struct unpacker *u, struct error *err)
+void guard_unpack_periods_and_demand(struct guard *g, struct unpacker *u)
 {
-    struct known_ids *ids = profile_known_ids(g->profile);
-    struct learnt *record = g->spec.session->learnt;
-    if (version > 3) {
-        const struct known_ids *stored = unpack(u, 1, sizeof *stored);
-        if (stored) *ids = *stored;
-        return ST_OK;
-    }
-    TRY(upgrade_guard_passes(record, version, u, ids->tags, sizeof ids->tags, err));
-    ids->has_passes = record->passes->n > 0;
+    const struct periods *periods = unpack(u, 1, sizeof *periods);
+    const struct demand *demand = unpack(u, 1, sizeof *demand);
+    if (periods) g->periods = *periods;
+    if (demand) g->demand = *demand;
+}
+
+static enum status unpack_statistics(struct guard *g, struct unpacker *u, struct error *err)
+{
+    const struct known_ids *ids = unpack(u, 1, sizeof *ids);
+    if (ids) *profile_known_ids(g->profile) = *ids;
+    TRY(baseline_unpack(&g->baseline, u, err));
+    guard_unpack_periods_and_demand(g, u);
     return ST_OK;
 }
 
@@ -158,11 +161,7 @@ static enum status unpack_ids(struct guard *g, uint64_t version, struct unpacker
 static enum status unpack_passes(struct guard *g, uint64_t version, struct unpacker *u, const struct settings *then,
                                  struct error *err)
 {
-    TRY(unpack_ids(g, version, u, err));
-    TRY(baseline_unpack(&g->baseline, version, u, err));
-    if (version > 1) upgrade_guard_periods(&g->periods, version, u);
-    const struct demand *demand = version > 2 ? unpack(u, 1, sizeof *demand) : NULL;
-    if (demand) g->demand = *demand;
+    TRY(version == STATE_VERSION ? unpack_statistics(g, u, err) : upgrade_guard_statistics(g, version, u, err));
     if (!then) return ST_OK;
     baseline_forget(&g->baseline, RULE_COPIES, 0);
     for (size_t k = 0; k < g->n_tasks; k++) {

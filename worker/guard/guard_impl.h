@@ -53,6 +53,7 @@ static inline bool is_leader(const struct guard *g)
 enum status guard_score_sample(struct guard *g, float *logits, struct error *err) MUST_USE;
 size_t guard_collect_rows(struct guard *g, size_t task, const float *before);
 void guard_conclude(struct guard *g);
+void guard_unpack_periods_and_demand(struct guard *g, struct unpacker *u);
 /* Looks for harmless causes of the unusual measurements of a pass, such as a gap in the log or a wave of new users.
  * It records them in the members `gap`, `replacement` and `is_explained` of each measurement. Returns the features
  * whose unknown ids look like real new users or items. */

@@ -92,7 +92,7 @@ enum status apply_uses(struct row_comparison *c, struct error *err)
     }
     if (c->plan->skips && !c->before.tasks.n) { /* the run was begun by an earlier release */
         const struct learnt earlier = learnt_earlier(s->learnt);
-        return overlap_skip_as_released(&earlier, s->train, c->plan->new_tasks, err);
+        return overlap_skip_without_sums(&earlier, s->train, c->plan->new_tasks, err);
     }
     const uint64_t n_rows = dataset_rows(s->train);
     TRY(leave_out(c, err));

@@ -51,7 +51,7 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
     TRY(learnt_read(into, ckpt, LEARNT_ARRAY, err));
     const struct named_array *a = ckpt_find_state(ckpt, LEARNT_PERIODS_ARRAY);
     if (a && a->type == DTYPE_U8) {
-        enum status st = learnt_unpack_periods(into, &(struct unpacker){a->data, a->rows, false}, err);
+        enum status st = learnt_unpack_periods(into, (struct unpacker){a->data, a->rows, false}, err);
         if (st != ST_OK) return error_wrap(err, st, "%s", ckpt_path(ckpt));
     }
     a = ckpt_find_state(ckpt, LEARNT_POSITIVES_ARRAY);

@@ -8,6 +8,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/learnt/overlap.h"
+#include "data/upgrade/retrieval.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/state/part_functions.h"
 
@@ -162,7 +163,7 @@ static enum status take(struct session *s, struct inheritance *h, struct error *
     histories_end_holding(&s->histories);
     for (size_t i = 0; n_groups && i < s->histories.n; i++) n_groups[i] = s->histories.v[i].groups.n;
     s->inherited.n_groups = n_groups;
-    if (histories.n && histories_are_released(histories)) s->inherited.seen_list = s->histories.longest_list;
+    if (histories.n && upgrade_histories_lack_seen_items(histories)) s->inherited.seen_list = s->histories.longest_list;
     if (catalogue.n && s->catalogue) TRY(take_items(s, catalogue, h, err));
     return arena_status(s->schema->arena, "the earlier catalogue", err);
 }

@@ -12,7 +12,6 @@
 #include "common/config/seen.h"
 #include "common/config/stray_split.h"
 #include "common/store/earlier_run.h"
-#include "common/upgrade/checkpoint_data.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/inputs.h"
@@ -27,6 +26,7 @@
 #include "worker/session/data_warnings.h"
 #include "worker/session/session.h"
 #include "worker/session/signals.h"
+#include "worker/upgrade/session.h"
 
 /* From this much training text on, a single epoch is better off with data.one_pass. */
 #define ONE_PASS_ADVICE_BYTES 1e9
@@ -492,8 +492,7 @@ enum status session_same_data(const struct session *s, struct ckpt *ckpt, struct
     char digest[SESSION_DIGEST];
     if (!leads(s)) return ST_OK;
     snprintf(digest, sizeof digest, "%s", s->data_digest);
-    if (dataset_digest_is_released(meta->data_digest))
-        TRY(upgrade_data_digest(s, ckpt, has_valid_files(s), digest, err));
+    TRY(upgrade_data_digest(s, ckpt, has_valid_files(s), digest, err));
     if (!strcmp(digest, meta->data_digest)) return ST_OK;
     size_t train = strcspn(meta->data_digest, "+"), now = strcspn(digest, "+");
     bool same_train = train == now && !strncmp(digest, meta->data_digest, now);

@@ -4,7 +4,6 @@
 
 #include "common/base/log.h"
 #include "common/config/decisions.h"
-#include "common/upgrade/checkpoint_data.h"
 #include "data/counters/warnings.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/cache/digest.h"
@@ -19,6 +18,7 @@
 #include "worker/session/session.h"
 #include "worker/state/part_functions.h"
 #include "worker/state/train_state.h"
+#include "worker/upgrade/session.h"
 
 /* ---- the layout ---- */
 

@@ -10,10 +10,10 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
-#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
+#include "data/upgrade/counters.h"
 
 static enum status no_memory(struct error *err)
 {
@@ -261,32 +261,21 @@ static enum status count_set(struct followed_counts *c, struct counting x, struc
 
 /* ---- changes ---- */
 
-static enum status count_block(struct followed_counts *c, struct counting x, bool is_released, struct text contents,
+/* Takes a block from the front of *changes, and counts its rows, unless its counter is no longer configured. */
+static enum status count_block(struct followed_counts *c, struct followed_layer *layer, struct text *changes,
                                struct error *err)
 {
-    if (is_released) return upgrade_count_changes(x, contents, err);
-    if (!counter_rows_are_valid(family_of(&x.cfg), contents)) return followed_damaged(err);
-    return count_set(c, x, contents, err);
-}
-
-enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer, struct text blocks,
-                                 size_t released_size, followed_block_reader *read, struct error *err)
-{
-    for (size_t at = 0; at < blocks.n;) {
-        struct followed_block head;
-        if (blocks.n - at < sizeof head) return followed_damaged(err);
-        memcpy(&head, blocks.s + at, sizeof head);
-        at += sizeof head;
-        size_t left = blocks.n - at;
-        if (head.n_released > left / released_size) return followed_damaged(err);
-        const struct text contents = {blocks.s + at, head.n_released ? head.n_released * released_size : head.bytes};
-        if (contents.n > left) return followed_damaged(err);
-        if (contents.n)
-            for (size_t i = 0; i < c->data->n_counters; i++)
-                if (head.definition == c->definitions[i])
-                    TRY(read(c, (struct counting){&c->data->counters[i], i, layer}, head.n_released > 0, contents,
-                             err));
-        at += contents.n;
+    struct followed_block head;
+    if (changes->n < sizeof head) return followed_damaged(err);
+    memcpy(&head, changes->s, sizeof head);
+    if (head.n_format_1) return upgrade_count_block(c, layer, changes, err);
+    if (head.bytes > changes->n - sizeof head) return followed_damaged(err);
+    const struct text rows = {changes->s + sizeof head, head.bytes};
+    *changes = (struct text){rows.s + rows.n, changes->n - sizeof head - rows.n};
+    for (size_t i = 0; rows.n && i < c->data->n_counters; i++) {
+        const struct counting x = {&c->data->counters[i], i, layer};
+        if (head.definition != c->definitions[i]) continue;
+        TRY(counter_rows_are_valid(family_of(&x.cfg), rows) ? count_set(c, x, rows, err) : followed_damaged(err));
     }
     return ST_OK;
 }
@@ -294,7 +283,8 @@ enum status followed_read_blocks(struct followed_counts *c, struct followed_laye
 static enum status count_changes(struct followed_counts *c, struct followed_layer *layer, struct text changes,
                                  struct error *err)
 {
-    return followed_read_blocks(c, layer, changes, sizeof(struct released_row), count_block, err);
+    while (changes.n) TRY(count_block(c, layer, &changes, err));
+    return ST_OK;
 }
 
 /* ---- deliveries ---- */

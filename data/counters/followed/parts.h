@@ -170,24 +170,24 @@ enum status followed_divide(struct followed_counts *c, struct counting x, struct
  * after committing n_rows rows, which sets how many groups are checked for expiry. */
 enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct error *err) MUST_USE;
 
+/* ---- stored.c ---- */
+
+/* Whether the head of saved counts begins with this mark of a format, which has seven letters. */
+bool followed_has_mark(struct text head, const char *mark);
+/* Loads saved counts whose head has a mark. They have up to n_roles states for each group. */
+enum status followed_load_log(struct followed_counts *c, struct text head, struct text groups, size_t n_roles,
+                              struct error *err) MUST_USE;
+
 /* ---- the blocks of changes ---- */
 
 /* The header of one counter's recorded rows of one delivery. The `changes` that a pass commits are a series of such
  * headers, each followed by its rows. */
 struct followed_block {
     uint64_t definition;
-    /* If not 0, so many entries in an earlier release's format follow (common/upgrade), and not `bytes` of rows. */
-    uint64_t n_released;
+    uint64_t n_format_1; /* 0, except in format 1 (data/upgrade/counters.h) */
     uint64_t bytes;
     double unused;
 };
-typedef enum status followed_block_reader(struct followed_counts *c, struct counting x, bool is_released,
-                                          struct text contents, struct error *err);
-/* Calls `read` for each block in `blocks`, and passes `layer` on to it. A block is a struct followed_block and the
- * rows that one delivery of a pass has recorded for one counter. Blocks of counters that are no longer configured
- * are skipped. */
-enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer, struct text blocks,
-                                 size_t released_size, followed_block_reader *read, struct error *err) MUST_USE;
 enum status followed_damaged(struct error *err);
 
 #endif

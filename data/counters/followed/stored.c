@@ -2,17 +2,15 @@
  * stored_counter for each counter. The groups are a copy of their log (group_log.h). */
 #include <string.h>
 
-#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/followed/parts.h"
+#include "data/upgrade/counters.h"
 
-static const uint64_t HEAD_MARK = 0x3373746e756f63; /* spells "counts3" in ASCII */
-/* The first word of saved counts in an older format. It has at most two states for each group: the current one, and
- * one that was set aside when the log's time jumped back (ROLE_OWN and ROLE_PARKED). */
-static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* spells "counts2" in ASCII */
+#define HEAD_MARK "counts3"
 
 struct stored_head {
-    uint64_t mark, n_counters;
+    char mark[8];
+    uint64_t n_counters;
     uint64_t oldest, sweep; /* in the log of group states: the oldest live one, the next to test for expiry */
 };
 
@@ -71,13 +69,18 @@ static enum status check_states(const struct followed_counts *c, struct error *e
     return ST_OK;
 }
 
-static enum status load(struct followed_counts *c, struct text head, struct text groups, struct error *err)
+bool followed_has_mark(struct text head, const char *mark)
+{
+    return head.n >= sizeof(struct stored_head) && !memcmp(head.s, mark, sizeof HEAD_MARK);
+}
+
+enum status followed_load_log(struct followed_counts *c, struct text head, struct text groups, size_t n_roles,
+                              struct error *err)
 {
     struct stored_head stored;
     memcpy(&stored, head.s, sizeof stored);
     size_t n = (head.n - sizeof stored) / sizeof(struct stored_counter);
     if (stored.n_counters != n) return followed_damaged(err);
-    size_t n_roles = stored.mark == HEAD_MARK ? OWNERS_PER_COUNTER : (size_t)ROLE_FIRST_ERA;
     uint16_t *owners = mem_array(n * n_roles + 1, sizeof *owners);
     if (!owners) return mem_error(err, "counters", n);
     match_counters(c, head.s + sizeof stored, n, n_roles, owners);
@@ -89,9 +92,7 @@ static enum status load(struct followed_counts *c, struct text head, struct text
 
 enum status followed_counts_load(struct followed_counts *c, struct text head, struct text groups, struct error *err)
 {
-    uint64_t mark = 0;
-    if (head.n >= sizeof(struct stored_head)) memcpy(&mark, head.s, sizeof mark);
-    bool has_mark = mark == HEAD_MARK || mark == TWO_ROLES_MARK;
-    TRY(has_mark ? load(c, head, groups, err) : upgrade_load_counts(c, head, err));
+    TRY(followed_has_mark(head, HEAD_MARK) ? followed_load_log(c, head, groups, OWNERS_PER_COUNTER, err)
+                                           : upgrade_load_counts(c, head, groups, err));
     return check_states(c, err);
 }

@@ -17,10 +17,10 @@
 #include "common/base/os/file_lock.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
-#include "common/upgrade/state.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/upgrade/cache.h"
 
 #define SET_SUFFIX ".set"
 

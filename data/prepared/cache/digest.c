@@ -9,16 +9,7 @@
 #include "data/prepared/dataset_impl.h"
 #include "data/raw/listing/left_out.h"
 
-/* Digests begin with a letter that is no hexadecimal digit, which tells them from the older form
- * (digest_released()). */
-#define DIGEST_MARK "s"
-
 enum { SAMPLED_FILES = 64 };
-
-bool dataset_digest_is_released(const char *digest)
-{
-    return digest[0] != DIGEST_MARK[0];
-}
 
 static void add_segments(const struct dataset *d, const struct former_paths *former, struct source_hash *h)
 {

@@ -7,6 +7,8 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/former_paths.h"
 
+#define DIGEST_MARK "s" /* begins a digest, and names its format */
+
 /* Computes the data set's digest, the hash of its schema and files. It needs the segments, or the sample of
  * data.one_pass. */
 enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
@@ -16,12 +18,6 @@ enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
  * in `former`, which may be NULL here and below. Only the leader calls it. */
 enum status digest_of_listed(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                              struct error *err) MUST_USE;
-
-/* Leader. Computes a data set's digest as earlier releases did, from whole files, for comparing with their
- * checkpoints (dataset_digest_is_released()). It is "" for Parquet, since that digest depended on the reader of
- * those releases. */
-enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
-                            struct error *err) MUST_USE;
 
 /* Appends the paths that enter the digests of a training, each with its 0 byte: the training files, the validation
  * files, and then those of side tables. `valid` may be NULL. Checkpoints store them in the array DIGEST_PATHS_ARRAY. */
@@ -36,5 +32,9 @@ void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST]);
  * `meaning` in struct inputs. For cache/ only. */
 enum status digest_meaning(const struct dataset_spec *spec, const struct former_paths *former, struct source_hash *h,
                            struct error *err) MUST_USE;
+/* Adds the paths and all bytes of the source's files and side tables to the hash, and sets *has_parquet if one is a
+ * Parquet file. Checkpoints hold the result, so it must not change. */
+enum status digest_whole_files(const struct dataset_spec *spec, const struct former_paths *former,
+                               struct source_hash *h, bool *has_parquet, struct error *err) MUST_USE;
 
 #endif

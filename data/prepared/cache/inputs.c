@@ -1,7 +1,6 @@
 /* Lists a source's files, and hashes what its rows depend on. */
 #include "data/prepared/cache/inputs.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "common/base/containers/array.h"
@@ -165,21 +164,13 @@ void inputs_hash_form(struct source_hash *h, const struct source_cfg *s)
     for (size_t i = 0; i < s->missing.n; i++) source_hash_text(h, s->missing.v[i]);
 }
 
-/* Checkpoints of earlier releases store this hash and compare it on a resume. So the results of the functions above,
- * which compute it, must not change. */
-enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
-                            struct error *err)
+enum status digest_whole_files(const struct dataset_spec *spec, const struct former_paths *former,
+                               struct source_hash *h, bool *has_parquet, struct error *err)
 {
-    struct source_hash h = {1, HASH_VERSION};
-    bool parquet = false;
-    source_hash_text(&h, d->spec.schema->plan->text);
-    inputs_hash_form(&h, d->spec.source);
-    struct file_hashes files = {.with_paths = h};
-    TRY(add_files(&d->spec, former, d->spec.source, &files, &parquet, err));
-    TRY(add_side_tables(&d->spec, former, &files, &parquet, err));
-    h = files.with_paths;
-    snprintf(out, DATASET_DIGEST, "%016" PRIx64 "%016" PRIx64, h.a, h.b);
-    if (parquet) out[0] = '\0';
+    struct file_hashes files = {.with_paths = *h};
+    TRY(add_files(spec, former, spec->source, &files, has_parquet, err));
+    TRY(add_side_tables(spec, former, &files, has_parquet, err));
+    *h = files.with_paths;
     return ST_OK;
 }
 

@@ -14,16 +14,13 @@
 #include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "common/store/sha256_stream.h"
-#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/stored/rewrite.h"
+#include "data/upgrade/fit_states.h"
 
-#define BEFORE_ARRAY "counters_before"
-#define AFTER_ARRAY "counters_after"
 #define COUNTED_ARRAY "counters_files"
 
-static const uint64_t STATES_MARK = 0x3374736170;   /* "past3", in ASCII */
-static const uint64_t RELEASED_MARK = 0x3274736170; /* spells "past2", an earlier format that is converted */
+static const uint64_t STATES_MARK = 0x3374736170; /* "past3", in ASCII */
 
 /* ---- the past ---- */
 
@@ -227,9 +224,7 @@ static enum status open_files(struct carried *c, struct ckpt *ckpt, struct error
     return ST_OK;
 }
 
-/* Returns the bytes of a checkpoint's array that follow its first word, `mark`. The result's s is NULL if the array
- * is missing or begins otherwise. */
-static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t mark)
+struct text carried_marked_array(struct ckpt *ckpt, const char *name, uint64_t mark)
 {
     const struct named_array *a = ckpt_find_state(ckpt, name);
     if (!a || a->type != DTYPE_U8 || a->rows < sizeof mark || memcmp(a->data, &mark, sizeof mark) != 0)
@@ -237,34 +232,13 @@ static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t ma
     return (struct text){(const char *)a->data + sizeof mark, a->rows - sizeof mark};
 }
 
-/* Converts the counters' states that an earlier release has stored. ST_DATA if they are malformed. A followed job
- * may have changed its counters, so the states are read by the checkpoint's own configuration. */
-static enum status convert_released(struct carried *c, struct ckpt *ckpt, struct carried_states *out, struct error *err)
-{
-    struct settings *then;
-    struct state_writer writer;
-    struct buffer past = {0};
-    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
-    const struct released_past released = {
-        &then->data, {marked_array(ckpt, BEFORE_ARRAY, RELEASED_MARK), marked_array(ckpt, AFTER_ARRAY, RELEASED_MARK)}};
-    enum status st = carried_open_writer(c, &writer, err);
-    if (st == ST_OK) {
-        st = upgrade_counter_past(&released, out == &c->after, &writer, &past, err);
-        st = state_writer_close(&writer, st, &past, &c->files, err);
-    }
-    if (st == ST_OK) st = carried_set_states(c, out, (struct text){past.text, past.n}, err);
-    buffer_close(&past);
-    settings_destroy(then);
-    return st;
-}
-
 static enum status read_states(struct carried *c, struct ckpt *ckpt, const char *name, struct carried_states *out,
                                struct error *err)
 {
     if (!ckpt_find_state(ckpt, name)) return ST_OK;
-    const struct text snapshots = marked_array(ckpt, name, STATES_MARK);
+    const struct text snapshots = carried_marked_array(ckpt, name, STATES_MARK);
     if (snapshots.s && counter_past_is_valid(snapshots)) return carried_set_states(c, out, snapshots, err);
-    enum status st = marked_array(ckpt, name, RELEASED_MARK).s ? convert_released(c, ckpt, out, err) : ST_DATA;
+    enum status st = upgrade_carried_states(c, ckpt, out, err);
     if (st != ST_DATA) return st;
     return error_set(err, ST_NOINPUT, "%s: the array '%s' is damaged", ckpt_path(ckpt), name);
 }
@@ -279,8 +253,8 @@ enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err
 {
     TRY(ckpt_read_state(ckpt, err));
     TRY(open_files(c, ckpt, err));
-    TRY(read_states(c, ckpt, BEFORE_ARRAY, &c->before, err));
-    TRY(read_states(c, ckpt, AFTER_ARRAY, &c->after, err));
+    TRY(read_states(c, ckpt, CARRIED_BEFORE_ARRAY, &c->before, err));
+    TRY(read_states(c, ckpt, CARRIED_AFTER_ARRAY, &c->after, err));
     TRY(carried_set_counted(c, carried_stored_counted(ckpt), false, err));
     return carried_set_erased(c, ckpt_erased_ids(ckpt), err);
 }
@@ -293,8 +267,8 @@ static struct named_array array_of(const char *name, struct text bytes)
 size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS])
 {
     size_t n = 0;
-    if (c->before.stored.n) out[n++] = array_of(BEFORE_ARRAY, c->before.stored);
-    if (c->after.stored.n) out[n++] = array_of(AFTER_ARRAY, c->after.stored);
+    if (c->before.stored.n) out[n++] = array_of(CARRIED_BEFORE_ARRAY, c->before.stored);
+    if (c->after.stored.n) out[n++] = array_of(CARRIED_AFTER_ARRAY, c->after.stored);
     if (c->counted.n) out[n++] = array_of(COUNTED_ARRAY, c->counted);
     return n + ckpt_erased_arrays(c->erased, out + n);
 }

@@ -9,6 +9,9 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/counters/finished/finished_counts.h"
 
+#define CARRIED_BEFORE_ARRAY "counters_before"
+#define CARRIED_AFTER_ARRAY "counters_after"
+
 /* The saved states of all counters at one point of a run. `stored` has the bytes of the checkpoint array that
  * describes them, and is empty if there are no states. */
 struct carried_states {
@@ -43,6 +46,9 @@ enum status carried_create(struct data_cfg *data, struct arena *arena, struct ca
 /* Reads the counters' states and the erased ids of a checkpoint, and opens the states' files. States that lie in its
  * arrays are converted into a temporary file. ST_NOINPUT if they are damaged. */
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err) MUST_USE;
+/* Returns the bytes of a checkpoint's array that follow its first word, `mark`. The result's s is NULL if the array
+ * is missing or begins otherwise. */
+struct text carried_marked_array(struct ckpt *ckpt, const char *name, uint64_t mark);
 /* carried_set_states() copies `snapshots` into `states`, which is c->before or c->after. carried_set_erased() copies
  * the ids that `mtps forget` has erased into c->erased. */
 enum status carried_set_states(struct carried *c, struct carried_states *states, struct text snapshots,

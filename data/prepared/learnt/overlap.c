@@ -466,7 +466,7 @@ enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_
     return find(l, s, out, err);
 }
 
-enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks, struct error *err)
+enum status overlap_skip_without_sums(const struct learnt *l, struct dataset *d, uint64_t new_tasks, struct error *err)
 {
     struct learnt_overlap unused;
     const struct search s = {.data = d, .least_rows = 1, .new_tasks = new_tasks};

@@ -44,10 +44,9 @@ enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uin
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 
-/* Reproduces which training rows an older release of mtps left out of a hot start, so that such a run can be
- * resumed. That release skipped the rows that the model had already learnt, except in files with a label of an added
- * task. Its checkpoints have no checksums of rows (slots.h). */
-enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
-                                     struct error *err) MUST_USE;
+/* Leaves out the training rows of a resumed hot start whose checkpoint has no checksums of rows (slots.h). Such a run
+ * has skipped the rows that the model had already learnt, except in files with a label of an added task. */
+enum status overlap_skip_without_sums(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
+                                      struct error *err) MUST_USE;
 
 #endif

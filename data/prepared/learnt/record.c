@@ -15,10 +15,11 @@
 #include "data/prepared/pass/feed.h"
 #include "data/raw/io/source_input.h"
 #include "data/raw/listing/left_out.h"
+#include "data/upgrade/learnt.h"
 
 #define WHAT "the record of learnt files"
 
-enum { PERIODS_FIRST_FORMAT = 1, PERIODS_FORMAT = 2 };
+enum { PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
 /* How complete a stored record of learnt rows is. It is complete; or some learnt rows may be unknown to it; or only
  * its list of files lacks entries, while its samples of fingerprints cover all rows. */
@@ -243,13 +244,11 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
     pack(out, &l->uses, sizeof l->uses);
 }
 
-enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
+static enum status unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
 {
-    const uint64_t format = unpack_u64(u);
-    const bool is_known = format == PERIODS_FORMAT || format == PERIODS_FIRST_FORMAT;
-    struct learnt_slots *both[] = {&l->before, &l->after};
-    for (size_t i = 0; i < 2; i++)
-        TRY(format == PERIODS_FIRST_FORMAT ? slots_unpack_released(u, both[i], err) : slots_unpack(u, both[i], err));
+    const bool is_known = unpack_u64(u) == PERIODS_FORMAT;
+    TRY(slots_unpack(u, &l->before, err));
+    TRY(slots_unpack(u, &l->after, err));
     if (u->left) l->frozen_tasks = unpack_u64(u);
     const struct text counts = u->left ? unpack_text(u) : (struct text){0};
     u->bad |= counts.n % sizeof(struct label_count) != 0;
@@ -258,6 +257,15 @@ enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct e
     if (uses) l->uses = *uses;
     if (is_known && !u->bad) return packed_status(&l->label_counts, WHAT, err);
     return error_set(err, ST_NOINPUT, "the array '" LEARNT_PERIODS_ARRAY "' is damaged, or from a later release");
+}
+
+enum status learnt_unpack_periods(struct learnt *l, struct unpacker u, struct error *err)
+{
+    struct buffer room = {0};
+    enum status st = upgrade_periods(&u, &room, err);
+    if (st == ST_OK) st = unpack_periods(l, &u, err);
+    buffer_close(&room);
+    return st;
 }
 
 /* ---- growing ---- */

@@ -164,7 +164,7 @@ enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct er
 void learnt_pack_periods(const struct learnt *l, struct buffer *out);
 /* Reads the checksums of the learnt periods, as learnt_pack_periods() has packed them, into `l`. ST_NOINPUT if they
  * are damaged. */
-enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
+enum status learnt_unpack_periods(struct learnt *l, struct unpacker u, struct error *err) MUST_USE;
 /* At a hot start, sets l->before to the checksums of the rows that the old model has learnt. These include the rows
  * of the old model's last run only if that run `is_finished`. If `keeps_periods` is false, all checksums are dropped
  * instead. A listed file whose rows now lack checksums is marked `is_void`, and no longer counts as learnt. Call

@@ -183,37 +183,25 @@ void slots_pack(const struct learnt_slots *p, struct buffer *out)
     if (p->rules == SLOT_RULES_CURRENT) pack(out, p->features, sizeof p->features);
 }
 
-/* Unpacks a list of records of `item_bytes` each. An older format stores each record without its last n_lacking
- * words, which are filled in as zeros. */
-static void unpack_list(struct unpacker *u, size_t item_bytes, size_t n_lacking, struct buffer *out)
+static void unpack_list(struct unpacker *u, size_t item_bytes, struct buffer *out)
 {
     const struct text t = unpack_text(u);
-    const size_t stored_bytes = item_bytes - n_lacking * sizeof(uint64_t);
-    u->bad |= t.n % stored_bytes != 0;
-    for (size_t at = 0; !u->bad && at < t.n; at += stored_bytes) {
-        pack(out, t.s + at, stored_bytes);
-        for (size_t i = 0; i < n_lacking; i++) pack_u64(out, 0);
-    }
+    u->bad |= t.n % item_bytes != 0;
+    if (t.n && !u->bad) pack(out, t.s, t.n);
 }
 
-static void unpack_slots(struct unpacker *u, size_t n_lists, struct learnt_slots *out)
+enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err)
 {
-    unpack_list(u, sizeof(uint64_t), 0, &out->tasks);
-    const size_t n_lacking = (SLOT_LISTS - n_lists) * slots_width(out);
-    unpack_list(u, slots_stride(out), n_lacking, &out->timed);
-    unpack_list(u, slots_stride(out), n_lacking, &out->files);
+    unpack_list(u, sizeof(uint64_t), &out->tasks);
+    unpack_list(u, slots_stride(out), &out->timed);
+    unpack_list(u, slots_stride(out), &out->files);
     double before = -(double)INFINITY;
     for (size_t i = 0; i < slots_count(out, &out->timed); i++) {
         const struct learnt_slot *s = slots_at(out, &out->timed, i);
         u->bad |= !(before < s->first && s->first <= s->last && isfinite(s->last) && isfinite(s->period));
         before = s->last;
     }
-}
-
-enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err)
-{
-    unpack_slots(u, SLOT_LISTS, out);
-    unpack_list(u, slots_stride(out), 0, &out->chunks);
+    unpack_list(u, slots_stride(out), &out->chunks);
     out->chunk_level = unpack_u64(u);
     out->rules = unpack_u64(u);
     for (size_t i = 0; out->rules == SLOT_RULES_CURRENT && i < SLOTS_FEATURES; i++) out->features[i] = unpack_u64(u);
@@ -222,12 +210,5 @@ enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct er
         const struct learnt_slot *s = slots_at(out, &out->chunks, i);
         u->bad |= !(s->first >= 0 && s->first < 0x1p53 && isfinite(s->period));
     }
-    return slots_status(out, err);
-}
-
-enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err)
-{
-    unpack_slots(u, 1, out);
-    out->rules = SLOT_RULES_FIRST;
     return slots_status(out, err);
 }

@@ -55,8 +55,8 @@ struct learnt_slot {
     double fraction; /* the data.valid.fraction with which these rows were split when they were learnt */
     uint64_t n_offered;
     /* First, the checksums of the rows that were trained on. Then each kind of checksum and count (enum slot_list)
-     * for all rows that passed `where`, including the validation rows. The oldest format (SLOT_RULES_FIRST) has no
-     * counts or sketches in that second part. */
+     * for all rows that passed `where`, including the validation rows. With SLOT_RULES_FIRST, the counts and
+     * sketches are 0. */
     uint64_t sums[];
 };
 
@@ -134,8 +134,5 @@ enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_U
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
 /* Fills an empty record of learnt rows from the bytes of slots_pack(), which it copies. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
-/* Unpacks the checksums of learnt rows from the oldest format (SLOT_RULES_FIRST), which has no counts and no
- * sketches beside them. */
-enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
 
 #endif

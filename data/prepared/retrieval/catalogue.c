@@ -8,10 +8,11 @@
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
 #include "data/prepared/rows/packed.h"
+#include "data/upgrade/retrieval.h"
 
 #define WHAT "the catalogue"
 
-enum { RELEASED_FORMAT = 1, FORMAT_WITHOUT_USERS = 2, FORMAT = 3 };
+enum { FORMAT = 3 };
 static const uint32_t TEXT_MISSING = UINT32_MAX;
 
 struct item {
@@ -467,9 +468,8 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err)
  *
  * FORMAT, the number of columns and their names, the number of items, struct item[items], the
  * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. The
- * first cell is the id, and RELEASED_FORMAT ends here. FORMAT goes on with the items' times, the
- * number of ids that are spelt in another way and each as its place and its text, the latest rows,
- * their users (except in FORMAT_WITHOUT_USERS),
+ * first cell is the id. Then come the items' times, the number of ids that are spelt in another
+ * way and each as its place and its text, the latest rows, their users,
  * the number of erased items and their marks, the time of data.eval, the number of rests, and those.
  * The catalogue of the unlisted items follows if there are any. */
 
@@ -635,17 +635,14 @@ static enum status unpack_erased(struct unpacker *u, struct catalogue *c, struct
  * destroys *c also after a failure. */
 static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t *n_rests, struct error *err)
 {
-    uint64_t format = unpack_u64(u);
-    *n_rests = 0;
-    if (format < RELEASED_FORMAT || format > FORMAT) return damaged(err);
+    if (unpack_u64(u) != FORMAT) return damaged(err);
     TRY(unpack_columns(u, c, err));
     assert(*c);
     TRY(unpack_items(u, *c, err));
-    if (format == RELEASED_FORMAT) return ST_OK;
     TRY(unpack_times(u, *c, err));
     TRY(unpack_spellings(u, *c, err));
     TRY(unpack_latest(u, *c, err));
-    if (format > FORMAT_WITHOUT_USERS) TRY(unpack_users(u, *c, err));
+    TRY(unpack_users(u, *c, err));
     TRY(unpack_erased(u, *c, err));
     const double *eval_time = unpack(u, 1, sizeof *eval_time);
     if (!eval_time || isnan(*eval_time)) return damaged(err);
@@ -656,23 +653,20 @@ static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t
 
 enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct error *err)
 {
-    struct unpacker u = {bytes.s, bytes.n, false};
+    struct buffer room = {0};
     struct catalogue *c = NULL;
-    uint64_t n_rests, n_nested = 0;
-    enum status st = unpack_one(&u, &c, &n_rests, err);
+    uint64_t n_rests = 0, n_nested = 0;
+    enum status st = upgrade_catalogue(&bytes, &room, err);
+    struct unpacker u = {bytes.s, bytes.n, false};
+    if (st == ST_OK) st = unpack_one(&u, &c, &n_rests, err);
     for (size_t k = 0; st == ST_OK && !n_nested && k < n_rests; k++) st = unpack_one(&u, &c->rests[k], &n_nested, err);
     assert(st != ST_OK || c);
     if (st == ST_OK && !n_nested && u.left) st = unpack_one(&u, &c->unlisted, &n_nested, err);
     if (st == ST_OK && (n_nested || u.bad || u.left)) st = damaged(err);
+    buffer_close(&room);
     if (st == ST_OK)
         *out = c;
     else
         catalogue_destroy(c);
     return st;
-}
-
-bool catalogue_is_released(struct text bytes)
-{
-    struct unpacker u = {bytes.s, bytes.n, false};
-    return unpack_u64(&u) == RELEASED_FORMAT;
 }

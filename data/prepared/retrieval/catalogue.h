@@ -144,8 +144,6 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) M
 /* Appends the catalogue's bytes. Equal catalogues give equal bytes, which have nothing of removed items or replaced
  * values. */
 void catalogue_pack(const struct catalogue *c, struct buffer *out);
-/* Whether a packed catalogue has the oldest stored format, which lacks the latest positive rows. */
-bool catalogue_is_released(struct text bytes);
 /* Makes a catalogue from packed bytes, which are aligned to 8 and are copied. ST_DATA if they are damaged. */
 enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct error *err) MUST_USE;
 

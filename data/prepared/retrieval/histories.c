@@ -12,10 +12,11 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/feature.h"
 #include "data/prepared/rows/packed.h"
+#include "data/upgrade/retrieval.h"
 
 #define WHAT "the histories of a list counter"
 
-enum { RELEASED_FORMAT = 1, FORMAT = 2, FORMAT_WITH_STEPS = 3 };
+enum { FORMAT = 2, FORMAT_WITH_STEPS = 3 };
 enum { LEAST_CAPACITY = 16, GROUP_BYTES = 128, INDEXED_LENGTH = 256 };
 
 enum status histories_open(const struct settings *s, struct histories *out, struct error *err)
@@ -397,7 +398,7 @@ void histories_restart_changes(struct histories *h)
  *
  * FORMAT, and then for each counter its definition and the length of the rest: the number of ids,
  * each id, and each group as a struct packed_group, the parts of its key and its codes. The ids
- * are numbered in the order in which the groups have them. Except in RELEASED_FORMAT, a group then
+ * are numbered in the order in which the groups have them. A group then
  * has its number of moments, which is 0 or that of its codes, and if there are any, `tested` and
  * those moments. In FORMAT_WITH_STEPS, each id and each group ends with its step. */
 
@@ -485,7 +486,7 @@ struct merging {
     struct counter_histories *to;
     struct unpacker bytes;
     uint64_t turn, n_ids;
-    bool is_released, has_steps;
+    bool has_steps;
     uint32_t *codes; /* [n_ids] the index that each packed id has in to->ids */
 };
 
@@ -494,7 +495,7 @@ struct merging {
  * no times are stored for the group. */
 static const double *unpack_moments(struct merging *m, uint64_t n)
 {
-    uint64_t n_moments = m->is_released ? 0 : unpack_u64(&m->bytes);
+    uint64_t n_moments = unpack_u64(&m->bytes);
     if (!n_moments) return NULL;
     const double *v = n_moments == n ? unpack(&m->bytes, n + 1, sizeof *v) : NULL;
     m->bytes.bad |= !v;
@@ -508,15 +509,6 @@ static uint64_t unpack_step(struct merging *m)
     return m->turn == HISTORIES_OWN_TURNS ? step : 0;
 }
 
-/* Computes a group's key in this counter from the hashes of its `of` values. A stored key cannot be reused, because
- * keys include the counter's name, and the histories may come from another counter. */
-static uint64_t key_for_counter(const struct counter_cfg *cfg, const uint64_t *parts)
-{
-    uint64_t key = counter_key_begin(cfg->name);
-    for (size_t k = 0; k < cfg->of.n; k++) key = counter_key_add_part(key, parts[k]);
-    return key;
-}
-
 static enum status merge_history(struct merging *m, struct error *err)
 {
     const struct counter_cfg *cfg = m->to->cfg;
@@ -528,7 +520,7 @@ static enum status merge_history(struct merging *m, struct error *err)
     const uint64_t step = unpack_step(m);
     if (m->bytes.bad) return damaged(err);
     struct group_history *g;
-    TRY(add_group(m->to, m->is_released ? key_for_counter(cfg, parts) : head->key, parts, &g, err));
+    TRY(add_group(m->to, head->key, parts, &g, err));
     g->turn = m->turn == HISTORIES_OWN_TURNS ? head->turn : m->turn;
     g->step = step;
     if (moments) g->tested = fmin(g->tested, moments[0]);
@@ -555,41 +547,36 @@ static enum status merge_counter(struct merging *m, struct error *err)
     return ST_OK;
 }
 
-bool histories_are_released(struct text bytes)
-{
-    struct unpacker u = {bytes.s, bytes.n, false};
-    return unpack_u64(&u) == RELEASED_FORMAT;
-}
-
-static bool takes(const struct histories *h, const struct counter_cfg *cfg, uint64_t definition, bool is_released)
-{
-    if (is_released && counter_is_seen_items(cfg) && h->longest_list) cfg = h->longest_list;
-    return counter_definition(cfg) == definition;
-}
-
-enum status histories_merge(struct histories *h, struct text bytes, uint64_t turn, struct error *err)
+/* Merges into `c` those of the packed histories that it continues. */
+static enum status merge_into(struct counter_histories *c, struct text bytes, uint64_t turn, struct error *err)
 {
     struct unpacker u = {bytes.s, bytes.n, false};
     const uint64_t format = unpack_u64(&u);
-    const bool is_released = format == RELEASED_FORMAT;
-    if (format < RELEASED_FORMAT || format > FORMAT_WITH_STEPS) return damaged(err);
+    if (format != FORMAT && format != FORMAT_WITH_STEPS) return damaged(err);
     while (u.left) {
         uint64_t definition = unpack_u64(&u);
         const struct text packed = unpack_text(&u);
         if (u.bad) return damaged(err);
-        for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
-            if (c->is_restarted) continue;
-            bool continues = c->earlier_definition && c->earlier_definition == definition;
-            if (!continues && !takes(h, c->cfg, definition, is_released)) continue;
-            struct merging m = {c,
-                                {packed.s, packed.n, false},
-                                .turn = turn,
-                                .is_released = is_released,
-                                .has_steps = format == FORMAT_WITH_STEPS};
-            enum status st = merge_counter(&m, err);
-            mem_free(m.codes);
-            TRY(st);
-        }
+        bool continues = c->earlier_definition && c->earlier_definition == definition;
+        if (!continues && counter_definition(c->cfg) != definition) continue;
+        struct merging m = {c, {packed.s, packed.n, false}, .turn = turn, .has_steps = format == FORMAT_WITH_STEPS};
+        enum status st = merge_counter(&m, err);
+        mem_free(m.codes);
+        TRY(st);
+    }
+    return ST_OK;
+}
+
+enum status histories_merge(struct histories *h, struct text bytes, uint64_t turn, struct error *err)
+{
+    for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
+        if (c->is_restarted) continue;
+        struct buffer room = {0};
+        struct text own = bytes;
+        enum status st = upgrade_histories(h, c, &own, &room, err);
+        if (st == ST_OK) st = merge_into(c, own, turn, err);
+        buffer_close(&room);
+        TRY(st);
     }
     return ST_OK;
 }

@@ -148,9 +148,6 @@ void histories_restart_changes(struct histories *h);
 /* Appends the bytes of all histories. Equal histories give equal bytes, which have only the ids that some group
  * holds. */
 void histories_pack(const struct histories *h, struct buffer *out);
-/* Whether packed histories have the oldest format. That stores no separate seen items, only the items of the longest
- * list counter. */
-bool histories_are_released(struct text bytes);
 /* A value for the `turn` of histories_merge() that restores stored histories: each group keeps the serial number and
  * the training step of its last change, as they were packed. */
 #define HISTORIES_OWN_TURNS UINT64_MAX

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/state.h"
+#include "data/upgrade/counters.h"
 #include "serve/export/state_lists.h"
 #include "tests/lib/failing.h"
 
@@ -33,7 +33,7 @@ static void make_sample(struct sample *s)
     bool ascends = hash_mix(1) < hash_mix(2);
     for (size_t i = 0; i < N; i++) {
         s->keys[i] = ascends ? 1 + i : 2 - i;
-        upgrade_counter_state(&counter, (struct counter_released){5 + i, 100, 4}, &bytes);
+        upgrade_counter_state(&counter, (struct format_1_state){5 + i, 100, 4}, &bytes);
         s->offsets[i + 1] = bytes.n;
     }
     assert_true(bytes.n <= sizeof s->states);

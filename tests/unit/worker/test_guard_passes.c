@@ -461,11 +461,11 @@ static void test_a_restored_history_continues_a_run(void **state)
     baseline_pack(&s.baseline, &stored);
     baseline_close(&s.baseline);
     struct unpacker u = {stored.text, stored.n - 8, false};
-    assert_int_equal(baseline_unpack(&s.baseline, 2, &u, NULL), ST_OK);
+    assert_int_equal(baseline_unpack(&s.baseline, &u, NULL), ST_OK);
     assert_true(u.bad);
     baseline_close(&s.baseline);
     u = unpacker_of(&stored);
-    assert_int_equal(baseline_unpack(&s.baseline, 2, &u, NULL), ST_OK);
+    assert_int_equal(baseline_unpack(&s.baseline, &u, NULL), ST_OK);
     assert_false(u.bad || u.left);
     assert_false(is_aside(&s, reading(RULE_RATE, 0.1, 5000)));
     assert_int_equal(s.verdict.n_cleared, PATIENCE - 1);

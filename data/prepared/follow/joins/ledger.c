@@ -14,11 +14,11 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
-#include "common/upgrade/checkpoint_joins.h"
 #include "data/prepared/follow/joins/copies.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_hash.h"
 #include "data/raw/join/stretches.h"
+#include "data/upgrade/follow_events.h"
 
 #define LIST_OF(type)                                                                                                  \
     struct {                                                                                                           \
@@ -36,7 +36,7 @@ struct log_entry {
     const char *id;
     struct stored_log {
         struct ledger_log log;
-        struct released_files read;
+        struct format_1_files read;
     } stored;
 };
 
@@ -69,7 +69,7 @@ static const struct codec STORED_LOG_CODEC = CODEC(struct stored_log,
     FIELD(struct ledger_log, until, REQUIRED),
     FIELD_LIST(struct ledger_log, unknown, TIME_SPAN_CODEC, OPTIONAL),
     FIELD_LIST(struct ledger_log, batches, EVENT_BATCH_CODEC, REQUIRED),
-    FIELD_MAP(struct stored_log, read, RELEASED_FILE_CODEC, OPTIONAL));
+    FIELD_MAP(struct stored_log, read, FORMAT_1_FILE_CODEC, OPTIONAL));
 static const struct codec LOG_CODEC = CODEC(struct log_entry,
     FIELD(struct log_entry, id, REQUIRED),
     FIELD_OBJECT(struct log_entry, stored, STORED_LOG_CODEC, REQUIRED));

@@ -1,6 +1,6 @@
 /* The conditions in this file reproduce how releases up to 0.13.0 read counters. Do not update them when today's
  * training changes. */
-#include "common/upgrade/misread_counters.h"
+#include "data/upgrade/misread_counters.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Adapts an open bundle that an earlier release has exported, by filling in the settings with which it gives the
  * same scores as it did then. This code is part of libmtps_infer, so it uses neither YAML nor HDF5. */
-#ifndef MTPS_UPGRADE_BUNDLE_H
-#define MTPS_UPGRADE_BUNDLE_H
+#ifndef MTPS_SERVE_UPGRADE_BUNDLE_H
+#define MTPS_SERVE_UPGRADE_BUNDLE_H
 
 #include "serve/infer/loaded.h"
 

@@ -1,7 +1,7 @@
 /* Finds the models that have learnt a wrong value of a counter. With data.decimal: comma, releases up to 0.13.0 read a
  * counter of 54.781 as 54781 wherever it passed through a text. Such a model now gets 54.781, and must be trained again. */
-#ifndef MTPS_UPGRADE_MISREAD_COUNTERS_H
-#define MTPS_UPGRADE_MISREAD_COUNTERS_H
+#ifndef MTPS_DATA_UPGRADE_MISREAD_COUNTERS_H
+#define MTPS_DATA_UPGRADE_MISREAD_COUNTERS_H
 
 #include "data/feature/schema.h"
 

@@ -1,16 +1,16 @@
-#include "common/upgrade/checkpoint_joins.h"
+#include "data/upgrade/follow_events.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 // clang-format off
-const struct codec RELEASED_FILE_CODEC = CODEC(struct released_file,
-    FIELD(struct released_file, path, REQUIRED),
-    FIELD(struct released_file, text, REQUIRED));
+const struct codec FORMAT_1_FILE_CODEC = CODEC(struct format_1_file,
+    FIELD(struct format_1_file, path, REQUIRED),
+    FIELD(struct format_1_file, text, REQUIRED));
 // clang-format on
 
-static struct event_batch batch_of(const struct released_file *f, double last)
+static struct event_batch batch_of(const struct format_1_file *f, double last)
 {
     struct event_batch b = {.file = {.path = f->path, .complete = true}, .last = last};
     char *end;
@@ -37,14 +37,14 @@ void upgrade_event_batch(struct arena *a, struct event_batch *b)
     b->stretches.n = 1;
 }
 
-void upgrade_event_log(struct arena *a, struct released_files *read, struct ledger_log *log)
+void upgrade_event_log(struct arena *a, struct format_1_files *read, struct ledger_log *log)
 {
     const struct event_batches held = log->batches;
     struct event_batch *all = read->n ? arena_take(a, held.n + read->n, sizeof *all) : NULL;
     if (!all) return;
     size_t n = held.n;
     if (n) memcpy(all, held.v, n * sizeof *all);
-    for (const struct released_file *f = read->v; f < read->v + read->n; f++)
+    for (const struct format_1_file *f = read->v; f < read->v + read->n; f++)
         if (!has_path(&held, f->path)) all[n++] = batch_of(f, nextafter(log->from, -INFINITY));
     for (size_t i = 0; i < n; i++) upgrade_event_batch(a, &all[i]);
     log->batches = (struct event_batches){all, n};

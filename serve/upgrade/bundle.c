@@ -1,4 +1,4 @@
-#include "common/upgrade/bundle.h"
+#include "serve/upgrade/bundle.h"
 
 #include <string.h>
 

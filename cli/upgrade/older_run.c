@@ -1,4 +1,4 @@
-#include "cli/retrain/older_run.h"
+#include "cli/upgrade/older_run.h"
 
 #include <string.h>
 
@@ -12,8 +12,6 @@
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/upgrade/config.h"
-#include "common/upgrade/state.h"
-#include "common/upgrade/stored_counters.h"
 #include "worker/hot/plan/hot_source.h"
 
 /* Returns the path of the model from which `mtps retrain --hot` started the run with the settings `then`. NULL if
@@ -56,7 +54,7 @@ static enum status count_other_paths(const struct settings *then, const struct s
 static bool may_change_counters(const struct settings *now, const struct ckpt_meta *then)
 {
     return now->data.n_counters &&
-           (config_given(now, "publish.with_counters") || !stored_counters_were_opt_in(then->build));
+           (config_given(now, "publish.with_counters") || !upgrade_counters_were_opt_in(then->build));
 }
 
 /* Counts the settings that differ between the old run and today's configuration file. Settings that the file leaves
@@ -102,7 +100,7 @@ bool older_run_has_settings(const char *run_dir, struct retrain_config *c)
     struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     struct differences d = {0};
     struct error why;
-    const bool has = ckpt && upgrade_is_other_build(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) &&
+    const bool has = ckpt && strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
                      count_differences(run_dir, ckpt_meta(ckpt), c, &d, &why) == ST_OK && !d.in_outcome;
     ckpt_close(ckpt);
     return has;
@@ -117,4 +115,10 @@ bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c
         ckpt && count_differences(run_dir, ckpt_meta(ckpt), c, &d, &why) == ST_OK && !d.in_outcome && d.in_path_text;
     ckpt_close(ckpt);
     return does;
+}
+
+const char *older_run_end_of_hash(const char *note, size_t hash_length)
+{
+    const char *space = strchr(note, ' ');
+    return space && (size_t)(space - note) < hash_length ? strchr(space + 1, ' ') : space;
 }

@@ -1,13 +1,12 @@
 /* Upgrades those parts of an earlier release's checkpoint that need the run's data, after that data has been opened. */
-#ifndef MTPS_UPGRADE_CHECKPOINT_DATA_H
-#define MTPS_UPGRADE_CHECKPOINT_DATA_H
+#ifndef MTPS_WORKER_UPGRADE_SESSION_H
+#define MTPS_WORKER_UPGRADE_SESSION_H
 
-#include "data/prepared/fit/carried.h"
 #include "worker/session/session.h"
 
-/* Computes the digest of the run's data as releases up to 0.2.0 did, to check that their checkpoint resumes on the
- * same data. That digest cannot be computed for Parquet files. The checkpoint's own digest is then given, so that
- * the check passes, if the number of training rows agrees. */
+/* If the checkpoint's digest has format 1, replaces `out` by the digest of the run's data in that format, to check
+ * that it resumes on the same data. That digest cannot be computed for Parquet files. The checkpoint's own digest is
+ * then given, so that the check passes, if the number of training rows agrees. */
 enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool has_valid_files,
                                 char out[SESSION_DIGEST], struct error *err) MUST_USE;
 
@@ -18,16 +17,5 @@ bool upgrade_may_have_gained_labels(const struct session *s, const struct ckpt *
  * release undercounted it. A task's loss is divided by that share, so too low a share would let the task outweigh
  * the others. All workers call it. */
 enum status upgrade_recount_labels(struct session *s, const struct fit_source *stored, struct error *err) MUST_USE;
-
-/* A finished run whose checkpoint has no states of its counters. */
-struct uncounted_run {
-    struct ckpt *ckpt;
-    struct settings *then;
-    const bool *is_wanted;   /* [then->data.n_counters] the counters whose states are needed */
-    struct carried *carried; /* receives the states of the counters */
-};
-/* Rebuilds the counters' states, which an earlier release's checkpoint lacks, by reading the run's training files.
- * Unreadable files give only a warning. */
-enum status upgrade_count_files(const struct uncounted_run *g, struct error *err) MUST_USE;
 
 #endif
