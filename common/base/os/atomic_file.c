@@ -14,7 +14,6 @@
 #include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
-#include "common/upgrade/state.h"
 
 enum {
     DIGITS = 8,
@@ -22,7 +21,6 @@ enum {
     /* How long a temporary file must stay unchanged to count as abandoned, if its writer's process cannot be seen
      * from here. */
     ABANDONED_S = 24 * 3600,
-    UNLOCKED_ABANDONED_S = 600, /* replaces ABANDONED_S for the files of older releases, which took no lock */
 };
 static const char ENDING[] = ".tmp", HEX[] = "0123456789abcdef";
 
@@ -138,7 +136,6 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes, 
 struct temp_name {
     size_t target_length; /* the length of the final name; 0 if this is no temporary file */
     const char *holder;   /* the writing process, as holder_name() names it; NULL in files of earlier releases */
-    bool was_locked;
 };
 
 /* Returns the length of what precedes ".xxxxxxxx.tmp", or 0 if the name ends otherwise. */
@@ -154,11 +151,11 @@ static size_t stem_length(const char *name)
 static struct temp_name read_name(const char *name)
 {
     size_t stem = stem_length(name);
-    if (!stem) return (struct temp_name){.target_length = upgrade_temp_target_length(name)};
+    if (!stem) return (struct temp_name){0};
     const char *dot = memrchr(name, '.', stem);
     int n = dot ? holder_name_length(dot + 1) : 0;
-    if (n && dot + 1 + n == name + stem) return (struct temp_name){(size_t)(dot - name), dot + 1, true};
-    return (struct temp_name){stem, NULL, true};
+    if (n && dot + 1 + n == name + stem) return (struct temp_name){(size_t)(dot - name), dot + 1};
+    return (struct temp_name){stem, NULL};
 }
 
 /* Returns the seconds since a file was last written, or 0 if unknown. A file server's clock may differ from this
@@ -177,7 +174,6 @@ static double age_of(int fd, const char *dir)
 
 static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
-    if (!name->was_locked) return age_of(fd, dir) > UNLOCKED_ABANDONED_S;
     enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
     if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* no writer is named or holds the lock */
     enum holder_state state = holder_state(name->holder ? name->holder : "", lock);

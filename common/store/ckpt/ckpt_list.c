@@ -21,7 +21,6 @@
 #include "common/store/mirror/fetch.h"
 #include "common/store/run_dir.h"
 #include "common/store/unfinished_run.h"
-#include "common/upgrade/state.h"
 
 struct entry {
     uint64_t step;
@@ -615,8 +614,7 @@ enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *
 
 static bool is_leftover(const char *name)
 {
-    return !strncmp(name, ".tmp-", strlen(".tmp-")) || !strncmp(name, ".trash-", strlen(".trash-")) ||
-           upgrade_is_checkpoint_temp(name);
+    return !strncmp(name, ".tmp-", strlen(".tmp-")) || !strncmp(name, ".trash-", strlen(".trash-"));
 }
 
 enum status ckpt_sweep(const char *dir, struct error *err)

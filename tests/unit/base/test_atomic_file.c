@@ -127,10 +127,7 @@ static void sweeps_by_name_and_age(void **state)
         bool old;
         int removed_by;
     } files[] = {{"a.csv.0123abcd.tmp", false, BESIDE},
-                 {"a.csv.tmp-0123abcd", true, BESIDE},
                  {"a.csv2.0123abcd.tmp", false, WHOLE_FOLDER},
-                 {"status.json.tmp-4711", true, WHOLE_FOLDER},
-                 {"a.csv.tmp-89abcdef", false, NEVER},
                  {"a.csv.tmp-copy", true, NEVER},
                  {"a.csv", true, NEVER}};
     enum { N = sizeof files / sizeof *files };
