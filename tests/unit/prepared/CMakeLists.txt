@@ -21,6 +21,7 @@ set_tests_properties(unit.plain_rows_without_avx512 PROPERTIES ENVIRONMENT GLIBC
 mtps_test(unit negatives_pool LINK mtps::prepared m SOURCES data_sample.c)
 mtps_test(unit latest_rows LINK mtps::prepared m SOURCES data_sample.c)
 mtps_test(unit unlisted_items LINK mtps::prepared)
+mtps_test(unit upgrade_catalogue LINK mtps::prepared)
 mtps_test(unit trends LINK mtps::prepared m)
 mtps_test(unit patience LINK mtps::prepared)
 mtps_test(unit learnt LINK mtps::prepared)
