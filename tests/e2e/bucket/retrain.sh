@@ -3,7 +3,7 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/lib/store.sh
 . "$TOP/tests/lib/store.sh"
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 
 store_start
 night() { "$MTPS" retrain -q job.yaml --test test.csv --publish "$STORE/job" --json "$@"; }

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # A task keeps its weight when a resume finds more labels than the run began with.
 #
-# released/quiet_nights.tar.zst has job.yaml and a run of it that 0.11.0 paused after one step. That release took
+# tests/e2e/released/stored/quiet_nights.tar.zst has job.yaml and a run of it that 0.11.0 paused after one step. That release took
 # each night of the log below for an outage, so only the last of 100 days had labels for `buy`.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 
-tar --zstd -xmf "$TOP/tests/e2e/ckpt/released/quiet_nights.tar.zst"
+tar --zstd -xmf "$TOP/tests/e2e/released/stored/quiet_nights.tar.zst"
 # Clicks follow the user. Purchases are noise, which spoils the shared layers if it weighs too much.
 awk 'BEGIN { x = 1; print "id,user,time,click" >"views.csv"; print "id,time" >"buys.csv"
     for (n = 0; n < 20000; n++) { t = 1767571200 + int(n / 200) * 86400 + n % 200 * 200; x = x * 16807 % 2147483647

@@ -2,7 +2,7 @@
 # A stored config.yaml, a requeue or a later --set does not change another run or drop an option in silence.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 train() { "$MTPS" train -q "$@"; }
 warnings() { grep -c "$1" "$err"; }
 model >job.yaml

@@ -2,7 +2,7 @@
 # Another spelling of a stored path names the same place.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 night() { "$MTPS" retrain -q job.yaml --hot --json --runs runs --test test.csv --publish "$@"; }
 outcome() { echo "$(json outcome <"$out") $(json version <"$out")"; }
 train() { "$MTPS" train -q job.yaml "$@"; }

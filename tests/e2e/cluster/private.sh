@@ -3,7 +3,7 @@
 # user has stored runs only once it is given. The other users are numbers without accounts.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 umask 022
 modes() { stat -c %a "$@" | xargs; }
 begin() { # FOLDER

@@ -3,7 +3,7 @@
 # serve. What a umask forbids is refused or warned of, and destroys nothing. The users are numbers without accounts.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 need_server
 need setpriv flock
 team=61000

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The work of any thread keeps a job alive, and threads that only keep time do not.
 . "${TOP:?}/tests/e2e/lib.sh"
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 
 hasty() { # RULES command...: on two ranks, which give up 2 s after the last progress
     ranks 2 env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS="$1" "$MTPS" "${@:2}" -c job.yaml \

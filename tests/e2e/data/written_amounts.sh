@@ -2,8 +2,8 @@
 # Currency signs, thousands separators and words among ids give the model of the clean file, or a refusal.
 # shellcheck disable=SC2016 # the dollar is a currency
 . "${TOP:?}/tests/e2e/lib.sh"
-# shellcheck source=tests/e2e/ckpt/released_lib.sh
-. "$TOP/tests/e2e/ckpt/released_lib.sh"
+# shellcheck source=tests/e2e/released/released_lib.sh
+. "$TOP/tests/e2e/released/released_lib.sh"
 : "${out:?}" "${err:?}"
 
 # ROWS X [Z]: the awk expressions of the columns price and z, in the row i with the whole number n

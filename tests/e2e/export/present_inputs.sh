@@ -2,8 +2,8 @@
 # A default bundle finds the present side tables wherever its project goes, and needs nothing that its run does not.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
-# shellcheck source=tests/e2e/ckpt/night_lib.sh
-. "$TOP/tests/e2e/ckpt/night_lib.sh"
+# shellcheck source=tests/e2e/retrain/night_lib.sh
+. "$TOP/tests/e2e/retrain/night_lib.sh"
 table() { seq 0 99 | awk -v key="$1" -v step="$2" 'BEGIN { print key "," key "_kind" } { print substr(key, 1, 1) $1 "," $1 % step }'; }
 scores() { "$MTPS" predict -q "$@" | checksum; }
 mkdir -p first/log && cd first || exit 1

@@ -3,8 +3,8 @@
 # from them on an empty disk. The store is the folder store/ of ckpt/released/4.tar.zst, behind rclone.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/e2e/ckpt/released_lib.sh
-. "$TOP/tests/e2e/ckpt/released_lib.sh"
+# shellcheck source=tests/e2e/released/released_lib.sh
+. "$TOP/tests/e2e/released/released_lib.sh"
 PATH=$TOP/build/store-tools/bin:$PATH
 need rclone zstd
 unpack 4

@@ -6,8 +6,8 @@
 # a comparison of two model types, and the scores of the three runs.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
-# shellcheck source=tests/e2e/ckpt/released_lib.sh
-. "$TOP/tests/e2e/ckpt/released_lib.sh"
+# shellcheck source=tests/e2e/released/released_lib.sh
+. "$TOP/tests/e2e/released/released_lib.sh"
 need zstd
 python=$(python_with json) || skip "no Python"
 export MTPS_PROGRAM=$MTPS PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1

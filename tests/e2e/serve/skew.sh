@@ -45,7 +45,7 @@ expect_exit 0 "a replay in one go" "${stream[@]}" --replay resumed --run-dir rep
 expect_exit 0 "and its export" "$MTPS" export replayed -o replayed_bundle --version 1
 same "have the same profile" "$(skew profile followed)" "$(skew profile replayed_bundle)"
 
-tar -xzf "$TOP/tests/e2e/ckpt/released/3.tar.gz" --one-top-level=released
+tar -xzf "$TOP/tests/e2e/released/stored/3.tar.gz" --one-top-level=released
 models=(--bundle followed=followed --bundle unjudged=unjudged --bundle sampled=sampled --bundle released=released/bundles/two_tower)
 for name in healthy few lacking other_ids other_unit zeros ranked versions; do models+=(--bundle "$name=bundle"); done
 in_background "$MTPS" serve "${models[@]}" --port 0 --json --threads 1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Which rows a hot start learns again when a dense log changes. chains.sh has the random cases.
 . "${TOP:?}/tests/e2e/lib.sh"
-. "$TOP/tests/e2e/ckpt/released_lib.sh"
+. "$TOP/tests/e2e/released/released_lib.sh"
 
 # Row n is 10 n seconds after a midnight, so a day has 8,640 rows. A run of three days has slots of 30 rows.
 log() { # FIRST END [AWK]: the statement may change t, click and like, or `continue`

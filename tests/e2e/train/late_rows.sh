@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A hot start does not repeat learnt rows because a few others came late, and it still finds late labels.
 . "${TOP:?}/tests/e2e/lib.sh"
-. "$TOP/tests/e2e/ckpt/released_lib.sh"
+. "$TOP/tests/e2e/released/released_lib.sh"
 
 # A day has 4,000 rows, and a slot of five minutes has 15.
 log() { # FIRST END [AWK]: the statement may change the row, or call late() to put another before it

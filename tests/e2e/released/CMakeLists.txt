@@ -1,0 +1,8 @@
+mtps_e2e(released released COST 30 ROOMS common/store serve)
+mtps_e2e(released_defaults released_defaults COST 3 ROOMS cli common/config common/upgrade)
+mtps_e2e(released_lists released_lists COST 3 ROOMS cli common/config data/feature serve)
+mtps_e2e(released_readings released_readings COST 2 ROOMS cli data/feature serve worker)
+mtps_e2e(released_vectors released_vectors ARGS files settings library hot_start side_file large_table own_column COST 5 ROOMS cli common/config serve worker)
+mtps_e2e(released_vectors_onnx released_vectors ARGS onnx EXTENDED "needs ONNX Runtime" ROOMS serve/export)
+mtps_e2e(decayed decayed ROOMS common/math ps serve)
+mtps_e2e(released_anew released_anew COST 15 ROOMS cli common/config worker)
