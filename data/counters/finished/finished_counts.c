@@ -34,6 +34,28 @@ void finished_counts_destroy(struct finished_counts *c)
     mem_free(c);
 }
 
+/* ---- attempts ---- */
+
+/* Holds back the warnings of a scan that may have to be repeated. A collection adds up the counts of equal warnings,
+ * so it would otherwise count each row once for each scan. */
+struct attempt {
+    struct read_warnings own, *outer; /* `outer` is NULL if the thread collects no warnings */
+};
+
+static void attempt_begin(struct attempt *a)
+{
+    *a = (struct attempt){.outer = read_warnings_current()};
+    if (a->outer) read_warnings_collect(&a->own);
+}
+
+/* Passes the attempt's warnings on, unless another attempt reads its files again. */
+static void attempt_end(struct attempt *a, bool is_repeated)
+{
+    read_warnings_collect(a->outer);
+    if (a->outer && !is_repeated) read_warnings_merge(a->outer, &a->own);
+    read_warnings_close(&a->own);
+}
+
 /* ---- what comes before the rows ---- */
 
 struct earlier_rows {
@@ -93,9 +115,12 @@ static enum status open_counting(struct file_counting *g, struct counter_plan *p
 static enum status scan_history(struct file_counting *g, struct counter_history *history, struct error *err)
 {
     struct counter_timeline *timeline = g->records.timeline;
+    struct attempt attempt;
     bool is_cut;
-    TRY(counter_history_scan(history, &g->records, &is_cut, err));
-    if (!is_cut) return ST_OK;
+    attempt_begin(&attempt);
+    const enum status st = counter_history_scan(history, &g->records, &is_cut, err);
+    attempt_end(&attempt, st == ST_OK && is_cut);
+    if (st != ST_OK || !is_cut) return st;
     counter_records_close(&g->records);
     if (timeline) counter_timeline_close(timeline);
     TRY(team_agree(g->assignment->team, counter_records_open(g->job.plan, g->n_workers, &g->records, err), err));
@@ -225,8 +250,11 @@ static enum status try_after(const struct earlier_rows *earlier, const struct fi
     struct finished_counts *c = mem_zeroed(1, sizeof *c);
     struct file_counting g = {.assignment = assignment, .job.cut.before = INFINITY};
     enum status st = team_agree(assignment->team, c ? ST_OK : mem_error(err, "counters", sizeof *c), err);
+    struct attempt attempt;
+    attempt_begin(&attempt);
     if (c && st == ST_OK) st = compute_values(&g, spec, earlier, c, cut, err);
     file_counting_close(&g);
+    attempt_end(&attempt, c && st == ST_OK && !c->values);
     if (c && st == ST_OK && c->values)
         *out = c;
     else
