@@ -4,7 +4,7 @@
 #
 #   mtps train -c configs/kuairand-hot-base.yaml
 #   mtps hotstart plan -c configs/kuairand-hot.yaml
-#   mtps compare -c configs/kuairand-hot.yaml --seeds 5 --vary hot_start.mode=cold,sparse,sparse+shared,all
+#   mtps compare -c configs/kuairand-hot.yaml --seeds 5 --vary hot_start.mode=none,embeddings,all
 name: kuairand-hot
 include: kuairand-mmoe.yaml
 vars: {until: 20220430}

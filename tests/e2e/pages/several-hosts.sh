@@ -16,8 +16,8 @@ after() {
     check "mpirun has used the third host" grep -rq node3 runs/base/logs
     check "the second job has resumed" grep -rq 'resumed from' runs/base/logs
     same "to the model of one process" "$(digest runs/alone)" "$(digest runs/base)"
-    same "the sparse part can be loaded alone" table "$(loaded_kinds runs/sparse)"
-    same "the dense part can be loaded alone" tensor "$(loaded_kinds runs/dense)"
+    same "the embeddings can be loaded alone" table "$(loaded_kinds runs/embeddings)"
+    same "the network can be loaded alone" tensor "$(loaded_kinds runs/network)"
     same "and so can both" "table tensor" "$(loaded_kinds runs/both)"
     same "each hot start has learnt the new task" 3 "$(grep -c '^like  *auc' printed)"
 }

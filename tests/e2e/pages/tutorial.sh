@@ -19,7 +19,7 @@ after() {
     same "whose parameters are counted as training counts them" \
         "$(grep -rhoP -m 1 'dense parameters \K[0-9]+' runs/like/logs)" \
         "$(grep -m 1 '^all,' runs/like-compare/compare.csv | cut -d, -f4)"
-    expect_exit 0 "that comparison is repeated" "$MTPS" compare like.yaml --vary hot_start.mode=cold,sparse,all --on valid
+    expect_exit 0 "that comparison is repeated" "$MTPS" compare like.yaml --vary hot_start.mode=none,embeddings,all --on valid
     same "and reuses its runs" 3 "$(find runs/like-compare/cells -name result.json | wc -l)"
     same "the served model has loaded both parts" "table tensor" "$(loaded_kinds runs/like)"
     check "and ranks with the new task" grep -qE '^\{"by":"feed","ranking":.*"like":0\.[0-9]+' printed
