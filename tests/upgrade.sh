@@ -3,6 +3,7 @@
 #
 #   tests/upgrade.sh OLD_PROGRAM OLD_PYTHON_FOLDER --configurations 0..99 --seasons 0..9
 #
+# The two arguments come from a built source tree or an installed wheel. Only keys that the release knows are drawn.
 # BUILD names a build with the tests (default: build/release). --help lists the options.
 TOP=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 BUILD=$(realpath -m "${BUILD:-$TOP/build/release}")

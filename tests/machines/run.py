@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Runs mtps on virtual machines with real NFS, ssh and Slurm. It needs root on Debian 12 for x86-64."""
+"""Runs mtps on virtual machines with real NFS, ssh and Slurm. It needs root on Debian 12 for x86-64.
+
+It starts a file server, a login host and three nodes, which take 6 GB of memory and about half an hour. An ordinary user
+runs the scenarios, and each must end with the digest of one undisturbed process. build/machines/run has the logs and verdicts.
+"""
 import argparse
 import os
 import shutil

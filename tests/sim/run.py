@@ -1,5 +1,18 @@
 #!/usr/bin/env python3
-"""Simulates a followed job in a faulty world, and checks the rules of rules.py (docs/internals/testing.md)."""
+"""Simulates a followed job in a faulty world, and checks the rules of rules.py (docs/internals/testing.md).
+
+    run.py 1-1000 --brief                    name the seeds that fail
+    run.py 1-1000 --only backfill            only the seeds that have this fault
+    run.py 17                                print the story of one seed
+    run.py 17 --without kills --keep /tmp/s  leave out a fault, and keep the files
+
+Each seed draws a writer, a configuration and up to four faults. The real program is started from cron, or keeps running,
+and a preloaded library makes time jump. A simple reference implementation knows every row and event. Every sound row must
+be learnt once with the right labels and counters, served versions must stay good, and the job must recover by itself.
+
+To simulate a new feature of --follow, add a field of Setup that turns it on, its expected result in plain.py, and a check
+in the rules. A new fault is a function with @fault. It marks each row that it affects with the outcomes that are then allowed.
+"""
 
 import argparse
 import collections

@@ -1,4 +1,8 @@
-"""Trains, changes something, resumes or hot-starts, and checks what became of the run (docs/internals/testing.md)."""
+"""Trains, changes something, resumes or hot-starts, and checks what became of the run (docs/internals/testing.md).
+
+A run that is not refused must also print the right AUC, be about as good as a training from scratch, keep its old tasks'
+quality, and serve the right counts.
+"""
 
 import argparse
 import fnmatch

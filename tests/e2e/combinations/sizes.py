@@ -1,5 +1,8 @@
 """Takes jobs of large sizes (large_jobs.py) from training to serving. It is meant for a build with sanitizers. Without
-them, a bad access shows only as a crash, or as results that differ between two layouts."""
+them, a bad access shows only as a crash, or as results that differ between two layouts.
+
+Each job must train the same bits on one thread and on many, and its bundle must give the run's scores. In the build of
+the preset asan, set ASAN_OPTIONS=detect_leaks=0 and UBSAN_OPTIONS=halt_on_error=1."""
 
 import csv
 import http

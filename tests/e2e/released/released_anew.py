@@ -4,6 +4,7 @@
     released_anew.py scripts           runs SCRIPTS, and compares with stored/outcomes.jsonl
     released_anew.py record RELEASE    rewrites that release's lines of the file; MTPS must be its program
 
+The expected values never come from the program under test.
 Exit codes, tasks, rows, steps and the steps of checkpoints must equal those of the newest release. Each metric is
 compared with the best of all releases that trained on the same rows. A new training need not have the old bits, so a
 metric may be a little worse, and any amount better.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds launch/Dockerfile, and runs the manual's commands on Kubernetes.
+"""Builds launch/Dockerfile with podman, and runs the manual's commands on Kubernetes, at the level "restricted".
 
 It needs root on Debian 12 for x86-64, and micromamba, mamba or conda. Only the downloads use the network.
 """

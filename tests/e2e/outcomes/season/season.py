@@ -2,6 +2,9 @@
 
     MTPS=path/to/mtps season.py SEED|FIRST-LAST... [--with KIND...] [--without KIND...]
 
+The test knows none of mtps's rules. Sound nights must be published and broken ones not, the served counts and erasures must
+be right, and each task's AUC must stay near that of training from scratch.
+
 Each seed draws a world and a story of these kinds:
 
 {kinds}
