@@ -6,7 +6,8 @@ set(quick train golden_digests mpirun resume hot_start page_init page_compare pa
 
 # mtps_e2e(NAME SCRIPT [ARGS argument...] [ROOMS folder...] [options of mtps_test_properties]):
 # SCRIPT.sh of the calling folder becomes the test e2e.NAME. ROOMS names the source folders that
-# it checks, in place of those that its folder has below.
+# it checks, in place of those that its folder has below. `ARGS new+0..99` gives it the first hundred
+# of the thorough set's new seeds.
 function(mtps_e2e name script)
   cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT;COST;ALONE;ON_DISK;EXTENDED" "ARGS;ROOMS" ${ARGN})
   if(NOT ARG_ROOMS)
