@@ -114,7 +114,7 @@ def seed_range(text):
 
 
 def parse_arguments():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("seeds", type=seed_range, nargs="+", help="such as 17, or 1-1000")
     add("--build", default="build/tests", help="the build folder (default: %(default)s)")
