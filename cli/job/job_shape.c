@@ -60,11 +60,9 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
 
 enum status job_shape_begin_followed(struct settings *s, size_t workers, struct error *err)
 {
-    struct run_shape own = shape_of(s);
-    if (settings_lanes_auto(s)) own.lanes = settings_lanes_for(s, workers);
-    const struct run_shape shape = shape_for_lanes(s, shape_begun(s, own));
-    if (shape_equal(shape, own)) return ST_OK;
-    TRY(shape_set(s, shape, err));
+    struct run_shape shape = shape_begun(s, shape_of(s));
+    if (settings_lanes_auto(s)) shape.lanes = settings_lanes_for(s, workers);
+    TRY(shape_set(s, shape_for_lanes(s, shape), err));
     return shape_reopen_lanes(s, err);
 }
 

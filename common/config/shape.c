@@ -80,11 +80,6 @@ static enum status put_count(struct settings *s, const char *key, uint64_t n, st
     return put_text(s, "train", key, text, err);
 }
 
-static enum status put_wire(struct settings *s, struct error *err)
-{
-    return put_text(s, "cluster", "wire", s->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32", err);
-}
-
 struct run_shape shape_of(const struct settings *s)
 {
     const struct train_cfg *t = &s->train;
@@ -153,7 +148,20 @@ enum status shape_set(struct settings *s, struct run_shape shape, struct error *
     t->optimizer.rescales_beta2 = shape.rescales_beta2;
     if (shape.rescales_beta2 || config_node(s, "train.rescale_beta2"))
         TRY(put_text(s, "train", "rescale_beta2", shape.rescales_beta2 ? "true" : "false", err));
-    return put_wire(s, err);
+    return put_text(s, "cluster", "wire", shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32", err);
+}
+
+enum status shape_copy(struct settings *to, const struct settings *from, struct error *err)
+{
+    static const char *const optional[] = {"base_batch_size", "network_staleness", "rescale_beta2"};
+    TRY(shape_set(to, shape_of(from), err));
+    struct node *train = config_node(to, "train");
+    const struct node *own = config_node(from, "train");
+    for (size_t i = 0; i < sizeof optional / sizeof *optional; i++) {
+        const size_t at = node_find(train, optional[i]);
+        if (at < train->n && node_find(own, optional[i]) >= own->n) node_remove(train, at);
+    }
+    return ST_OK;
 }
 
 enum status shape_set_base(struct settings *s, size_t base, struct error *err)
@@ -268,12 +276,8 @@ static bool may_follow_data(const struct settings *s)
 
 enum status shape_check(struct settings *s, struct error *err)
 {
-    if (shape_batch_is_auto(s)) {
-        if (may_follow_data(s)) return ST_OK;
-        TRY(put_count(s, "batch_size", s->train.batch_size, err));
-    }
-    if (is_auto(s, "train.staleness")) TRY(put_count(s, "staleness", 0, err));
-    return is_auto(s, "cluster.wire") ? put_wire(s, err) : ST_OK;
+    const bool is_final = shape_batch_is_auto(s) && !may_follow_data(s);
+    return is_final ? put_count(s, "batch_size", s->train.batch_size, err) : ST_OK;
 }
 
 void shape_fill(struct settings *s)

@@ -87,6 +87,8 @@ struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 size_t shape_shared_window(const struct settings *s);
 /* Puts batch settings into `s` and its effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
+/* Gives `to` the batch settings of `from`, and spells them alike, so that only other keys can differ. */
+enum status shape_copy(struct settings *to, const struct settings *from, struct error *err) MUST_USE;
 
 /* Sets only the base batch. The batch settings that are auto stay so. */
 enum status shape_set_base(struct settings *s, size_t base, struct error *err) MUST_USE;
@@ -122,8 +124,8 @@ uint64_t shape_steps(const struct train_cfg *t, uint64_t base_steps);
 uint64_t shape_fresh_steps(const struct train_cfg *t);
 
 /* check_settings() calls both. shape_fill() comes first, and puts provisional numbers into the batch settings that
- * are `auto`. shape_check() comes after the other checks, and makes those numbers final unless the batch size may
- * still depend on the data. */
+ * are `auto`. shape_check() comes after the other checks, and makes the batch size final unless it may still
+ * depend on the data. */
 void shape_fill(struct settings *s);
 enum status shape_check(struct settings *s, struct error *err) MUST_USE;
 

@@ -205,7 +205,7 @@ def draw_config(seed):
         "tasks": {task: {"label": task} for task in tasks},
         "model": {"blocks": drawing.entries, "output": output},
         "train": {"lanes": r.choice([1, 1, 4]), "form": r.choice(["gather", "project"])},
-        "cluster": {"threads": 1},
+        "cluster": {"threads": 1, "wire": "f32"},
     }
 
 

@@ -24,7 +24,7 @@ deliver() { # FIRST LAST
 }
 drifted_rows 98 2000 0 >calm.csv
 drifted_rows 99 2000 1 >drifted.csv
-follow=("$MTPS" train -c job.yaml --follow)
+follow=("$MTPS" train -c job.yaml --follow --set cluster.wire=f32 --set train.staleness=0)
 until_idle=(--set follow.stop_when_idle=0s)
 scores() { scored --bundle "$1" drifted.csv | checksum; }
 

@@ -11,9 +11,9 @@ import numpy as np
 BATCH, FIRST_STEPS, NIGHT_STEPS = 8, 112, 5
 CONFIG = {
     "data": {"train": "first.csv", "eval": "test.csv", "cache": "cache"}, "features": ["user", "price"],
-    "tasks": {"click": "click"}, "cluster": {"threads": 1},
+    "tasks": {"click": "click"}, "cluster": {"threads": 1, "wire": "f32"},
     "model": {"type": "ple", "experts": {"layers": [40, 30]}, "towers": {"layers": [5]}},
-    "train": {"batch_size": BATCH, "epochs": 1, "lanes": 2, "optimizer": {"adam": {"lr": 0.003}}},
+    "train": {"batch_size": BATCH, "epochs": 1, "lanes": 2, "staleness": 0, "optimizer": {"adam": {"lr": 0.003}}},
 }
 ON = "train.average_weights=true"
 EVERY_STEP = ["checkpoint.every=1 steps", "checkpoint.keep=50"]

@@ -34,7 +34,7 @@ expect_exit 0 "a comparison with these values" compare -o study "${free[@]/#/--s
 same "reuses the run" "$first 1" "$(run_dirs) $(n_results study)"
 
 # ---- keys that may change on resume
-for change in cluster.wire=bf16 train.precision=bf16 train.max_steps=0 train.epochs=2; do
+for change in cluster.wire=f32 train.precision=bf16 train.max_steps=0 train.epochs=2; do
     expect_exit 0 "a comparison with $change" compare -o study --set "$change"
     check "uses another folder" test "$(run_dirs)" != "$first"
     same "and has the model that mtps train gives" "$(trained "$change")" "$(digest "$(run_dirs)")"
@@ -49,8 +49,8 @@ sed -i 's/precision: f32/precision: bf16/' "$first/cell.yaml"
 expect_exit 0 "a comparison whose folder has a run of other settings" compare -o study
 same "takes the next folder" "${first%/*}-2/${first##*/}" "$(run_dirs)"
 
-{ cat small.yaml && echo 'cluster: {wire: bf16}'; } >rounded.yaml
-expect_exit 0 "two files that differ in cluster.wire alone" compare rounded.yaml --dry-run
+{ cat small.yaml && echo 'cluster: {wire: f32}'; } >exact.yaml
+expect_exit 0 "two files that differ in cluster.wire alone" compare exact.yaml --dry-run
 same "are two cells" 2 "$(run_dirs | wc -l)"
 
 # ---- a task whose name contains a key's name

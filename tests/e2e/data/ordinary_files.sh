@@ -23,6 +23,7 @@ data:
     - {files: items.csv, key: item}
     - {files: likes.csv, key: user, events: {time: at + 0, wait: 5, flag: liked}}
 features: [{names: [user, item, shelf]}]
+tables: {default: {optimizer: adagrad}} # lr's default rate counts a pattern as many features
 tasks: {click: {label: click}, like: {label: liked}}
 model: {type: lr}
 train: {batch_size: 64, lanes: 1}

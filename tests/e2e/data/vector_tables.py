@@ -30,7 +30,7 @@ BASE = {
     "tasks": {"click": {"label": "click"}},
     "model": {"type": "share_bottom", "bottom": {"layers": [16]}, "towers": {"layers": [8]}},
     "train": {"batch_size": 64, "lanes": 4, "epochs": 1, "optimizer": {"adam": {"lr": 0.02}}},
-    "cluster": {"threads": 1},
+    "cluster": {"threads": 1, "wire": "f32"},
 }
 WITHOUT = {"features": IDS, "tables": {"default": {"dim": 4}}}
 STEP_0 = ["hot_start.from=runs/a", "hot_start.mode=all", "train.max_steps=0"]

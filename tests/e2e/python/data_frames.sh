@@ -194,7 +194,7 @@ assert mtps.train(config, set={"train.epochs": 1}, progress=False).metrics.auc.c
 study = mtps.compare("small.yaml", {"model.type": ["mmoe", "share_bottom"]}, rows, later, seeds=2, progress=False)
 assert len(study.runs) == 4 and set(study.runs["model.type"]) == {"mmoe", "share_bottom"}
 assert study.cells.loc["click", "auc"].n.tolist() == [2, 2]
-assert study.run(0).metrics.auc.click == study.runs["click.auc"][0] and "iframe" in study._repr_html_()
+assert abs(study.run(0).metrics.auc.click - study.runs["click.auc"][0]) < 1e-11 and "iframe" in study._repr_html_()
 
 def fails(code, text, call, *arguments, **options):
     try:

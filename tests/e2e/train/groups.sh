@@ -43,7 +43,7 @@ expect_error 64 'name of a column' "a list has only names" "$MTPS" train -c job.
 # The second pass is one step, so its scores are those of the first pass's model.
 mkdir logs
 follow=(train -c job.yaml --set data.train=logs --set data.eval= --set 'data.group=[user, visit]' --set guard.passes=off
-    --follow --set follow.stop_when_idle=0 --run-dir followed)
+    --set cluster.wire=f32 --follow --set follow.stop_when_idle=0 --run-dir followed)
 cp train.csv logs/1.csv
 expect_exit 0 "a followed job" "$MTPS" "${follow[@]}"
 expect_exit 0 "scores the next file" "$MTPS" predict followed --input eval.csv -o scores.csv

@@ -37,10 +37,11 @@ for set in train.max_steps=17000 'tables.user.optimizer={sgd: {lr: 0.5}}' train.
     expect_exit 0 "plan with $set" "$MTPS" "${slow[@]}" --set "$set"
     same "advises no other batch" 0 "$(grep -c 'batch_size=auto' "$out")"
 done
-check "but staleness, with its cost" grep -q '^cost in quality  *train.staleness=1: .* of AUC' "$out"
+check "but staleness, with its cost" grep -q '^cost in quality  *train.network_staleness=1: .* of AUC' "$out"
 
 # Each lane costs a whole dense gradient, and one process has a single lane.
-deep=(plan -c small.yaml --json --cores 1 --latency 1000000 --set 'model.experts.layers=[512, 256]' --set train.batch_size=64)
+deep=(plan -c small.yaml --json --cores 1 --latency 1000000 --set 'model.experts.layers=[512, 256]' --set train.batch_size=64
+    --set cluster.wire=f32 --set train.staleness=0)
 alone() { "$MTPS" "${deep[@]}" --hosts 64 --set "train.lanes=$1" 2>"$err" | tee "lanes-$1.json" | sed 's/.*"by_hosts"//' | json rows_per_s; }
 one=$(alone auto) all=$(alone 64)
 check "64 hosts are compared with one lane, not with 64 ($one, $all rows/s)" awk "BEGIN { exit !($all > 0 && $one > 2 * $all) }"
@@ -133,7 +134,7 @@ expect_exit 0 "plan as JSON, with servers of the configuration" "$MTPS" plan -c 
 check "has the same rows" grep -qE "\"name\":\"user\",\"dim\":8,\"rows\":$users," "$out"
 check "and that layout" grep -q '"servers":3,"workers":2,' "$out"
 check "and the time of a step" grep -q '"speed":\[{"set":"","compute_ms":' "$out"
-expect_exit 0 "plan for a very slow network" "$MTPS" plan -c small.yaml --hosts 2 --cores 2 --bandwidth 0.00001
+expect_exit 0 "plan for a very slow network" "$MTPS" plan -c small.yaml --hosts 2 --cores 2 --bandwidth 0.00001 --set cluster.wire=f32
 check "says what half the bytes gain" grep -q '^+ cluster.wire=bf16' "$out"
 check "and that one host is faster" grep -q '^advice .*one host is faster' "$out"
 expect_exit 0 "plan with settings" "$MTPS" plan -c small.yaml --hosts 8 --cores 1 --bandwidth 0.00001 --set train.lanes=1 --set train.batch_size=512 --set "data.cache=it's; here"

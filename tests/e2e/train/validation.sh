@@ -93,9 +93,9 @@ check "no other is called the best" test ! -e runs/hasty/checkpoints/best.json
 expect_exit 0 "early stopping by logloss" "$MTPS" train -c small.yaml --set 'data.valid={fraction: 0.2}' --set train.epochs=3 \
     --set 'train.early_stop={task: click, metric: logloss, patience: 3}' --run-dir runs/logloss
 step=$((10#$(json checkpoint <runs/logloss/checkpoints/best.json | sed 's/step-//')))
-same "best.json has the metric as it is" \
-    "$(grep '"kind":"valid"' runs/logloss/metrics.jsonl | grep "\"step\":$step," | json logloss | cut -c 1-12)" \
-    "$(json value <runs/logloss/checkpoints/best.json | cut -c 1-12)"
+logged=$(grep '"kind":"valid"' runs/logloss/metrics.jsonl | grep "\"step\":$step," | json logloss)
+check "best.json has the metric with its sign, from the scores before the factor" \
+    jq -e "(.value / $logged - 1 | fabs) < 0.03" runs/logloss/checkpoints/best.json
 
 whole=(--set 'data.valid={where: "day == 10"}' --set 'train.eval_every=10 steps' --set train.epochs=2)
 expect_exit 0 "validation rows by a condition, every ten steps" "$MTPS" train -c small.yaml "${whole[@]}" --run-dir runs/where
