@@ -53,7 +53,10 @@ static enum status give_same_result(struct settings *then, const struct settings
 {
     struct buffer a = {0}, b = {0};
     enum status st = ST_OK;
-    if (shape_equal(shape_resumed(now, shape_of(then)), shape_of(then))) st = shape_copy(then, now, err);
+    if (shape_equal(shape_resumed(now, shape_of(then)), shape_of(then))) {
+        st = shape_set(then, shape_of(now), err);
+        then->train.has_network_staleness = now->train.has_network_staleness;
+    }
     if (st == ST_OK) st = flat_fingerprint(then, SHAPES_RESULT, &a, err);
     if (st == ST_OK) st = flat_fingerprint(now, SHAPES_RESULT, &b, err);
     *out = st == ST_OK && !strcmp(a.text, b.text);

@@ -151,19 +151,6 @@ enum status shape_set(struct settings *s, struct run_shape shape, struct error *
     return put_text(s, "cluster", "wire", shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32", err);
 }
 
-enum status shape_copy(struct settings *to, const struct settings *from, struct error *err)
-{
-    static const char *const optional[] = {"base_batch_size", "network_staleness", "rescale_beta2"};
-    TRY(shape_set(to, shape_of(from), err));
-    struct node *train = config_node(to, "train");
-    const struct node *own = config_node(from, "train");
-    for (size_t i = 0; i < sizeof optional / sizeof *optional; i++) {
-        const size_t at = node_find(train, optional[i]);
-        if (at < train->n && node_find(own, optional[i]) >= own->n) node_remove(train, at);
-    }
-    return ST_OK;
-}
-
 enum status shape_set_base(struct settings *s, size_t base, struct error *err)
 {
     if (base == s->train.base_batch_size) return ST_OK;

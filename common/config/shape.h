@@ -87,8 +87,6 @@ struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 size_t shape_shared_window(const struct settings *s);
 /* Puts batch settings into `s` and its effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
-/* Gives `to` the batch settings of `from`, and spells them alike, so that only other keys can differ. */
-enum status shape_copy(struct settings *to, const struct settings *from, struct error *err) MUST_USE;
 
 /* Sets only the base batch. The batch settings that are auto stay so. */
 enum status shape_set_base(struct settings *s, size_t base, struct error *err) MUST_USE;

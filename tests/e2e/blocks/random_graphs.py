@@ -303,7 +303,7 @@ def check_routes(folder, seed, args):
         raise Failed(f"with {key}: {value}, config check and train disagree")
     if not is_trained:
         return set()
-    train(folder, "three", {**config, "cluster": {"threads": 3}, "follow": {"publish": "published"}})
+    train(folder, "three", {**config, "cluster": {**config["cluster"], "threads": 3}, "follow": {"publish": "published"}})
     if mtps(folder, "ckpt", "digest", "one").split()[0] != mtps(folder, "ckpt", "digest", "three").split()[0]:
         raise Failed(f"with {key}: {value}, three threads give other bits than one")
     return check_exports(folder, config, args.onnx, not args.no_server)
