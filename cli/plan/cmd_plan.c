@@ -23,6 +23,7 @@
 #include "common/math/gemm/blas.h"
 #include "common/store/run_dir.h"
 #include "worker/session/session_shape.h"
+#include "worker/step/staleness.h"
 #include "worker/step/useful_threads.h"
 
 enum { MAX_VALUE = 1000000, MOST_PREPARING_THREADS = 128, MOST_HOST_RANKS = 1024 };
@@ -190,7 +191,7 @@ static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step
         .bytes_per_s = a->gbit * 1e9 / 8,
         .latency_s = a->latency_us / 1e6,
         .staleness = smaller(shape.staleness, shape.network_staleness),
-        .stale_rows = shape.staleness > 0,
+        .halves = staleness_sends_halves(shape, model_n_params(p->session->model), hosts, hosts > 1),
         .synchronous = trial.fresh_steps < trial.steps ? (double)trial.fresh_steps / (double)trial.steps : 1,
         .bf16 = shape.wire == WIRE_FORMAT_BF16};
     if (hosts == a->hosts && !auto_batch) p->setup = out->setup;

@@ -178,7 +178,7 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
                               .slowest = largest_of((double)s->hosts) * c->spread * c->compute_s,
                               .wire = wire_s(r.there, s) + wire_s(r.back, s)};
     plain.step = plain.compute + plain.slowest + r.trip;
-    if (!s->staleness && !s->stale_rows) return plain;
+    if (!s->staleness && !s->halves) return plain;
     struct step_time t = s->staleness ? overlap_all(plain, &r, s->staleness) : overlap_rows(plain, c, s);
     t.step += s->synchronous * (plain.step - t.step);
     return t;

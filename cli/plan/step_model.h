@@ -30,7 +30,7 @@ struct step_setup {
     double bytes_per_s, latency_s; /* the bandwidth and latency of a host's link, each way */
     size_t staleness;              /* updates by which both the embedding rows and the dense parameters lag */
     double synchronous;            /* fraction of steps that run synchronously */
-    bool stale_rows;               /* the embedding rows lag behind, and with staleness 0 the dense part does not */
+    bool halves;                   /* stale embedding rows travel apart from the dense part, which does not lag */
     bool bf16;
 };
 

@@ -29,6 +29,17 @@ static inline uint64_t staleness_version(uint64_t step, uint64_t lag, uint64_t w
     return step - warmup < lag ? warmup : step - lag;
 }
 
+/* Whether a step's message travels in two halves (common/net/step_halves.h), which lets stale embedding rows travel
+ * during the next step. That doubles the messages, so it pays only for a raised batch, or if a large network hides
+ * the time of a link between hosts. It never changes the model. */
+static inline bool staleness_sends_halves(struct run_shape shape, size_t n_params, size_t n_workers, bool spans_hosts)
+{
+    const double least_products = 0x1p25; /* of a worker's step; about a millisecond on one core */
+    const double products = (double)n_params * (double)shape.batch / (double)n_workers;
+    if (!shape.staleness || shape.network_staleness) return false;
+    return shape.batch > shape.base || (spans_hosts && products >= least_products);
+}
+
 /* Returns how many of a server's replies with parameters a worker may be using or awaiting at one time. */
 static inline size_t staleness_depth(const struct staleness *s)
 {

@@ -38,7 +38,7 @@ struct trainer {
     struct threads *threads; /* those of spec.threads that its lanes have work for */
     struct arena arena; /* owns the arrays */
     size_t n_local, first_lane, n_tables, n_tasks;
-    bool bf16;
+    bool bf16, has_halves;
     struct session_caps caps;
     struct lanes *lanes;
     struct lanes **outgrown; /* [n_outgrown] earlier ones, to which messages may still point */
@@ -202,6 +202,18 @@ static enum status make_arrays(struct trainer *t, struct error *err)
     return arena_status(a, "trainer", err);
 }
 
+static bool has_halves(const struct trainer *t)
+{
+    const struct session *s = t->spec.session;
+    const struct transport *net = client_transport(t->spec.client);
+    bool spans_hosts = false;
+    if (!net) return false;
+    for (int rank = 1; rank < transport_size(net); rank++)
+        spans_hosts |= strcmp(transport_host(net, rank), transport_host(net, 0)) != 0;
+    return staleness_sends_halves(shape_of(s->spec.settings), model_n_params(s->model), t->spec.lane_table.n_workers,
+                                  spans_hosts);
+}
+
 static enum status fill(struct trainer *t, struct error *err)
 {
     const struct session *s = t->spec.session;
@@ -214,6 +226,7 @@ static enum status fill(struct trainer *t, struct error *err)
     t->n_tables = s->tables->n;
     t->n_tasks = settings->n_tasks;
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
+    t->has_halves = has_halves(t);
     t->step = t->built = t->spec.start_step;
     const size_t epochs = task_boost_phase_epochs(shape_history_epoch_end(s, 0));
     for (size_t i = 0; i < BOOST_ENDED; i++) t->phase_ends[i] = shape_history_epoch_end(s, (i + 1) * epochs - 1);
@@ -416,12 +429,10 @@ enum status trainer_settle(struct trainer *t, struct error *err)
     return ST_OK;
 }
 
-/* Halves pay if the next step needs the reply's dense parameters, but not its rows. */
+/* A message goes in halves only if the next step needs the reply's dense parameters, but not its rows. */
 static bool sends_halves(const struct trainer *t, const struct wire_step *m, uint64_t rows_of)
 {
-    const bool is_fresh = t->spec.session->spec.settings->train.network_staleness == 0;
-    return is_fresh && rows_of > m->step && !(m->flags & (WIRE_NO_PUSH | WIRE_NO_PULL)) &&
-           !client_is_local(t->spec.client);
+    return t->has_halves && rows_of > m->step && !(m->flags & (WIRE_NO_PUSH | WIRE_NO_PULL));
 }
 
 /* All work that needs no dense parameters is done while they travel. */

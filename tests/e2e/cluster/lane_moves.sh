@@ -26,7 +26,7 @@ train.epochs=2 data.shuffle_window=64 model.balance.dwa.window=5 tables.default.
 train.epochs=2 train.staleness=2 train.fresh_steps=8 cluster.wire=bf16 tables.default.evict.each_epoch=true
 data.shuffle=false train.staleness=1 train.network_staleness=3 train.fresh_steps=0
 data.one_pass=true data.shuffle_window=64 train.staleness=1 train.fresh_steps=2
-data.one_pass=true train.staleness=3 train.network_staleness=0 train.fresh_steps=2 cluster.threads=3
+data.one_pass=true train.staleness=3 train.network_staleness=0 train.base_batch_size=64 train.fresh_steps=2 cluster.threads=3
 CASES
 
 # These are the keys that the advice about waiting names.

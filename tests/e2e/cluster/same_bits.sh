@@ -71,7 +71,7 @@ if [ "${1:-}" = late ]; then
     n=0
     for options in "train.staleness=1 cluster.wire=bf16" "train.staleness=3" \
         "train.staleness=1 train.network_staleness=3" \
-        "train.staleness=1 train.network_staleness=0 cluster.wire=bf16 train.clip_norm=0.01"; do
+        "train.staleness=1 train.network_staleness=0 train.base_batch_size=64 cluster.wire=bf16 train.clip_norm=0.01"; do
         n=$((n + 1)) sets=(--set train.fresh_steps=3)
         for option in $options; do sets+=(--set "$option"); done
         start=()

@@ -15,7 +15,7 @@ job=(-c small.yaml --set tables.day.dim=4096 --set model.type=share_bottom --set
 saves=(--set 'checkpoint.every=[5 steps]' --set checkpoint.increments=4 --set checkpoint.keep=9)
 
 for options in "" "train.staleness=1 cluster.wire=bf16" "train.staleness=3 tasks.click.own_dim=4" \
-    "train.staleness=1 train.network_staleness=0 cluster.wire=bf16"; do
+    "train.staleness=1 train.network_staleness=0 train.base_batch_size=64 cluster.wire=bf16"; do
     sets=()
     for option in $options; do sets+=(--set "$option"); done
     rm -rf one many

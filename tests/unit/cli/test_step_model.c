@@ -68,7 +68,7 @@ static void test_a_fresh_network_waits_only_for_the_dense_half(void **state)
     struct step_cost c = {.compute_s = 0.1, .params = 1e6, .row_floats = 5e5, .shares = 4, .parts = 1, .all_parts = 4};
     struct step_setup s = four;
     assert_us(step_model(&c, &s).step, 100000 + 92000);
-    s.stale_rows = true;
+    s.halves = true;
     assert_us(step_model(&c, &s).step, 100000 + 62000);
     c.keys_s = 2e-3;
     c.build_s = 20e-3;
@@ -224,7 +224,7 @@ static void test_scoring_waits_for_each_pull(void **state)
     struct scoring_cost c = {.threads = 2, .round_rows = 1000, .compute_s = 10e-6, .keys = 50, .row_floats = 1000};
     struct step_setup s = four;
     assert_us(4000 * scoring_model(&c, &s), 5000 + 3000 + 30000 + 2000);
-    s.bf16 = s.stale_rows = true; /* they only speed up steps */
+    s.bf16 = s.halves = true; /* they only speed up steps */
     c.scores = 10;                /* of 24 bytes */
     assert_us(4000 * scoring_model(&c, &s), 40000 + 1800);
     s.servers = 1;

@@ -299,6 +299,20 @@ static int teardown(void **state)
     return 0;
 }
 
+static void test_only_large_steps_travel_in_halves(void **state)
+{
+    (void)state;
+    const struct run_shape usual = {.batch = 1024, .base = 1024, .lanes = 2, .staleness = 1};
+    const struct run_shape raised = {.batch = 8192, .base = 1024, .lanes = 8, .staleness = 1};
+    const struct run_shape all_stale = {.batch = 8192, .base = 1024, .staleness = 1, .network_staleness = 1};
+    assert_true(staleness_sends_halves(usual, 364133, 2, true));
+    assert_false(staleness_sends_halves(usual, 364133, 2, false));
+    assert_false(staleness_sends_halves(usual, 14, 2, true));
+    assert_true(staleness_sends_halves(raised, 14, 2, false));
+    assert_false(staleness_sends_halves(all_stale, 364133, 2, true));
+    assert_false(staleness_sends_halves((struct run_shape){.batch = 8192, .base = 1024}, 364133, 2, true));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -306,6 +320,7 @@ int main(void)
         cmocka_unit_test(test_threads_do_not_change_bits),
         cmocka_unit_test(test_forms_agree_closely),
         cmocka_unit_test(test_updates_come_late),
+        cmocka_unit_test(test_only_large_steps_travel_in_halves),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
