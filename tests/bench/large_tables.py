@@ -343,9 +343,9 @@ def one_round() -> dict[str, float]:
     drop_from_cache("run")
     reading = Command("sh", "-c", 'cat "$@" >/dev/null', "sh", *files_in("run/checkpoints")).seconds
     drop_from_cache("run")
-    save = SaveDuringTraining(
-        TIMED_STEPS, "next", train("next.yaml", "next", "train.epochs=1000")
-    )
+    # All ids would be new to the added task's own tables, which the run on small tables lacks.
+    shared_only = train("next.yaml", "next", "train.epochs=1000", "tasks.like.own_dim=0")
+    save = SaveDuringTraining(TIMED_STEPS, "next", shared_only)
     shutil.rmtree("next")
     hot_start, known = save.command, save.speed_before
     small = timed_steps("few", "data.train=few.csv", "hot_start=null")
