@@ -62,15 +62,30 @@ static enum status settle_period(struct planner *p, struct compare_cell *cell, c
                                         (unsigned long long)shape_steps(&batch, every.steps), epochs, seconds));
 }
 
-/* Writes the settings that a training would derive from this batch and these lanes. */
+/* Returns the lanes of a cell with this batch, for the workers of --workers. */
+static size_t lanes_of(const struct planner *p, const struct settings *s, struct run_shape shape)
+{
+    struct settings with_batch = *s;
+    with_batch.train.batch_size = shape.batch;
+    const bool is_open = shape.lanes == 1 && settings_lanes_auto(s) && p->c->args->workers;
+    return is_open ? settings_lanes_for(&with_batch, p->c->args->workers) : shape.lanes;
+}
+
+/* The lanes shape the model, so they are written, and become a part of the cell's name. */
+static enum status settle_lanes(struct planner *p, struct compare_cell *cell, const struct settings *s, size_t lanes)
+{
+    if (lanes == s->train.lanes) return ST_OK;
+    return planner_add_set(p, cell, arena_printf(p->c->arena, "train.lanes=%zu", lanes));
+}
+
+/* Writes the settings that a training would derive from this batch. */
 static enum status settle_derived(struct planner *p, struct compare_cell *cell, const struct settings *s,
                                   struct run_shape shape)
 {
     struct arena *a = p->c->arena;
+    shape.lanes = lanes_of(p, s, shape);
     shape = shape_for_lanes(s, shape);
-    /* A start from a stored run has no cell.yaml to read, and would choose its lanes for --workers. */
-    if (cell->start || shape.lanes != s->train.lanes)
-        TRY(planner_add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
+    TRY(settle_lanes(p, cell, s, shape.lanes));
     if (shape.staleness != s->train.staleness) {
         TRY(planner_add_set(p, cell, arena_printf(a, "train.staleness=%" PRIu64, shape.staleness)));
         TRY(planner_add_set(p, cell, arena_printf(a, "train.network_staleness=%" PRIu64, shape.network_staleness)));
@@ -96,6 +111,7 @@ enum status planner_settle_batch(struct planner *p, struct compare_cell *cell, c
 {
     struct length length;
     struct small_batch small;
+    if (cell->start) return settle_lanes(p, cell, s, lanes_of(p, s, shape_of(s))); /* its training chooses the rest */
     if (!shape_batch_is_auto(s) && !small_batch_is_allowed(s))
         return settle_derived(p, cell, s, shape_begun(s, shape_of(s)));
     TRY(session_shape(p->session, s, 1, &length.shape, p->err));

@@ -571,7 +571,7 @@ static enum status describe_cell(struct planner *p, struct compare_cell *cell)
     enum status st = check_rows(p, cell, s);
     if (st == ST_OK) st = need_data(p, cell, s);
     if (st == ST_OK) st = count_params(p, cell, s);
-    if (st == ST_OK && !cell->start) st = planner_settle_batch(p, cell, s);
+    if (st == ST_OK) st = planner_settle_batch(p, cell, s);
     if (st == ST_OK) st = planner_load_cell(p, cell, &final);
     if (st == ST_OK) st = name_cell(p, cell, final);
     if (st == ST_OK) st = describe_training(p, cell, final);

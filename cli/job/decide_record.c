@@ -77,8 +77,8 @@ static void record_rate(const struct settings *s, const char *name, const char *
 static const char *why_exchange(const struct settings *s, bool is_raised)
 {
     if (is_raised) return "with a large batch, this shortens the wait for the servers";
-    if (s->train.lanes == 1) return "one lane has one worker, which needs no network";
-    return s->data.shuffle ? "with several lanes, this shortens the wait for the servers"
+    if (s->train.lanes == 1) return "the run began with one lane, which needs no network";
+    return s->data.shuffle ? "the run began with several lanes, where this shortens the wait for the servers"
                            : "with data.shuffle: false, the model must follow its rows without delay";
 }
 

@@ -345,9 +345,21 @@ static struct run_shape overlapped(const struct settings *s, struct run_shape sh
 
 /* Rows in the order of time are exempt: their labels drift, and a model that follows a step late loses much AUC
  * (tests/bench/studies.md). */
+static bool lanes_overlap(const struct settings *s, size_t lanes)
+{
+    return lanes > 1 && s->data.shuffle;
+}
+
 struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape)
 {
-    return shape.lanes > 1 && s->data.shuffle ? overlapped(s, shape) : shape;
+    return lanes_overlap(s, shape.lanes) ? overlapped(s, shape) : shape;
+}
+
+bool shape_follows_lanes(const struct settings *s)
+{
+    const bool overlaps = lanes_overlap(s, s->train.lanes);
+    return s->train.staleness == overlaps && !s->train.network_staleness &&
+           (s->cluster.wire == WIRE_FORMAT_BF16) == overlaps;
 }
 
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers)

@@ -73,6 +73,8 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
 /* Returns `shape` with the staleness and wire that a new run gets for its lanes. Several lanes are meant for several
  * workers, so they get those of a raised batch. Call it last, when the batch and the lanes are final. */
 struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape);
+/* Whether the staleness and the wire of `s` are those that `auto` gives for its lanes. */
+bool shape_follows_lanes(const struct settings *s);
 /* Returns `shape` with the default of train.rescale_beta2 for a new run, which is true for a raised batch.
  * shape_for() applies the same default. Loading a configuration cannot apply it, because an old run whose stored
  * configuration lacks the key was trained without rescaling, and must resume so. */

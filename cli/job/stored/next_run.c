@@ -19,6 +19,7 @@
 #include "common/base/text/shell_quote.h"
 #include "common/config/check/hot_words.h"
 #include "common/config/config.h"
+#include "common/config/shape.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
 #include "data/raw/listing/present_paths.h"
@@ -34,13 +35,21 @@ static const struct {
                   {"cluster.wire", "cluster.wire=null"}};
 enum { N_OF_WORKERS = sizeof of_workers / sizeof *of_workers };
 
+/* `mtps compare` writes all these settings for its runs, so there a value counts as chosen if `auto` gives it. */
+static bool was_chosen(const char *run, const struct settings *stored, const char *key)
+{
+    if (decide_record_was_chosen(run, key)) return true;
+    return named_run_is_trial(run) &&
+           (strcmp(key, "train.lanes") ? shape_follows_lanes(stored) : stored->train.lanes == 1);
+}
+
 /* Lanes that only suited the old job's workers would leave some of the new job's idle. The settings of a raised batch
  * follow from that batch, which is inherited. */
 static void reopen_chosen(const char *run, const struct settings *stored, struct key_changes *keys)
 {
     if (stored->train.batch_size > stored->train.base_batch_size) return;
     for (size_t i = 0; i < N_OF_WORKERS; i++)
-        if (decide_record_was_chosen(run, of_workers[i].key)) key_changes_add(keys, &of_workers[i].open, 1);
+        if (was_chosen(run, stored, of_workers[i].key)) key_changes_add(keys, &of_workers[i].open, 1);
 }
 
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,

@@ -53,6 +53,11 @@ expect_exit 0 "compare" "$MTPS" compare m.yaml --set data.eval=next.csv --vary t
 cell=$(dirname "$(grep -l "lanes: 2" compared/cells/*/seed-*/config.yaml)")
 expect_exit 0 "a run with its seed" train seeded m.yaml --set train.lanes=2 --seed "${cell##*-}"
 same "  has the same model" "$(digest seeded)" "$(digest "$cell")"
+expect_exit 0 "compare on two workers" "$MTPS" compare m.yaml --set data.eval=next.csv --seeds 1 --workers 2 --out shared
+same "  has that model too" "$(digest seeded)" "$(digest shared/cells/*/seed-*)"
+narrow=$(dirname "$(grep -l "lanes: 1" compared/cells/*/seed-*/config.yaml)")
+expect_shape "two workers that go on from a comparison" '32 2 1 bf16' cell-two --from "$narrow" --data next.csv --workers 2
+expect_shape "unshuffled rows after a comparison" '32 2 0 f32' cell-ordered --from "$cell" --data next.csv --set data.shuffle=false
 
 mkdir log
 cp train.csv log/1.csv
