@@ -74,23 +74,24 @@ static void record_rate(const struct settings *s, const char *name, const char *
                   cfg.lr, s->train.base_batch_size, s->train.batch_size);
 }
 
-static const char *why_exchange(const struct settings *s, bool is_raised)
+/* `obstacle` says why the lanes alone would not have given the faster value, or is NULL. */
+static const char *why_exchange(const char *taken, bool is_raised, const char *obstacle)
 {
+    if (taken) return taken;
     if (is_raised) return "with a large batch, this shortens the wait for the servers";
-    if (s->train.lanes == 1) return "the run began with one lane, which needs no network";
-    return s->data.shuffle ? "the run began with several lanes, where this shortens the wait for the servers"
-                           : "with data.shuffle: false, the model must follow its rows without delay";
+    return obstacle ? obstacle : "the run began with several lanes, where this shortens the wait for the servers";
 }
 
 static void record_exchange(const struct settings *s, const char *taken, bool is_raised)
 {
     const struct train_cfg *t = &s->train;
-    const char *why = taken ? taken : why_exchange(s, is_raised);
     const char *wire = s->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32";
     const char *network = t->network_staleness ? "train.staleness also applies to the dense network"
                                                : "outdated dense weights would lower the AUC";
-    put_key(s, (struct decision){"train.staleness", DECIDED_COUNT(t->staleness)}, why);
-    put_key(s, (struct decision){"cluster.wire", DECIDED_TEXT(wire)}, why);
+    put_key(s, (struct decision){"train.staleness", DECIDED_COUNT(t->staleness)},
+            why_exchange(taken, is_raised, shape_why_synchronous(s, t->lanes)));
+    put_key(s, (struct decision){"cluster.wire", DECIDED_TEXT(wire)},
+            why_exchange(taken, is_raised, shape_why_exact(s, t->lanes)));
     if (t->batch_size > t->base_batch_size || t->staleness != t->network_staleness)
         put_key(s, (struct decision){"train.network_staleness", DECIDED_COUNT(t->network_staleness)},
                 taken ? taken : network);

@@ -7,6 +7,7 @@
 
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
+#include "common/kinds/loss.h"
 #include "common/kinds/optimizer.h"
 
 enum {
@@ -224,15 +225,19 @@ bool shape_has_sgd(const struct settings *s)
     return optimizer_entry(&s->train.optimizer)->is_sgd || optimizer_entry(&s->model.wide_optimizer)->is_sgd;
 }
 
-/* Whether all optimisers allow a raised batch. Larger batches have been measured with Adam and AdaGrad, whose rule
- * FTRL shares. */
-static bool has_proven_optimizers(const struct settings *s)
+/* Whether all tables have AdaGrad, or FTRL, which shares its rule. */
+static bool has_proven_tables(const struct settings *s)
 {
     for (size_t i = 0; i < s->n_tables; i++)
         if (!s->tables[i].vectors.text && !optimizer_entry(&s->tables[i].optimizer)->tables.allows_auto_batch)
             return false;
-    return optimizer_entry(&s->train.optimizer)->network.allows_auto_batch &&
-           optimizer_entry(&s->model.wide_optimizer)->tables.allows_auto_batch;
+    return optimizer_entry(&s->model.wide_optimizer)->tables.allows_auto_batch;
+}
+
+/* Whether all optimisers allow a raised batch. Larger batches have been measured with Adam for the network. */
+static bool has_proven_optimizers(const struct settings *s)
+{
+    return has_proven_tables(s) && optimizer_entry(&s->train.optimizer)->network.allows_auto_batch;
 }
 
 static const char *why_impossible(const struct settings *s)
@@ -331,11 +336,11 @@ struct run_shape shape_begun(const struct settings *s, struct run_shape shape)
     return shape;
 }
 
-/* Returns `shape` with the staleness and wire that shorten the wait for the servers, where these are open. */
-static struct run_shape overlapped(const struct settings *s, struct run_shape shape)
+/* Returns `shape` with bf16 messages if `rounds`, and with stale embeddings if `lags`, where these keys are open. */
+static struct run_shape overlapped(const struct settings *s, struct run_shape shape, bool rounds, bool lags)
 {
-    if (shape_is_open(s, "cluster.wire")) shape.wire = WIRE_FORMAT_BF16;
-    if (!shape_is_open(s, "train.staleness")) return shape;
+    if (rounds && shape_is_open(s, "cluster.wire")) shape.wire = WIRE_FORMAT_BF16;
+    if (!lags || !shape_is_open(s, "train.staleness")) return shape;
     /* Lets only the embeddings lag by a step. A network with stale gradients would oscillate at the higher learning
      * rate that Adam has for a raised batch. */
     shape.staleness = 1;
@@ -343,23 +348,38 @@ static struct run_shape overlapped(const struct settings *s, struct run_shape sh
     return shape;
 }
 
-/* Rows in the order of time are exempt: their labels drift, and a model that follows a step late loses much AUC
- * (tests/bench/studies.md). */
-static bool lanes_overlap(const struct settings *s, size_t lanes)
+/* tests/bench/studies.md has the losses that these exceptions avoid. */
+static const char *why_neither(const struct settings *s, size_t lanes)
 {
-    return lanes > 1 && s->data.shuffle;
+    if (lanes == 1) return "the run began with one lane, which needs no network";
+    return s->data.shuffle ? NULL : "with data.shuffle: false, the model must follow its rows closely";
+}
+
+const char *shape_why_synchronous(const struct settings *s, size_t lanes)
+{
+    if (why_neither(s, lanes) || has_proven_tables(s)) return why_neither(s, lanes);
+    return "stale embeddings can diverge, except with adagrad, rowwise_adagrad or ftrl";
+}
+
+const char *shape_why_exact(const struct settings *s, size_t lanes)
+{
+    if (why_neither(s, lanes)) return why_neither(s, lanes);
+    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_ranking_tasks; t++)
+        if (loss_outputs_label(t->loss) && !t->standardize)
+            return "bf16 is too coarse for a large label with standardize: false";
+    return NULL;
 }
 
 struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape)
 {
-    return lanes_overlap(s, shape.lanes) ? overlapped(s, shape) : shape;
+    return overlapped(s, shape, !shape_why_exact(s, shape.lanes), !shape_why_synchronous(s, shape.lanes));
 }
 
 bool shape_follows_lanes(const struct settings *s)
 {
-    const bool overlaps = lanes_overlap(s, s->train.lanes);
-    return s->train.staleness == overlaps && !s->train.network_staleness &&
-           (s->cluster.wire == WIRE_FORMAT_BF16) == overlaps;
+    const struct train_cfg *t = &s->train;
+    return t->staleness == !shape_why_synchronous(s, t->lanes) && !t->network_staleness &&
+           (s->cluster.wire == WIRE_FORMAT_BF16) == !shape_why_exact(s, t->lanes);
 }
 
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers)
@@ -369,7 +389,7 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
     if (settings_lanes_auto(s)) shape.lanes = k > 1 ? lanes_for(k, facts.params) : settings_lanes_for(s, workers);
     if (k > 1) shape.batch = k * shape.base;
     shape = shape_begun(s, shape);
-    return k > 1 ? overlapped(s, shape) : shape;
+    return k > 1 ? overlapped(s, shape, true, true) : shape;
 }
 
 /* Returns the number of lanes after a resume has changed the batch size. A larger batch gets more lanes. A smaller

@@ -73,6 +73,9 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
 /* Returns `shape` with the staleness and wire that a new run gets for its lanes. Several lanes are meant for several
  * workers, so they get those of a raised batch. Call it last, when the batch and the lanes are final. */
 struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape);
+/* Return, as a clause, why so many lanes give a new run no staleness, and no bf16 messages; or NULL if they do. */
+const char *shape_why_synchronous(const struct settings *s, size_t lanes);
+const char *shape_why_exact(const struct settings *s, size_t lanes);
 /* Whether the staleness and the wire of `s` are those that `auto` gives for its lanes. */
 bool shape_follows_lanes(const struct settings *s);
 /* Returns `shape` with the default of train.rescale_beta2 for a new run, which is true for a raised batch.

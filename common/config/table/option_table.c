@@ -108,8 +108,8 @@ static const struct option train_rows[] = {
      .help = "Recent updates that a step does not see yet. Above 0, communication "
              "overlaps with computation, and the model is still the same on every "
              "cluster layout. 0: fully synchronous. On several hosts, 1 hides most of "
-             "the network time. auto: 1 for the embeddings alone in a run that begins with several lanes and "
-             "shuffles its rows, or whose batch is raised by batch_size: auto; otherwise 0."},
+             "the network time. auto: 1 for the embeddings alone in a run that begins with several lanes "
+             "(docs/spec/cluster-rules.md has the exceptions), or whose batch auto raises; otherwise 0."},
     {"network_staleness", OPTION_COUNT, .min = 0, .max = 64, .unit = "updates",
      .def_text = "train.staleness; 0 if that is auto", AT(train_cfg, network_staleness),
      FLAG(train_cfg, has_network_staleness), .flags = OPTION_RESUMABLE,
@@ -276,8 +276,8 @@ static const struct option cluster_rows[] = {
      .help = "Number format of the gradients, parameters and embeddings that workers and servers "
              "exchange. bf16 halves most messages; sums, stored parameters and optimiser state "
              "stay f32. A single process rounds in the same way, so the model is the same on "
-             "every cluster layout. auto: bf16 in a run that begins with several lanes and shuffles its rows, "
-             "or whose batch is raised by train.batch_size: auto; otherwise f32."},
+             "every cluster layout. auto: bf16 in a run that begins with several lanes "
+             "(docs/spec/cluster-rules.md has the exceptions), or whose batch auto raises; otherwise f32."},
     {"deadline", OPTION_SECONDS, .def = "120 s", .min = 0.1, .max = 604800, .unit = "s",
      AT(cluster_cfg, deadline_s),
      OPERATIONAL,

@@ -30,6 +30,9 @@ same "  and the model of two workers" "$(digest two)" "$(digest lanes)"
 expect_shape "a run that writes both" '32 2 0 f32' written m.yaml --set train.lanes=2 --set train.staleness=0 --set cluster.wire=f32
 different "  and another model" "$(digest two)" "$(digest written)"
 expect_shape "a run in the order of its files" '32 2 0 f32' ordered m.yaml --set train.lanes=2 --set data.shuffle=false
+expect_shape "a run with adam in its tables" '32 2 0 bf16' adam m.yaml --set train.lanes=2 --set tables.default.optimizer=adam
+expect_shape "a regression on unscaled labels" '32 2 1 f32' unscaled m.yaml --set train.lanes=2 \
+    --set 'tasks.play={label: play, loss: mse, standardize: false}'
 expect_shape "a small log with the automatic batch" '128 2 1 bf16' small m.yaml --set train.lanes=2 --set train.batch_size=null
 
 # ---- resuming ----

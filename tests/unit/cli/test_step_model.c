@@ -225,7 +225,7 @@ static void test_scoring_waits_for_each_pull(void **state)
     struct step_setup s = four;
     assert_us(4000 * scoring_model(&c, &s), 5000 + 3000 + 30000 + 2000);
     s.bf16 = s.halves = true; /* they only speed up steps */
-    c.scores = 10;                /* of 24 bytes */
+    c.scores = 10;            /* of 24 bytes */
     assert_us(4000 * scoring_model(&c, &s), 40000 + 1800);
     s.servers = 1;
     assert_us(4000 * scoring_model(&c, &s), 5000 + 3 * 44000 + 2000 + 1800);
