@@ -8,6 +8,7 @@
 #include "common/config/load/open_keys.h"
 #include "common/config/presets/presets.h"
 #include "common/config/rules/rules.h"
+#include "common/config/shape.h"
 #include "common/config/table/option_rows.h"
 #include "common/kinds/loss.h"
 #include "common/kinds/optimizer.h"
