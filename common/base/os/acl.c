@@ -1,5 +1,6 @@
 #include "common/base/os/acl.h"
 
+#include <sys/stat.h>
 #include <sys/xattr.h>
 
 #define ACCESS_ATTRIBUTE "system.posix_acl_access"
@@ -46,6 +47,14 @@ mode_t acl_group_rights(const struct acl *acl)
 mode_t acl_named_rights(const struct acl *acl)
 {
     return rights_of(acl, TAG_USER | TAG_GROUP);
+}
+
+mode_t acl_denied_rights(const struct acl *acl)
+{
+    mode_t rights = S_IRWXO;
+    for (size_t i = 0; i < acl->n; i++)
+        if (acl->stored.entries[i].tag & (TAG_USER | TAG_GROUP)) rights &= acl->stored.entries[i].rights;
+    return ~rights & S_IRWXO;
 }
 
 void acl_limit_group(struct acl *acl, mode_t rights)

@@ -33,6 +33,8 @@ bool acl_has_default(const char *folder);
 mode_t acl_group_rights(const struct acl *acl);
 /* Returns the rights that some named user or group has. */
 mode_t acl_named_rights(const struct acl *acl);
+/* Returns the rights that some named user or group lacks. */
+mode_t acl_denied_rights(const struct acl *acl);
 /* Takes all but these rights from the owning group. */
 void acl_limit_group(struct acl *acl, mode_t rights);
 

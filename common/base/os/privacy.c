@@ -60,11 +60,13 @@ static void intersect(struct readers *r, struct readers other)
 static struct readers readers_of(const char *path, const struct stat *s)
 {
     const mode_t right = S_ISDIR(s->st_mode) ? S_IXOTH : S_IROTH;
+    const bool others_may = s->st_mode & right;
     struct acl acl;
-    if (s->st_mode & right) return (struct readers){.who = READERS_ALL};
-    if (!(s->st_mode >> 3 & right)) return (struct readers){.who = READERS_OWNER};
-    if (!acl_read(path, &acl) || acl_group_rights(&acl) & right)
-        return (struct readers){READERS_GROUP, .group = s->st_gid};
+    if (!(s->st_mode >> 3 & right)) return (struct readers){.who = others_may ? READERS_SOME : READERS_OWNER};
+    const bool has_acl = acl_read(path, &acl), group_may = !has_acl || acl_group_rights(&acl) & right;
+    if (group_may && !(has_acl && acl_denied_rights(&acl) & right))
+        return others_may ? (struct readers){.who = READERS_ALL} : (struct readers){READERS_GROUP, .group = s->st_gid};
+    if (others_may || group_may) return (struct readers){.who = READERS_SOME};
     return (struct readers){.who = acl_named_rights(&acl) & right ? READERS_SOME : READERS_OWNER};
 }
 

@@ -107,9 +107,9 @@ same "a replaced file keeps its group" "$(rescore)" "640 61000"
 chgrp 61500 scores.csv
 same "  or else loses its group's bits" "$(rescore)" "600 61001"
 
-acl() { # PATH, access or default, and the rights of the owning group and of the team
+acl() { # PATH, access or default, and the rights of the owning group, of the team and of other users
     python3 -c 'import os, struct, sys
-entries = (1, 7, -1), (4, int(sys.argv[3]), -1), (8, int(sys.argv[4]), 61000), (16, 7, -1), (32, 0, -1)
+entries = (1, 7, -1), (4, int(sys.argv[3]), -1), (8, int(sys.argv[4]), 61000), (16, 7, -1), (32, int((sys.argv + [0])[5]), -1)
 os.setxattr(sys.argv[1], "system.posix_acl_" + sys.argv[2], struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *e) for e in entries))' "$@"
 }
 readers() { # FILE; of a member of the team, and one of Ann's own group
@@ -127,6 +127,15 @@ if acl scores.csv access 0 4 2>/dev/null; then
     expect_exit 0 "they go into a folder with a default ACL" ann predict published test.csv -o team/scores.csv
     expect_exit 0 "  and so does a run" ann train job.yaml --run-dir team/run --set data.eval=test.csv
     same "  which decides who reads" "$(readers team/scores.csv) $(readers team/run/config.yaml)" "61000 61000"
+    acl test.csv access 4 0 4
+    expect_exit 0 "an ACL denies a public file to the team" ann predict published test.csv -o denied.csv
+    check "  which cannot read the scores either" test "$(modes denied.csv)" = 600
+    acl test.csv access 4 4 4
+    expect_exit 0 "an ACL denies it to nobody" ann predict published test.csv -o granted.csv
+    same "  so all read the scores" "$(readers granted.csv)" "61000 61001"
+    chmod 604 test.csv
+    expect_exit 0 "the mode denies it to the owning group" ann predict published test.csv -o ungrouped.csv
+    check "  which cannot read the scores either" test "$(modes ungrouped.csv)" = 600
     chmod 600 test.csv
     expect_exit 0 "a file is for Ann alone" ann predict published test.csv -o team/own.csv
     check "  and so are its scores there" test -z "$(readers team/own.csv)"
