@@ -152,7 +152,7 @@ static enum status score_share(struct scoring *c, struct error *err)
     if (!buffer_extend(&c->own, bytes)) return mem_error(err, "scores", bytes);
     memset(c->own.text, 0, bytes); /* the padding of records is written, too */
     TRY(named_scores_open(c->spec->data, &c->named, err));
-    return scorer_run(c->spec, NULL, keep_block, c, err);
+    return scorer_run(c->spec, keep_block, c, err);
 }
 
 static enum status take_share(void *arg, UNUSED size_t from, struct text share, struct error *err)

@@ -83,13 +83,12 @@ enum status sha256_stream_finish(struct sha256_stream *s, char hex[SHA256_HEX], 
 }
 
 static enum status hash_fd(int fd, const char *path, struct sha256_stream *stream, void *buffer,
-                           void (*progress)(void *, uint64_t bytes), void *arg,
                            struct error *err)
 {
     uint64_t total = 0;
     struct stat file;
     struct phase phase = phase_begin("ckpt", "computing the checksum of a large file",
-                                     progress || fstat(fd, &file) ? 0 : (uint64_t)file.st_size);
+                                     fstat(fd, &file) ? 0 : (uint64_t)file.st_size);
     for (;;) {
         ssize_t n = read(fd, buffer, READ_BYTES);
         if (n < 0 && errno == EINTR) continue;
@@ -98,34 +97,29 @@ static enum status hash_fd(int fd, const char *path, struct sha256_stream *strea
         if (n == 0) return ST_OK;
         TRY(sha256_stream_add(stream, buffer, (size_t)n, err));
         total += (uint64_t)n;
-        if (progress) progress(arg, total);
         phase_tell(&phase, total);
     }
 }
 
-static enum status hash_rest(int fd, const char *path, char hex[SHA256_HEX],
-                        void (*progress)(void *, uint64_t bytes), void *arg,
-                        struct error *err)
+static enum status hash_rest(int fd, const char *path, char hex[SHA256_HEX], struct error *err)
 {
     struct sha256_stream *stream = NULL;
     void *buffer = mem_alloc(READ_BYTES);
     enum status st = buffer ? sha256_stream_create(path, &stream, err) : mem_error(err, path, READ_BYTES);
-    if (st == ST_OK) st = hash_fd(fd, path, stream, buffer, progress, arg, err);
+    if (st == ST_OK) st = hash_fd(fd, path, stream, buffer, err);
     if (st == ST_OK) st = sha256_stream_finish(stream, hex, err);
     sha256_stream_destroy(stream);
     mem_free(buffer);
     return st;
 }
 
-enum status file_sha256(const char *path, char hex[SHA256_HEX],
-                        void (*progress)(void *, uint64_t bytes), void *arg,
-                        struct error *err)
+enum status file_sha256(const char *path, char hex[SHA256_HEX], struct error *err)
 {
     int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path,
                          strerror(errno));
-    enum status st = hash_rest(fd, path, hex, progress, arg, err);
+    enum status st = hash_rest(fd, path, hex, err);
     close(fd);
     return st;
 }
@@ -133,5 +127,5 @@ enum status file_sha256(const char *path, char hex[SHA256_HEX],
 enum status open_file_sha256(int fd, const char *name, char hex[SHA256_HEX], struct error *err)
 {
     if (lseek(fd, 0, SEEK_SET) < 0) return file_error(ST_IO, err, "cannot read it", name);
-    return hash_rest(fd, name, hex, NULL, NULL, err);
+    return hash_rest(fd, name, hex, err);
 }

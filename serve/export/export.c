@@ -410,7 +410,7 @@ static enum status write_sums(const char *temp, struct error *err)
     enum status st = ST_OK;
     for (size_t i = 0; i < n && st == ST_OK; i++) {
         st = bucket_join(path, temp, names[i], err);
-        if (st == ST_OK) st = file_sha256(path, hex, NULL, NULL, err);
+        if (st == ST_OK) st = file_sha256(path, hex, err);
         if (st == ST_OK) buffer_printf(&b, "%s  %s\n", hex, names[i]);
     }
     mem_free(names);
@@ -477,9 +477,9 @@ static bool has_same_files(const struct export *e, const char *temp)
     char name[48], path[PATH_MAX], sums[2][SHA256_HEX];
     struct error why;
     snprintf(name, sizeof name, "%llu/" SUMS_FILE, (unsigned long long)e->version);
-    return bucket_join(path, temp, SUMS_FILE, &why) == ST_OK && file_sha256(path, sums[0], NULL, NULL, &why) == ST_OK &&
+    return bucket_join(path, temp, SUMS_FILE, &why) == ST_OK && file_sha256(path, sums[0], &why) == ST_OK &&
            destination_fetch_file(d, name, &why) == ST_OK && bucket_join(path, d->folder.dir, name, &why) == ST_OK &&
-           file_sha256(path, sums[1], NULL, NULL, &why) == ST_OK && !strcmp(sums[0], sums[1]);
+           file_sha256(path, sums[1], &why) == ST_OK && !strcmp(sums[0], sums[1]);
 }
 
 /* out->path stays NULL if an export that may have repeated the newest version differs from it. */

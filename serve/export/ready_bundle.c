@@ -13,8 +13,8 @@ static bool is_version(const struct destination *d, uint64_t number, const char 
 {
     char path[PATH_MAX], sums[2][SHA256_HEX];
     struct error why;
-    return file_sha256(version_folder_bundle(&d->folder, number, path), sums[0], NULL, NULL, &why) == ST_OK &&
-           file_sha256(file, sums[1], NULL, NULL, &why) == ST_OK && !strcmp(sums[0], sums[1]);
+    return file_sha256(version_folder_bundle(&d->folder, number, path), sums[0], &why) == ST_OK &&
+           file_sha256(file, sums[1], &why) == ST_OK && !strcmp(sums[0], sums[1]);
 }
 
 static enum status copy_into(const char *temp, const char *file, struct error *err)

@@ -339,7 +339,7 @@ static enum status write_all(struct importing *g, struct ckpt_save *save, char *
     struct ckpt_file_info files[3] = {0};
     const char *temp = ckpt_save_path(save);
     const struct ckpt_row_source rows = {.arg = g, .next = next, .count = count_rows};
-    TRY(ckpt_sparse_write(temp, 0, 1, g->tables, g->n_tables, &rows, NULL, NULL, &files[0], err));
+    TRY(ckpt_sparse_write(temp, 0, 1, g->tables, g->n_tables, &rows, &files[0], err));
     if (g->spec->base) TRY(ckpt_check_rest(g->spec->base, err));
     TRY(write_dense(g->spec->base, save, &files[1], err));
     TRY(write_state(g->spec, temp, &files[2], err));

@@ -318,10 +318,9 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
     return scorer_score_in_threads(s, blocks, &(struct scorer_takers){.then = take, .args = arg}, err);
 }
 
-enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
-                       scorer_take *take, void *arg, struct error *err)
+enum status scorer_run(const struct scorer_spec *spec, scorer_take *take, void *arg, struct error *err)
 {
-    return scorer_run_in_threads(spec, what, &(struct scorer_takers){.then = take, .args = arg}, err);
+    return scorer_run_in_threads(spec, NULL, &(struct scorer_takers){.then = take, .args = arg}, err);
 }
 
 enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct scan_exchange *what,

@@ -87,7 +87,7 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
                          struct error *err) MUST_USE;
 
 /* Opens a scorer and scores this worker's share: the workers take consecutive ranges. */
-enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
+enum status scorer_run(const struct scorer_spec *spec,
                        scorer_take *take, void *arg, struct error *err) MUST_USE;
 
 /* The same for a caller with much work on each block. The thread that has scored a block calls `first`, and

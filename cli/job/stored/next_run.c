@@ -278,7 +278,7 @@ static enum status put_name(const char *source, const struct settings *old, cons
     TRY(ckpt_peek(source, &checkpoint, err));
     const char *manifest = arena_printf(keys->arena, "%s/" MANIFEST_NAME, checkpoint);
     mem_free(checkpoint);
-    TRY(manifest ? file_sha256(manifest, hash, NULL, NULL, err) : config_no_memory(err));
+    TRY(manifest ? file_sha256(manifest, hash, err) : config_no_memory(err));
     struct buffer text = {0};
     buffer_puts(&text, hash);
     put_sets(&text, keys->v, keys->n);

@@ -113,7 +113,6 @@ struct ckpt_row_source {
 enum status ckpt_sparse_write(const char *temp, size_t index, size_t n_servers,
                               const struct ckpt_table *tables, size_t n_tables,
                               const struct ckpt_row_source *source,
-                              void (*progress)(void *, uint64_t), void *progress_arg,
                               struct ckpt_file_info *info, struct error *err) MUST_USE;
 /* An optimiser's state of some of the tensors: arrays with their names, under slot/NAME/. */
 struct ckpt_slot {

@@ -101,7 +101,7 @@ static enum status copy_pieces(const struct copying *c, int from, int to, char *
         TRY(file_write_all(to, c->path, piece, n, err));
     }
     if (file_sum_value(&sum) == c->file->id) return ST_OK;
-    TRY(file_sha256(c->path, hash, NULL, NULL, err));
+    TRY(file_sha256(c->path, hash, err));
     if (!strcmp(hash, c->file->sha256)) return ST_OK;
     error_set(err, ST_IO, "%s: the %s were damaged while the job ran", c->path,
               c->file->kind == ATTACHED_SCORES ? "source's scores" : "states of counters");
@@ -321,7 +321,7 @@ bool ckpt_find_sound_copy(const char *damaged, const char *sha256, char out[PATH
     while (!is_found && n--)
         is_found = ckpt_parse_name(names[n], &step) &&
                    snprintf(out, PATH_MAX, "%s/%s%s", dir, names[n], slash) < PATH_MAX && !file_is_same(out, damaged) &&
-                   file_sha256(out, hash, NULL, NULL, NULL) == ST_OK && !strcmp(hash, sha256);
+                   file_sha256(out, hash, NULL) == ST_OK && !strcmp(hash, sha256);
     mem_free((void *)names);
     return is_found;
 }

@@ -50,7 +50,7 @@ struct sealing {
 static enum status hash_or_flush(void *arg, UNUSED size_t thread, size_t item, struct error *err)
 {
     const struct sealing *s = arg;
-    return item == 0 ? file_sha256(s->path, s->info->sha256, NULL, NULL, err)
+    return item == 0 ? file_sha256(s->path, s->info->sha256, err)
                      : file_fsync(s->path, err);
 }
 

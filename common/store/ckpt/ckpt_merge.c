@@ -111,8 +111,7 @@ static enum status merge_file(void *arg, UNUSED size_t thread, size_t i, struct 
     struct merging *m = arg;
     struct merged_file g = {.m = m, .buckets = partition_buckets(i, m->n_files)};
     const struct ckpt_row_source rows = {.arg = &g, .next = next_rows};
-    enum status st =
-        ckpt_sparse_write(m->temp, i, m->n_files, m->tables, m->n_tables, &rows, NULL, NULL, &m->files[i], err);
+    enum status st = ckpt_sparse_write(m->temp, i, m->n_files, m->tables, m->n_tables, &rows, &m->files[i], err);
     ckpt_walk_close(g.walk);
     return st;
 }

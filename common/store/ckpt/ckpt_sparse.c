@@ -223,11 +223,10 @@ static enum status make_scratch(const struct ckpt_table *tables, size_t n_tables
 enum status ckpt_sparse_write(const char *temp, size_t index, size_t n_servers,
                               const struct ckpt_table *tables, size_t n_tables,
                               const struct ckpt_row_source *source,
-                              void (*progress)(void *, uint64_t), void *progress_arg,
                               struct ckpt_file_info *info, struct error *err)
 {
     return ckpt_sparse_write_on(NULL, temp, index, n_servers, tables, n_tables, source,
-                                progress, progress_arg, info, err);
+                                NULL, NULL, info, err);
 }
 
 enum status ckpt_sparse_write_on(struct threads *pool, const char *temp, size_t index,

@@ -630,7 +630,7 @@ enum status manifest_check_contents(const char *path, const struct manifest_file
     char hex[SHA256_HEX];
     if (f->indexed) return indexed_file_check(path, f->info.sha256, err);
     if (has_its_checksum(path, f)) return ST_OK;
-    TRY(file_sha256(path, hex, NULL, NULL, err));
+    TRY(file_sha256(path, hex, err));
     if (!strcmp(hex, f->info.sha256)) return ST_OK;
     return error_set(err, ST_NOINPUT,
                      "%s: changed after it was written (SHA-256 does not match the manifest)", path);

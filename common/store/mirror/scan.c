@@ -82,7 +82,7 @@ static enum status add_file(struct scan *s, const char *name, const char *sha256
     if (!f.stamp) return has_changed(s, name, err);
     if (!f.sha256) f.sha256 = known_hash(s, &f);
     if (!f.sha256) {
-        TRY(file_sha256(path, hash, NULL, NULL, err));
+        TRY(file_sha256(path, hash, err));
         f.sha256 = hash;
     }
     return add(s, f, err);

@@ -175,7 +175,7 @@ static bool is_there(const struct item *item)
     /* For a checkpoint's file of embedding rows, the listed hash is that of the index at the file's end, if it has
      * one. */
     if (*mirror_file_checkpoint(f).text && indexed_file_check(item->path, f->sha256, NULL) == ST_OK) return true;
-    return file_sha256(item->path, hash, NULL, NULL, NULL) == ST_OK && !strcmp(hash, f->sha256);
+    return file_sha256(item->path, hash, NULL) == ST_OK && !strcmp(hash, f->sha256);
 }
 
 static enum status download_file(const struct item *item, struct error *err)

@@ -175,15 +175,10 @@ static void test_sha256_known_answers(void **state)
         bytes_sha256(known[i][0], strlen(known[i][0]), hex);
         assert_string_equal(hex, known[i][1]);
         tmpdir_write(&f->dir, "file", known[i][0]);
-        assert_int_equal(file_sha256(f->path, hex, NULL, NULL, &f->err), ST_OK);
+        assert_int_equal(file_sha256(f->path, hex, &f->err), ST_OK);
         assert_string_equal(hex, known[i][1]);
     }
-    assert_int_equal(file_sha256(f->dir.path, hex, NULL, NULL, &f->err), ST_IO);
-}
-
-static void add_up(void *arg, uint64_t bytes)
-{
-    *(uint64_t *)arg = bytes;
+    assert_int_equal(file_sha256(f->dir.path, hex, &f->err), ST_IO);
 }
 
 /* A file larger than the read buffer hashes like the same bytes in memory. */
@@ -192,13 +187,11 @@ static void test_sha256_of_a_large_file(void **state)
     struct fixture *f = *state;
     static char data[3000001];
     char a[SHA256_HEX], b[SHA256_HEX];
-    uint64_t seen = 0;
     for (size_t i = 0; i < sizeof data; i++) data[i] = (char)(i * 31 + i / 257);
     assert_int_equal(file_write_atomic(f->path, data, sizeof data, &f->err), ST_OK);
-    assert_int_equal(file_sha256(f->path, a, add_up, &seen, &f->err), ST_OK);
+    assert_int_equal(file_sha256(f->path, a, &f->err), ST_OK);
     bytes_sha256(data, sizeof data, b);
     assert_string_equal(a, b);
-    assert_int_equal(seen, sizeof data);
 }
 
 /* Every allocation may fail: a status, no leak. */
@@ -214,7 +207,7 @@ static void test_failing_allocations(void **state)
         mem_fail_at(k);
         enum status st = file_read_all(f->path, &data, &n, 100, &f->err);
         if (st == ST_OK) st = file_list(f->dir.path, &names, &n, &f->err);
-        if (st == ST_OK) st = file_sha256(f->path, hex, NULL, NULL, &f->err);
+        if (st == ST_OK) st = file_sha256(f->path, hex, &f->err);
         mem_fail_at(0);
         mem_free(data);
         mem_free(names);

@@ -334,7 +334,7 @@ static struct ckpt *through_checkpoint(struct data_sample *s, const struct fit *
     expect_ok(s, ckpt_begin(tmpdir_path(&s->dir, "ckpt", dir, sizeof dir), 1, 1, 0, &save,
                             &s->err));
     const char *temp = ckpt_save_path(save);
-    expect_ok(s, ckpt_sparse_write(temp, 0, 1, NULL, 0, &source, NULL, NULL, &info[0],
+    expect_ok(s, ckpt_sparse_write(temp, 0, 1, NULL, 0, &source, &info[0],
                                    &s->err));
     expect_ok(s, ckpt_save_dense(save, &tensor, 1, NULL, 0, &info[1], &s->err));
     expect_ok(s, ckpt_state_write(temp, arrays, n, &info[2], &s->err));

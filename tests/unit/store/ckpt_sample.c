@@ -147,7 +147,7 @@ static enum status write_server(const struct sample *s, const char *temp, size_t
     struct ckpt_row_source source = {.arg = &f, .next = source_next};
     if (st == ST_OK)
         st = ckpt_sparse_write(temp, server, s->n_servers, sample_tables, SAMPLE_TABLES,
-                               &source, NULL, NULL, info, err);
+                               &source, info, err);
     source_close(&f);
     return st;
 }

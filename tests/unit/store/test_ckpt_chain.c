@@ -177,8 +177,7 @@ static char *save(const struct model *m, const char *dir, uint64_t step, size_t 
         s->buckets = partition_buckets(i, n_servers);
         s->since = base ? ckpt_meta(c)->step : 0;
         s->table = TABLES;
-        check(ckpt_sparse_write(ckpt_save_path(save), i, n_servers, tables, TABLES, &rows, NULL, NULL, &files[i], &err),
-              &err);
+        check(ckpt_sparse_write(ckpt_save_path(save), i, n_servers, tables, TABLES, &rows, &files[i], &err), &err);
         mem_free(s);
     }
     check(ckpt_save_dense(save, &dense, 1, NULL, 0, &files[n_servers], &err), &err);

@@ -276,7 +276,7 @@ static void ignore_indexes(struct fixture *f)
     json_t *root = read_manifest(f);
     json_object_set_new(root, "version", json_integer(1));
     for (size_t i = 0; i < 2; i++) {
-        OK(f, file_sha256(name_of(f, files[3 + i]), hex, NULL, NULL, &f->err));
+        OK(f, file_sha256(name_of(f, files[3 + i]), hex, &f->err));
         json_object_set_new(file_entry(root, i), "sha256", json_string(hex));
     }
     sign_manifest(f, root);
@@ -507,7 +507,7 @@ static void write_fault(struct fixture *f, const char *file, size_t n, enum faul
     OK(f, h5_close(c.from, &f->err));
     OK(f, h5_close(c.to, &f->err));
     OK(f, file_size(name_of(f, file), &bytes, &f->err));
-    OK(f, file_sha256(name_of(f, file), hex, NULL, NULL, &f->err));
+    OK(f, file_sha256(name_of(f, file), hex, &f->err));
     json_t *root = read_manifest(f), *entry = file_entry(root, 0);
     for (size_t i = 1; strcmp(json_string_value(json_object_get(entry, "name")), file) != 0; i++)
         entry = file_entry(root, i);

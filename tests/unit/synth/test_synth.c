@@ -326,7 +326,7 @@ static void hash_of(const char *dir, const char *name, char hex[SHA256_HEX])
     char path[1024];
     struct error err;
     snprintf(path, sizeof path, "%s/%s", dir, name);
-    if (file_sha256(path, hex, NULL, NULL, &err) != ST_OK) fail_msg("%s", err.text);
+    if (file_sha256(path, hex, &err) != ST_OK) fail_msg("%s", err.text);
 }
 
 /* The same options give the same bytes; another seed, other rows; eval rows do not

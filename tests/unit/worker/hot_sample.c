@@ -203,7 +203,7 @@ void hot_sample_save(const struct tmpdir *dir, const char *name, const struct ho
     const struct ckpt_row_source rows = {.arg = source, .next = next};
     size_t n_tables = s->session->tables->n;
     const char *temp = ckpt_save_path(save);
-    hot_sample_check(ckpt_sparse_write(temp, 0, 1, tables, n_tables, &rows, NULL, NULL, &files[0], &err), &err);
+    hot_sample_check(ckpt_sparse_write(temp, 0, 1, tables, n_tables, &rows, &files[0], &err), &err);
     write_dense(s->session, save, &files[1]);
     write_state(s->session, temp, &files[2]);
     hot_sample_check(settings_print(s->settings, false, &text, &err), &err);
