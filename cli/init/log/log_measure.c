@@ -169,7 +169,6 @@ enum status log_measure(struct log_reading *l, struct guess_retrieval *r, struct
     log->rows = (double)t->all_rows;
     log->users = (double)l->user.c->keys.n * scale;
     log->items = (double)t->items.n;
-    log->sessions = l->session.c ? (double)l->session.c->keys.n * scale : 0;
     log->lifetime = (double)INFINITY;
     if (l->time.c) TRY(collect_times(l, err));
     if (!l->has_labels) log->return_share = measure_returns(l, r);

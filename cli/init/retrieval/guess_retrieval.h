@@ -46,7 +46,6 @@ enum { GUESS_QUANTILES = 1000 };
  * expression guess_retrieval.seconds. */
 struct guess_log {
     double rows, users, items;
-    double sessions; /* the number of sessions; 0 without a session column */
     /* The quantiles of the training rows' times: k / GUESS_QUANTILES of the rows lie before times[k], so times[0] is
      * the first time and times[GUESS_QUANTILES] the last. Rows that the draft holds out do not count. All are 0 if
      * the log has no order. */

@@ -606,9 +606,7 @@ bool watch_fail(struct log_watch *w, bool retry)
 
 struct backlog watch_backlog(const struct log_watch *w)
 {
-    struct backlog b = {.files = w->n_queued - w->head, .settling = w->settling, .away = w->is_away};
-    if (b.files) b.oldest = 1e-9 * (double)w->queue[w->head].e->state.modified_ns;
-    return b;
+    return (struct backlog){.files = w->n_queued - w->head, .settling = w->settling, .away = w->is_away};
 }
 
 /* After a change in the folder, sleeps on a little if the next scan is not due: a burst of changes must not keep the

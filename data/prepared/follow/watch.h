@@ -55,7 +55,6 @@ bool watch_fail(struct log_watch *w, bool retry);
 
 struct backlog {
     size_t files;  /* the files that are complete, and not handed out yet */
-    double oldest; /* when the first waiting file was written, in Unix seconds; 0: no files */
     bool settling; /* some other file is about to be complete */
     bool away;     /* a folder cannot be listed, or has become empty as if not mounted */
 };

@@ -478,7 +478,7 @@ static void all_rows_are_measured_and_the_newest_held_out(void **state)
     simulate((struct habits){0});
     f->q.rows = 500;
     const struct guess_log *log = &understand(f, "user,item,session,time", "uist")->log;
-    assert_true(log->rows == (double)n_events && log->sessions == VISITS);
+    assert_true(log->rows == (double)n_events);
     assert_true(log->is_interleaved && isinf(log->lifetime));
     assert_true(fabs(share_from(cut_of(f)) - 0.1) < 0.001);
     assert_true(log->times[GUESS_QUANTILES] < cut_of(f));
