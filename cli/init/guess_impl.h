@@ -280,8 +280,6 @@ enum status guess_copy_list(struct guess *g, const char *const *v, size_t n,
                             struct list_cfg *out, struct error *err) MUST_USE;
 bool guess_contains(const char *const *v, size_t n, const char *text);
 
-/* For qsort(): compares doubles, or structs that begin with one. */
-int guess_by_number(const void *a, const void *b);
 /* Sorts by the numbers, of which none is NaN. Equal ones keep their order. */
 void guess_sort_with(struct tally_value *v, struct tally_value *scratch, size_t n);
 enum status guess_sort(struct tally_value *v, size_t n, struct error *err) MUST_USE;

@@ -191,12 +191,6 @@ enum status guess_sort(struct tally_value *v, size_t n, struct error *err)
     return ST_OK;
 }
 
-int guess_by_number(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 const char *guess_label_advice(const struct guess *g)
 {
     return g->picked ? "; also name the labels with --label, or the draft becomes a feed" : "";

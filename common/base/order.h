@@ -11,6 +11,12 @@ static inline int order_u64(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+static inline int order_sizes(const void *a, const void *b)
+{
+    size_t x = *(const size_t *)a, y = *(const size_t *)b;
+    return (x > y) - (x < y);
+}
+
 /* Compares two doubles, neither of which may be NaN. */
 static inline int order_doubles(const void *a, const void *b)
 {

@@ -1,6 +1,7 @@
 /* Decides when each node of a net runs, and which list of features the model's first layer (layer1.h) reads. */
 #include <stdlib.h>
 
+#include "common/base/order.h"
 #include "model/plan/compile.h"
 
 /* ---- levels ---- */
@@ -95,12 +96,6 @@ static const struct plan_node *best_part(struct plan *p)
     return best != NET_NONE ? &p->nodes[best] : NULL;
 }
 
-static int compare_sizes(const void *a, const void *b)
-{
-    size_t x = *(const size_t *)a, y = *(const size_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* Assigns each feature its columns in x, the input of the first layer. The features are put in the order of the
  * configuration, because a batch has that order too, so adjacent numeric features can be copied at once. They are
  * not reordered if other nodes read the same concatenation. */
@@ -109,7 +104,7 @@ static void place_x(struct plan *p, const struct plan_node *part)
     struct model *m = p->m;
     m->n_x_inputs = part->n_in;
     for (size_t i = 0; i < part->n_in; i++) m->x_inputs[i] = part->in[i].input;
-    if (p->outputs[part->first_out].n_reads == 0) qsort(m->x_inputs, m->n_x_inputs, sizeof *m->x_inputs, compare_sizes);
+    if (p->outputs[part->first_out].n_reads == 0) qsort(m->x_inputs, m->n_x_inputs, sizeof *m->x_inputs, order_sizes);
     for (size_t i = 0; i < m->n_x_inputs; i++) {
         m->x_offset[m->x_inputs[i]] = m->n_x;
         m->n_x += m->inputs[m->x_inputs[i]].width;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/order.h"
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
 #include "data/feature/values/values.h"
@@ -53,18 +54,12 @@ size_t list_queries_next_user(const struct list_queries *q, size_t i)
     return i;
 }
 
-static int compare_sizes(const void *a, const void *b)
-{
-    size_t x = *(const size_t *)a, y = *(const size_t *)b;
-    return (x > y) - (x < y);
-}
-
 static enum status find_median(const struct list_queries *q, size_t *out, struct error *err)
 {
     size_t *counts = mem_array(q->n, sizeof *counts), n_users = 0;
     if (!counts) return mem_error(err, WHAT, q->n * sizeof *counts);
     for (size_t i = 0; i < q->n; i += counts[n_users++]) counts[n_users] = list_queries_next_user(q, i) - i;
-    qsort(counts, n_users, sizeof *counts, compare_sizes);
+    qsort(counts, n_users, sizeof *counts, order_sizes);
     *out = counts[n_users / 2];
     mem_free(counts);
     return ST_OK;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/order.h"
 #include "common/base/smaller.h"
 #include "common/math/fmath.h"
 #include "serve/infer/recommend/items.h"
@@ -136,26 +137,20 @@ static enum status add_lists(struct user_pasts *p, struct error *err)
 
 /* ---- weighing ---- */
 
-static int by_value(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 static int by_user_and_item(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
     if (x->user != y->user) return x->user < y->user ? -1 : 1;
     if (x->item != y->item) return x->item < y->item ? -1 : 1;
     if (x->kind != y->kind) return x->kind < y->kind ? -1 : 1;
-    return by_value(&x->time, &y->time);
+    return order_doubles(&x->time, &y->time);
 }
 
 static int by_user_and_weight(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
     if (x->user != y->user) return x->user < y->user ? -1 : 1;
-    return by_value(&y->weight, &x->weight);
+    return order_doubles(&y->weight, &x->weight);
 }
 
 /* Sets p->growth, the rate at which later rows weigh more, from the time between a user's first and last row. It
@@ -176,7 +171,7 @@ static enum status choose_growth(struct user_pasts *p, struct error *err)
         last = -(double)INFINITY;
     }
     if (!n) return ST_OK;
-    qsort(spans, n, sizeof *spans, by_value);
+    qsort(spans, n, sizeof *spans, order_doubles);
     p->growth = M_LN2 * HALF_LIVES_OF_SPAN / spans[n / 2];
     return ST_OK;
 }
@@ -289,7 +284,7 @@ struct id_list own_items_all(struct own_items *own)
 static int heaviest_first(const void *a, const void *b)
 {
     const struct weighed_item *x = a, *y = b;
-    int order = by_value(&y->weight, &x->weight);
+    int order = order_doubles(&y->weight, &x->weight);
     return order ? order : (x->item > y->item) - (x->item < y->item);
 }
 

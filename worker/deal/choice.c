@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/order.h"
 #include "worker/deal/split.h"
 
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
@@ -153,12 +154,6 @@ static struct gain gain_of(const struct deal_choice *c, size_t window, const siz
     return g;
 }
 
-static int compare_times(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 /* Sets c->lane_s to each worker's seconds per lane, averaged over the newest `window` samples, and returns the
  * median. With many workers and few samples, some worker will seem fast by chance, and giving it more lanes would
  * slow the job down. So a time below the median is raised towards it, by a factor of at most 1 + 1 / window. */
@@ -169,7 +164,7 @@ static double measure_lanes(struct deal_choice *c, size_t window, const size_t *
         for (size_t i = 0; i < window; i++) sum += c->samples[i].busy_s[w];
         c->sorted[w] = c->lane_s[w] = sum / (double)window / work_at(c, now, w);
     }
-    qsort(c->sorted, c->n_workers, sizeof *c->sorted, compare_times);
+    qsort(c->sorted, c->n_workers, sizeof *c->sorted, order_doubles);
     double median = c->sorted[(c->n_workers - 1) / 2];
     for (size_t w = 0; w < c->n_workers; w++) {
         c->doubt[w] = fmin(fmax(median / c->lane_s[w], 1), 1 + 1 / (double)window);

@@ -7,6 +7,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/times/times.h"
+#include "common/base/order.h"
 #include "common/base/os/control_group.h"
 
 enum { SAMPLE = 1 << 16, ENOUGH_ROWS = 10 };
@@ -78,7 +79,7 @@ static enum status read_times(struct guess *g, const struct source_cfg *source, 
     c->formula = text;
     enum status st = times_sample(g, &data, &sample, NULL, err);
     c->formula = formula;
-    qsort(t->v, t->n, sizeof *t->v, guess_by_number);
+    qsort(t->v, t->n, sizeof *t->v, order_doubles);
     return st;
 }
 

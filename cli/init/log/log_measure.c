@@ -5,11 +5,12 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
+#include "common/base/order.h"
 #include "common/base/parallel.h"
 
 static double median(double *v, size_t n)
 {
-    qsort(v, n, sizeof *v, guess_by_number);
+    qsort(v, n, sizeof *v, order_doubles);
     return v[n / 2];
 }
 
