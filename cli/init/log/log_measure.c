@@ -7,6 +7,7 @@
 #include "cli/init/log/log_reading.h"
 #include "common/base/order.h"
 #include "common/base/parallel.h"
+#include "common/base/search.h"
 
 static double median(double *v, size_t n)
 {
@@ -16,15 +17,7 @@ static double median(double *v, size_t n)
 
 static size_t rows_before(const struct log_reading *l, double time)
 {
-    size_t low = 0, high = l->n_times;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (l->times[middle] < time)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return search_count_before(l->times, l->n_times, sizeof *l->times, &time, order_doubles);
 }
 
 /* The age of the item in each of the newest fifth of the rows, for the items that have earlier rows too. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/search.h"
 #include "common/config/config.h"
 #include "common/config/name_match.h"
 #include "common/base/text/nearest.h"
@@ -135,14 +136,7 @@ static enum status check_twice(const struct named *v, size_t n, struct error *er
 static const struct feature_cfg *find_feature(const struct named *v, size_t n, const char *name)
 {
     struct named key = {name, NULL};
-    size_t low = 0, high = n;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (by_name(&v[middle], &key) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    const size_t low = search_count_before(v, n, sizeof *v, &key, by_name);
     return low < n && !strcmp(v[low].name, name) ? v[low].feature : NULL;
 }
 

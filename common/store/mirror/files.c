@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/base/search.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/journal.h"
 #include "common/store/run_dir.h"
@@ -46,14 +47,7 @@ void mirror_files_close(struct mirror_files *l)
 /* Returns the first file of a sorted list that does not come before `key`, or NULL. */
 static struct mirror_file *seek(const struct mirror_files *l, struct mirror_file key)
 {
-    size_t low = 0, high = l->n;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (compare_files(&l->v[middle], &key) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    const size_t low = search_count_before(l->v, l->n, sizeof *l->v, &key, compare_files);
     return low < l->n ? &l->v[low] : NULL;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/search.h"
 
 enum {
     MOST_PIVOTS = 127,
@@ -186,14 +187,7 @@ static enum status choose_pivots(struct pieces *p, const struct spool *spool, si
 static size_t bin_of(const struct pivots *pivots, const struct counter_record *r)
 {
     const struct pivot row = {r->key, r->time};
-    size_t low = 0, high = pivots->n;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (compare_pivots(&pivots->v[middle], &row) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    const size_t low = search_count_before(pivots->v, pivots->n, sizeof *pivots->v, &row, compare_pivots);
     return 2 * low + (low < pivots->n && compare_pivots(&pivots->v[low], &row) == 0);
 }
 

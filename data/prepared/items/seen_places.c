@@ -4,6 +4,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/base/search.h"
 
 #define WHAT "the seen items"
 
@@ -69,15 +70,7 @@ void seen_places_sort(struct seen_places *s)
 static size_t count_before(const struct seen_places *s, uint64_t group, double time)
 {
     const struct sighting bound = {.group = group, .time = time};
-    size_t low = 0, high = s->n_earlier;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (compare_sightings(&s->earlier[middle], &bound) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return search_count_before(s->earlier, s->n_earlier, sizeof *s->earlier, &bound, compare_sightings);
 }
 
 size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment)

@@ -9,6 +9,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/parallel.h"
+#include "common/base/search.h"
 #include "common/config/seen.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/learnt/census.h"
@@ -77,15 +78,7 @@ uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *r
 size_t tally_chunk_of(const struct tally *t, uint64_t row)
 {
     const uint64_t *starts = (const void *)t->chunks.text;
-    size_t low = 0;
-    for (size_t high = t->chunks.n / sizeof *starts; low + 1 < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (starts[middle] <= row)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
+    return search_last_at_most(starts, sizeof *starts, t->chunks.n / sizeof *starts, row);
 }
 
 static size_t entry_bytes(const struct tally *t)

@@ -5,6 +5,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/rng.h"
+#include "common/base/search.h"
 
 static const char WHAT[] = "row order";
 
@@ -47,23 +48,10 @@ enum status block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t
     return ST_OK;
 }
 
-/* The last of n ascending numbers that is at most x. */
-static size_t last_at_most(const uint64_t *v, size_t n, uint64_t x)
-{
-    size_t low = 0;
-    while (n - low > 1) {
-        size_t middle = low + (n - low) / 2;
-        if (v[middle] <= x)
-            low = middle;
-        else
-            n = middle;
-    }
-    return low;
-}
-
 size_t block_order_find(const struct dataset *d, const struct block_order *o, uint64_t position)
 {
-    return o ? last_at_most(o->before, o->n, position) : last_at_most(d->before, d->n_blocks, position);
+    return o ? search_last_at_most(o->before, sizeof *o->before, o->n, position)
+             : search_last_at_most(d->before, sizeof *d->before, d->n_blocks, position);
 }
 
 /* Returns the original index, within a block of rows or a part of one, of the i-th row that remains after removals.
@@ -79,7 +67,7 @@ enum status block_order_remove(struct block_order *o, struct range positions, co
     _Static_assert(BLOCK_ROWS <= UINT16_MAX, "an index in a block has 16 bits");
     if (!o->left) ARENA_ARRAY(arena, o->left, o->n);
     TRY(arena_status(arena, WHAT, err));
-    size_t p = last_at_most(o->before, o->n, positions.first);
+    size_t p = search_last_at_most(o->before, sizeof *o->before, o->n, positions.first);
     for (uint64_t first = o->before[p], end; p < o->n; first = end, p++) {
         end = o->before[p + 1];
         bool is_gone = !which && first >= positions.first && end <= positions.end;

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "common/base/search.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/read/selected_rows.h"
 
@@ -39,20 +40,6 @@ void cursor_close(struct cursor *c)
 
 /* ---- pages ---- */
 
-/* The last of n ascending numbers, `stride` bytes apart, that is at most x. */
-static size_t last_at_most(const uint64_t *first, size_t stride, size_t n, uint64_t x)
-{
-    size_t low = 0, high = n;
-    while (high - low > 1) {
-        size_t middle = low + (high - low) / 2;
-        if (first[middle * (stride / sizeof *first)] <= x)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
-}
-
 static enum status open_segment(struct cursor *c, size_t segment, struct error *err)
 {
     const struct data_segment *s = &c->d->segments[segment];
@@ -87,18 +74,18 @@ enum status cursor_seek(struct cursor *c, uint64_t row, struct error *err)
     const struct segment_reader *r = &c->reader;
     bool has_page = c->index != SIZE_MAX;
     if (has_page && row >= c->first_row && row - c->first_row < c->page.n_rows) return ST_OK;
-    TRY(open_segment(c, last_at_most(&s->first_row, sizeof *s, c->d->n_segments, row), err));
+    TRY(open_segment(c, search_last_at_most(&s->first_row, sizeof *s, c->d->n_segments, row), err));
     row -= s[c->segment].first_row;
-    return load_page(c, last_at_most(&r->index->first_row, sizeof *r->index, r->n_pages, row), err);
+    return load_page(c, search_last_at_most(&r->index->first_row, sizeof *r->index, r->n_pages, row), err);
 }
 
 enum status cursor_seek_skipped(struct cursor *c, uint64_t i, struct error *err)
 {
     const struct data_segment *s = c->d->segments;
     const struct segment_reader *r = &c->reader;
-    TRY(open_segment(c, last_at_most(&s->first_skipped, sizeof *s, c->d->n_segments, i), err));
+    TRY(open_segment(c, search_last_at_most(&s->first_skipped, sizeof *s, c->d->n_segments, i), err));
     i -= s[c->segment].first_skipped;
-    return load_page(c, last_at_most(&r->index->first_skipped, sizeof *r->index, r->n_pages, i), err);
+    return load_page(c, search_last_at_most(&r->index->first_skipped, sizeof *r->index, r->n_pages, i), err);
 }
 
 /* Finds the rows of the loaded page that the filter selects, once for each page. */

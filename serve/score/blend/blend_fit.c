@@ -6,6 +6,8 @@
 
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
+#include "common/base/order.h"
+#include "common/base/search.h"
 #include "common/math/fmath.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/list_queries.h"
@@ -63,14 +65,7 @@ static enum status sort_times(struct fitting *f, struct error *err)
  * each quarter of the held-out rows that precede it, and its mean is about 1. */
 static double weight_at(const struct fitting *f, double time)
 {
-    size_t n_earlier = 0;
-    for (size_t end = f->queries.rows.n; n_earlier < end;) {
-        const size_t middle = (n_earlier + end) / 2;
-        if (f->times[middle] < time)
-            n_earlier = middle + 1;
-        else
-            end = middle;
-    }
+    const size_t n_earlier = search_count_before(f->times, f->queries.rows.n, sizeof *f->times, &time, order_doubles);
     return 3 * fmath_exp(-4 * M_LN2 * (double)n_earlier / (double)f->queries.rows.n);
 }
 
