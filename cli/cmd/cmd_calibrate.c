@@ -18,7 +18,6 @@
 #include "common/store/unfinished_run.h"
 #include "data/raw/convert/foreign_command.h"
 #include "worker/calibrate/calibrator.h"
-#include "worker/eval/evaluator.h"
 #include "worker/learnt/fitted_files.h"
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"

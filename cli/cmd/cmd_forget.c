@@ -17,7 +17,6 @@
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/presence.h"
-#include "common/base/text/number.h"
 #include "common/base/text/raw_text.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/earlier_run.h"

@@ -14,7 +14,6 @@
 #include "common/base/text/raw_text.h"
 #include "common/config/check/splits.h"
 #include "common/config/config.h"
-#include "common/config/load/open_keys.h"
 #include "common/config/print/diff.h"
 #include "common/config/print/flat.h"
 #include "common/config/shape.h"

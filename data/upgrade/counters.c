@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/layout.h"
 
 typedef enum status entries_reader(struct counting x, struct text entries, struct error *err);

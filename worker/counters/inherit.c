@@ -13,7 +13,6 @@
 #include "worker/counters/fates.h"
 #include "common/config/same_meaning.h"
 #include "data/feature/schema_plan.h"
-#include "data/prepared/fit/carried_team.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/prepared/learnt/changed.h"
 #include "data/prepared/learnt/record.h"

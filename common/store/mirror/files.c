@@ -8,7 +8,6 @@
 #include "common/base/hash.h"
 #include "common/base/search.h"
 #include "common/store/ckpt/manifest.h"
-#include "common/store/journal.h"
 #include "common/store/run_dir.h"
 
 const char *const MIRROR_FOLDERS[] = {RUN_CHECKPOINTS,           RUN_JOURNAL, RUN_PASSES, RUN_JOINS,

@@ -14,7 +14,6 @@
 #include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "common/store/sha256_stream.h"
-#include "data/counters/arithmetic/key.h"
 #include "data/counters/stored/rewrite.h"
 #include "data/upgrade/fit_states.h"
 

@@ -12,7 +12,6 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
-#include "common/store/journal.h"
 #include "data/raw/io/source_archive.h"
 
 enum {
