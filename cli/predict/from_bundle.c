@@ -277,7 +277,13 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     const struct from_bundle_spec *spec = p->spec;
     const struct settings *s = spec->settings;
     struct metric_result *results;
-    if (spec->file && (!p->labelled || p->has_early_row)) return ST_OK;
+    if (spec->file && !p->labelled) return ST_OK;
+    if (spec->file && p->has_early_row) {
+        log_line(LOG_INFO, "data",
+                 "no metrics are printed, since the counters may hold some of these rows' labels; "
+                 "`mtps eval RUN FILE` measures them");
+        return ST_OK;
+    }
     *out = results = mem_zeroed(s->n_scores, sizeof *results);
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));

@@ -152,10 +152,12 @@ void score_warnings_log_gaps(const struct score_warnings *w, size_t join, const 
 
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what)
 {
+    const struct settings *s = scorer->model->settings;
     if (!scorer->parser.history.has_early_row) return;
+    const char *run = s->run_dir ? s->run_dir : s->name; /* a run in the default directory stores none */
     log_line(LOG_WARN, "data",
              "%s: some rows are from a time that the bundle's counters already cover, "
              "so their counters may include later rows and their own outcomes; "
-             "score such rows with the run '%s'",
-             what, scorer->model->settings->run_dir);
+             "score such rows with the run '%s%s'",
+             what, s->run_dir ? "" : "runs/", run ? run : "");
 }

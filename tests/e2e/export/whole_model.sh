@@ -42,10 +42,14 @@ same "also from a pipe" "$(scores stated log.csv)" "$(scores whole -i - <log.csv
 expect_exit 0 "a file has one late row" "$MTPS" predict whole late_row.csv -o late_scores.csv
 check "  and a warning names the run" grep -q "counters already cover.* with the run 'run'$" "$err"
 "$MTPS" predict whole --set data.eval=late_row.csv -o leaked.csv >leaked.txt 2>"$err"
+check "  and a note says why it has no metrics" grep -q "no metrics are printed" "$err"
 "$MTPS" predict whole --set data.eval=../later.csv -o fair.csv >fair.txt 2>"$err"
 same "  and only later rows get metrics" "0 1" "$(grep -c auc leaked.txt) $(grep -c auc fair.txt)"
 same "  but the other rows keep their scores" "$later" "$(head -n -1 late_scores.csv | checksum)"
 same "  also in data.eval" "$(checksum <late_scores.csv)" "$(scores whole --set data.eval=late_row.csv)"
+"$MTPS" train m.yaml -q >/dev/null && "$MTPS" export runs/m -o usual &>/dev/null
+expect_exit 0 "the bundle of a run in the default directory gets that row" "$MTPS" predict usual late_row.csv -o usual.csv
+check "  and names that directory" grep -q "counters already cover.* with the run 'runs/m'$" "$err"
 
 cd ../south || exit 1
 same "from another folder, the run reads its own files" "$later" "$(scores ../north/run ../later.csv)"
