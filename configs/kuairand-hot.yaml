@@ -21,4 +21,4 @@ train: {eval_every: 5 steps}
 
 hot_start:
   from: runs/kuairand-hot-base
-  mode: sparse
+  mode: embeddings

@@ -492,7 +492,7 @@ static enum status check_refusal(const struct planning *p, struct error *err)
         return error_hint(
             err, ST_MISMATCH,
             "add --set hot_start.mode=%s%s to continue with %s, or add --fresh to train from scratch and move the old run aside, or undo the change",
-            p->differences.loses_all ? "cold" : "all", p->differences.loses_all ? "" : p->differences.resize.option,
+            p->differences.loses_all ? "none" : "all", p->differences.loses_all ? "" : p->differences.resize.option,
             p->differences.loses_all ? "an untrained model" : "the change by a hot start");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH, "%s already has a journal, but that journal has no pass to replay", run_dir);

@@ -80,12 +80,12 @@ static const struct option_group new_task = {ROWS(new_task_rows)};
 
 static const struct option hot_start_rows[] = {
     {"from", OPTION_STRING, .def_text = "the result of `pretrain`; otherwise required unless "
-                                        "mode is cold",
+                                        "mode is none",
      AT(hot_start_cfg, from), .flags = OPTION_NOT_EMPTY,
      .help = "The checkpoint or folder of vectors to start from. A run gives its best with early stopping, "
              "and otherwise its newest."},
     {"mode", OPTION_ENUM, .def = "sparse", .names = hot_words, AT(hot_start_cfg, mode),
-     .def_text = "all, but sparse if the network of `from` does not fit, or a task is added in several epochs on other files",
+     .def_text = "all, but embeddings if the network of `from` does not fit, or a task is added in several epochs on other files",
      .help = "Which parameters are loaded. none or cold: none. embeddings or sparse: the embedding tables, and the "
              "weights of model.interactions. embeddings+experts: also the experts, or else the shared bottom. "
              "sparse+shared: also every dense tensor that both models have, so existing tasks "

@@ -373,7 +373,7 @@ static const struct option root_rows[] = {
      .shapes = SHAPES_TRAINING,
      .help = "Pretrains the embeddings on other data at the start of the run "
              "(docs/train/pretraining.md). It is skipped when hot_start.from is set or hot_start.mode "
-             "is cold."},
+             "is none."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "train from scratch",
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,

@@ -153,7 +153,7 @@ def hints_after_lr_lead_to_a_model():
     assert "(linear) table" in log, log
     train(f"hot_start.from={run}", re.search(r"hint: set (\S+)", log)[1])
     run = train(*FOLLOW, "model={type: lr}")
-    assert "hot_start.mode=cold" in mtps("train", *FOLLOW, f"--run-dir={run}", code=MISMATCH)
+    assert "hot_start.mode=none" in mtps("train", *FOLLOW, f"--run-dir={run}", code=MISMATCH)
 
 
 Path("m.yaml").write_text(json.dumps(CONFIG))

@@ -545,7 +545,7 @@ static enum status check_loaded(struct planning *pl)
     error_set(pl->err, ST_MISMATCH, "hot_start: no table or tensor of %s would be loaded (%s: %s)", p->path, t->name,
               t->reason);
     return error_hint(pl->err, ST_MISMATCH,
-                      "set hot_start.mode=cold to train from scratch; %s",
+                      "set hot_start.mode=none to train from scratch; %s",
                       t->is_table ? "hot_start.rename loads a table under another name (docs/spec/hot-start-rules.md)"
                                   : "hot_start.mode=all loads the dense tensors that both models have");
 }
