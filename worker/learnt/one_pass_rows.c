@@ -92,6 +92,14 @@ static enum status mark_unlearnt(struct row_comparison *c, struct error *err)
     return comparison_judge(c, UINT64_MAX, &c->verdict, err);
 }
 
+/* Whether the loaded weights stay frozen for the whole run, so that they learn no row a second time. */
+static bool freezes_loaded(const struct session *s, uint64_t n_rows)
+{
+    const struct settings *settings = s->spec.settings;
+    const double n_frozen = (double)settings->hot_start.new_task.only_new * (double)settings->train.base_batch_size;
+    return s->freeze.learners || (n_frozen > 0 && n_frozen >= (double)n_rows);
+}
+
 /* Skips the learnt rows. If no row is new, the run learns all again, unless hot_start.relearn is written as false. */
 static enum status skip_learnt(struct row_comparison *c, const struct settings *then, struct row_notes *notes,
                                struct error *err)
@@ -110,11 +118,14 @@ static enum status skip_learnt(struct row_comparison *c, const struct settings *
     if (plan->is_idle) return ST_OK;
     TRY(team_agree(s->team, label_checks_early_zeros(settings, &c->tally, source_tasks_added(s), err), err));
     TRY(team_agree(s->team, choose_learners(c, then, err), err));
-    if (s->repeats_rows && !plan->skips && !s->freeze.learners && !settings->hot_start.new_task.only_new)
+    if (s->repeats_rows && !plan->skips && !freezes_loaded(s, v->n_rows))
         row_notes_add(settings, notes,
                       "none of the %" PRIu64 " training rows is new to the checkpoint, so the model may overfit; "
-                      "list newer files in data.train, or set hot_start.relearn: false to take no step",
-                      v->n_rows);
+                      "list newer files in data.train, or %s",
+                      v->n_rows,
+                      plan->new_tasks ? "keep the loaded weights frozen for the whole run, with "
+                                        "hot_start.new_task.only_new"
+                                      : "set hot_start.relearn: false to take no step");
     return mark_unlearnt(c, err);
 }
 

@@ -102,6 +102,12 @@ train=("$MTPS" train -c pass.yaml)
 log_rows 20001 25000 >next.csv
 on_any_layout "a hot start from a finished pass" hot --set hot_start.from=beyond --set data.train=next.csv
 same_bytes "  trains on each new row once" <(trained_rows hot) <(seq 25000)
+adds=("${train[@]}" --set hot_start.from=hot --set data.train=next.csv --set 'tasks.late={label: click == 0}')
+expect_exit 0 "a task is added on learnt rows, and the old one waits for two steps" \
+    "${adds[@]}" --run-dir thawed --set hot_start.new_task.only_new=2
+check "  with a warning" grep -q "none of the 5000 training rows is new.*frozen for the whole run" "$err"
+expect_exit 0 "  or for the whole run" "${adds[@]}" --run-dir frozen --set hot_start.new_task.only_new=40
+same "  without one" 0 "$(grep -c overfit "$err")"
 cat >pretrained.yaml <<'YAML'
 include: pass.yaml
 pretrain:
