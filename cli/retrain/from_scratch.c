@@ -158,6 +158,19 @@ static enum status survey_labels(const struct session *s, bool have_moved, struc
     return st;
 }
 
+/* Tells whether every learnt day of a log with times still has as many rows as it had. */
+static enum status keeps_days(const struct session *s, bool *out, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    struct buffer present = {0};
+    label_counts_raise(&present, &s->learnt->after, settings, false);
+    const enum status st = packed_status(&present, "learnt labels", err);
+    *out = st == ST_OK && s->learnt->after.timed.n &&
+           label_counts_keep_rows(&s->learnt->label_counts, &present, &settings->tasks[0]);
+    buffer_close(&present);
+    return st;
+}
+
 /* Sets f->holds_rows to whether the training files still contain the rows that the model has learnt. The checkpoint
  * stores a sample of those rows, which is looked up in the prepared data. If the run reads only new files, the old
  * files are known to be unchanged, and only the labels are checked. */
@@ -171,10 +184,12 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     TRY(find_rows(s, false, &rows, err));
     /* Learnt rows may be missing from the files because they were corrected, which is acceptable, or deleted, which
      * is not. Each corrected row also appears as an old row that was never learnt (n_unknown). So n_missing must not
-     * exceed n_unknown, times 2 for sampling noise. After a refused hot start, a few deleted rows are accepted too. */
+     * exceed n_unknown, times 2 for sampling noise. After a refused hot start, a few deleted rows are accepted too.
+     * Once a run has learnt the corrected rows, the sample has them in both forms, and only the days' counts tell. */
     const double n_missing = rows.n_learnt - rows.n_found;
-    f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt && (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
-                    !(rows.first_found > rows.first_learnt);
+    bool is_excused = f->is_refused || n_missing <= 2 * rows.n_unknown;
+    if (!is_excused) TRY(keeps_days(s, &is_excused, err));
+    f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt && is_excused && !(rows.first_found > rows.first_learnt);
     for (size_t k = 0; rows.n_learnt > 0 && k < settings->n_ranking_tasks; k++)
         f->holds_rows &= (rows.labelled_tasks & learnt_task_bit(k)) != 0;
     if (!f->holds_rows) return ST_OK;

@@ -178,3 +178,18 @@ double label_counts_lost(const struct buffer *learnt, const struct buffer *prese
     }
     return lost / fmax(rows, 1);
 }
+
+bool label_counts_keep_rows(const struct buffer *learnt, const struct buffer *present, const struct task_cfg *task)
+{
+    const struct label_count *then = (const void *)learnt->text;
+    const uint64_t hash = hash_task(task);
+    bool has_days = false;
+    for (size_t i = 0; present->n && i < length_of(learnt); i++) {
+        if (then[i].task != hash) continue;
+        const struct label_count *now =
+            bsearch(&then[i], present->text, length_of(present), sizeof *now, compare_counts);
+        if (!now || now->rows < then[i].rows) return false;
+        has_days = true;
+    }
+    return has_days;
+}

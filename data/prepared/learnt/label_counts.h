@@ -31,4 +31,7 @@ void label_counts_rename(struct buffer *counts, const struct settings *now, cons
  * and `present` are the daily counts of labels then and now. */
 double label_counts_lost(const struct buffer *learnt, const struct buffer *present, const struct task_cfg *task);
 
+/* Whether the task has counts in `learnt`, and each of their days has at least as many rows in `present`. */
+bool label_counts_keep_rows(const struct buffer *learnt, const struct buffer *present, const struct task_cfg *task);
+
 #endif

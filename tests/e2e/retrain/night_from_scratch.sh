@@ -83,6 +83,10 @@ starts_from "  as it does if a few later rows are gone" runs/run-1
 restore && sed -i '100,199s/,0,t/,1,t/' log/2.csv
 run "${night[@]}"
 starts_from "  but not if they are corrected" null
+restore && sed -i '100,199s/,0,t/,1,t/' log/2.csv
+run "${night[@]}" --force --set hot_start.relearn=true
+run "${night[@]}" --set "tables.default.init={normal: 0.011}"
+starts_from "  nor if a hot start has learnt the corrections" null
 restore
 run "${night[@]}" --set 'tables.video.optimizer={adam: {lr: 0}}'
 starts_from "a frozen table needs the hot start" runs/run-1
