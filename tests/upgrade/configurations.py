@@ -123,6 +123,7 @@ def train(t, _):
         t.counters = [counter["name"] for counter in t.config["data"].get("counters", [])]
     if "hot_start" in t.config:
         t.train_earlier_model()
+        t.record.note_settings("earlier")  # they show causes even if the hot start is refused
     t.train("whole", "--publish", "published")
     t.record.note_versions("published")
     t.is_stuck = False
