@@ -172,7 +172,7 @@ static struct group *end_of_period(struct group *first, const struct group *all_
 static double count_corrected(const struct row_selection *j, const struct group *g, size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
-    if (!old || !old[k] || old[k] == recorded_lists(j, g)[k]) return 0;
+    if (!old || !old[k] || old[k] == recorded_lists(j, g)[k] || selection_is_of_tasks(k, g->corrected_tasks)) return 0;
     const size_t at = SLOT_SKETCH * j->width + k;
     const struct labels then = labels_in(j, recorded_lists(j, g), k), now = labels_in(j, old, k);
     return fmax(fmax(1, floor(sketch_distance(old[at], recorded_lists(j, g)[at]) / 2)),
@@ -268,6 +268,35 @@ static bool was_joined(const struct row_selection *j, const struct group *first,
 }
 
 /* ---- all periods ---- */
+
+/* Returns the time until which rows may have lost events of task k - 1 because the start of an event log was deleted,
+ * or NaN. That shows in the oldest learnt rows, which lose all their positive labels. The first row that keeps one
+ * lies at most one window before the log's new start. */
+static double end_of_expiry(const struct row_selection *j, size_t k)
+{
+    enum { LEAST_LOST = 10 }; /* a correction rarely hits so many positive labels in a row */
+    double n_lost = 0;
+    for (const struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
+        const uint64_t *old = lists_of_old_rows(j, g);
+        if (!old) continue;
+        if (labels_in(j, old, k).positive > 0) return n_lost >= LEAST_LOST ? g->last + j->event_window : (double)NAN;
+        n_lost += labels_in(j, recorded_lists(j, g), k).positive;
+    }
+    return NAN;
+}
+
+void selection_find_expired(const struct row_selection *j)
+{
+    for (size_t k = 1; k < j->width && k < 64; k++) {
+        const double end = end_of_expiry(j, k);
+        for (struct group *g = j->groups; g < j->groups + j->n_timed && g->first <= end; g++) {
+            const uint64_t *old = lists_of_old_rows(j, g);
+            if (!old) continue;
+            const struct labels then = labels_in(j, recorded_lists(j, g), k), now = labels_in(j, old, k);
+            if (now.positive < then.positive || now.n < then.n) g->corrected_tasks |= learnt_task_bit(k - 1);
+        }
+    }
+}
 
 /* Sets `is_spared` for the learnt time spans in which only a few rows have changed. Training skips these spans, even
  * their late rows, because learning the other rows again would overfit.

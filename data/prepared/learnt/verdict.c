@@ -234,6 +234,7 @@ static void judge_times(struct row_selection *j)
         g->period = period_of(j, g->place);
         g->is_fresh = g->place >= j->seam || isnan(g->period);
     }
+    selection_find_expired(j);
     selection_decide_periods(j, j->groups, j->n_timed);
 }
 
@@ -458,6 +459,14 @@ static enum status judge_all(struct row_selection *j, size_t n_files, struct err
     return ST_OK;
 }
 
+static double longest_event_window(const struct data_cfg *data)
+{
+    double longest = NAN;
+    for (const struct join_cfg *join = data->joins; join < data->joins + data->n_joins; join++)
+        if (join->events.given) longest = fmax(longest, join->events.early + join->events.wait);
+    return longest;
+}
+
 enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, bool is_unsplit, uint64_t tasks,
                                 struct learnt_verdict *out, struct error *err)
 {
@@ -473,6 +482,7 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, 
                               .fraction = has_fraction ? split.valid_fraction : 0,
                               .tasks = tasks,
                               .frozen_tasks = t->frozen_at_first,
+                              .event_window = longest_event_window(&d->spec.schema->settings->data),
                               .out = out};
     *out = (struct learnt_verdict){.skipped = mem_zeroed(n_places, 2), .n_places = n_places};
     if (out->skipped) out->unlabelled = out->skipped + n_places;

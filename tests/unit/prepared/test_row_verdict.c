@@ -16,6 +16,8 @@ struct log {
     bool are_late_liked;
     /* The list of files proves that the file begins with the learnt rows. */
     bool is_appended;
+    /* The first n_unliked rows have lost all their likes, and the next n_thinned rows every other one. */
+    int n_unliked, n_thinned;
 };
 
 static const struct story {
@@ -23,7 +25,7 @@ static const struct story {
     struct log log;
     int learnt[2]; /* rows, by task */
     enum slot_rules rules;
-    bool is_untimed;
+    bool is_untimed, has_event_log; /* whose `wait` spans 360 rows */
 } stories[] = {
 #define TODAY .rules = SLOT_RULES_CURRENT
     {"10: nothing has changed", {0}, {0, 0}, TODAY},
@@ -43,6 +45,19 @@ static const struct story {
      .rules = SLOT_RULES_SECOND},
     {"12: without times, the file is the period", {.n_flipped = 100}, {0, 2 * DAY}, TODAY, true},
     {"13: likes have expired", {.new_days = 1, .lacks_likes = true}, {DAY, DAY}, TODAY},
+    {"13: the first events have expired",
+     {.new_days = 1, .n_unliked = 200, .n_thinned = 350},
+     {DAY, DAY},
+     TODAY,
+     .has_event_log = true},
+    {"13: that is the only change", {.n_unliked = 200, .n_thinned = 350}, {0, 0}, TODAY, .has_event_log = true},
+    {"12: events beyond the wait are gone too",
+     {.n_unliked = 200, .n_thinned = 1000},
+     {0, DAY},
+     TODAY,
+     .has_event_log = true},
+    {"12: some of the first events are withdrawn", {.n_thinned = 350}, {0, DAY}, TODAY, .has_event_log = true},
+    {"12: the first likes of a plain log are withdrawn", {.n_unliked = 200}, {0, DAY}, TODAY},
     {"14: late rows are appended", {.new_days = 1, .n_late = 200, .is_appended = true}, {DAY + 200, DAY + 200}, TODAY},
     {"14: a run of 0.8.0 resumes with them",
      {.new_days = 1, .n_late = 200, .is_appended = true},
@@ -64,12 +79,14 @@ static void add_row(struct buffer *text, int second, int click, const char *like
     buffer_printf(text, "%d,r%d,%d,%s\n", 1700006400 + second, second, click, like);
 }
 
-static void open_log(struct data_sample *s, const struct log *log, bool is_untimed, bool lacks_feature)
+static void open_log(struct data_sample *s, const struct log *log, const struct story *c, bool lacks_feature)
 {
     static const char CONFIG[] = "data: {train: '${dir}/log.csv'}\n"
                                  "features: [{name: request}, {name: second, column: time}]\n"
                                  "tasks: {click: {label: click, loss: bce}, like: {label: like, loss: bce}}\n";
-    const char *sets[] = {is_untimed ? "data.time=null" : "data.time=time",
+    static const char JOINS[] = "data.joins=[{files: '${dir}/events.csv', key: request, events: {wait: 3 h}}]";
+    const char *sets[] = {c->is_untimed ? "data.time=null" : "data.time=time",
+                          c->has_event_log ? JOINS : "data.joins=[]",
                           lacks_feature ? "features=[{name: request}]" : NULL, NULL};
     const int end = (2 + log->new_days) * DAY;
     struct buffer text = {0};
@@ -77,12 +94,14 @@ static void open_log(struct data_sample *s, const struct log *log, bool is_untim
     for (int n = log->first_row; n < end; n++) {
         const int i = log->is_reversed ? end - 1 - n : n;
         const bool is_flipped = i % SLOT == 1 && i / SLOT < log->n_flipped;
-        const char *like = i % 5 == 0 || is_flipped ? "1" : "0";
+        const bool is_gone = i < log->n_unliked || (i < log->n_unliked + log->n_thinned && i % 2);
+        const char *like = (i % 5 == 0 && !is_gone) || is_flipped ? "1" : "0";
         add_row(&text, STEP_S * i, i % 2, log->lacks_likes && i < DAY ? "" : like);
     }
     for (int i = 0; i < log->n_late; i++)
         add_row(&text, STEP_S * SLOT * i + 1, i % 2, log->are_late_liked || i % 5 == 0 ? "1" : "0");
     data_sample_file(s, "log.csv", text.text);
+    data_sample_file(s, "events.csv", "time,request\n1700006400,r0\n");
     buffer_close(&text);
     s->spec.force = true; /* the file may keep its size and its time */
     if (data_sample_config(s, CONFIG, sets) != ST_OK) fail_msg("%s", s->err.text);
@@ -121,10 +140,10 @@ static void tell_stories(void **state, bool removes_feature)
         struct learnt_slots record = {0};
         int learnt[2];
         if (removes_feature && c->is_untimed && !c->log.is_appended) continue;
-        open_log(*state, &(struct log){0}, c->is_untimed, false);
+        open_log(*state, &(struct log){0}, c, false);
         run(*state, &record, false, learnt);
         record.rules = c->rules;
-        open_log(*state, &c->log, c->is_untimed, removes_feature);
+        open_log(*state, &c->log, c, removes_feature);
         run(*state, &record, c->log.is_appended, learnt);
         if (learnt[CLICK] != c->learnt[CLICK] || learnt[LIKE] != c->learnt[LIKE])
             fail_msg("%s: %d and %d rows", c->text, learnt[CLICK], learnt[LIKE]);
