@@ -20,7 +20,7 @@ features:
   - {name: b, expr: "time % 4001", kind: id}
   - {name: c, expr: "time % 5003", kind: id}
 tables: {default: {optimizer: {adam: {lr: 0.05}}}}
-tasks: {click: {label: click}}
+tasks: {click: {label: click, present: true}} # so a day without clicks is learnt
 model: {type: dnn, bottom: {layers: [8]}}
 train: {batch_size: 64, lanes: 2, optimizer: {adam: {lr: 0.02}}, schedule: {decay: {cosine: {}}}}
 YAML
@@ -63,7 +63,7 @@ run "${night[@]}"
 same "  and resumes to the same scores" "$whole" "$(scores)"
 restore && rm log/1.csv
 run "${night[@]}" --set data.train=log/4.csv
-check "  is a changed model if only the new day is named" grep -q 'only if an unchanged model' runs/current/decisions.json
+skips "  learns the whole new day if only that is named" 0
 restore && rm log/[14].csv
 run "${night[@]}"
 skips "  and learns all rows if none is new" 0
@@ -76,7 +76,8 @@ for kind in concat:3000 norm:0; do
     skips "  and ${kind#*:} rows are skipped" "${kind#*:}"
 done
 restore && rm log/1.csv
-expect_exit 1 "another change of the model overfits" "${night[@]}" --set "tables.default.init={normal: 0.011}"
+expect_exit 0 "another change of the model is published" "${night[@]}" --set "tables.default.init={normal: 0.011}"
+skips "  and repeats no row either" 6000
 restore && sed -i 100,199d log/2.csv
 run "${night[@]}"
 starts_from "  as it does if a few later rows are gone" runs/run-1
@@ -171,6 +172,7 @@ for run in 1 2; do
     expect_exit 0 "  changes its model after likes have expired" "${liked[@]}" --set "tables.default.init={normal: 0.01$run}"
     check "  says so" grep -q '25% of the labels that task like has learnt are gone' "$err"
     starts_from "  and keeps them" runs/run-$run
+    skips "  without learning the zeros before the log's new start" 12000
 done
 cp test.csv log/5.csv && day 6 >test.csv
 liked+=(--set 'features=[{name: tab, dim: 2}, video]')
