@@ -165,7 +165,7 @@ static enum status keeps_days(const struct session *s, bool *out, struct error *
     struct buffer present = {0};
     label_counts_raise(&present, &s->learnt->after, settings, false);
     const enum status st = packed_status(&present, "learnt labels", err);
-    *out = st == ST_OK && s->learnt->after.timed.n &&
+    *out = st == ST_OK && s->learnt->after.timed.n && !s->learnt->after.has_absent &&
            label_counts_keep_rows(&s->learnt->label_counts, &present, &settings->tasks[0]);
     buffer_close(&present);
     return st;

@@ -263,6 +263,11 @@ bool raw_reads_side(const struct raw *r, size_t join)
     return r->joins[join].table || r->joins[join].events;
 }
 
+double raw_events_start(const struct raw *r, size_t join)
+{
+    return r->joins[join].events ? events_start(r->joins[join].events) : (double)NAN;
+}
+
 void raw_progress(const struct raw *r, uint64_t *done, uint64_t *total)
 {
     raw_reader_progress(r->main, done, total);

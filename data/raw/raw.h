@@ -168,6 +168,8 @@ struct text raw_written(const struct raw *r, size_t column);
 size_t raw_side_rows(const struct raw *r, size_t join);
 /* False when no column of the side table is needed, so that no row is looked up in it. */
 bool raw_reads_side(const struct raw *r, size_t join);
+/* The time at which a finished event log begins; NaN for any other join. */
+double raw_events_start(const struct raw *r, size_t join);
 
 /* Makes a reader for another thread, which reads the ranges that it is given (raw_range.h)
  * instead of the files. It uses the side tables of r, which must outlive it, and a ledger of its

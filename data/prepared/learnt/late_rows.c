@@ -269,32 +269,13 @@ static bool was_joined(const struct row_selection *j, const struct group *first,
 
 /* ---- all periods ---- */
 
-/* Returns the time until which rows may have lost events of task k - 1 because the start of an event log was deleted,
- * or NaN. That shows in the oldest learnt rows, which lose all their positive labels. The first row that keeps one
- * lies at most one window before the log's new start. */
-static double end_of_expiry(const struct row_selection *j, size_t k)
+void selection_skip_expired(const struct row_selection *j, size_t task, double end)
 {
-    enum { LEAST_LOST = 10 }; /* a correction rarely hits so many positive labels in a row */
-    double n_lost = 0;
-    for (const struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
+    for (struct group *g = j->groups; g < j->groups + j->n_timed && g->first < end; g++) {
         const uint64_t *old = lists_of_old_rows(j, g);
         if (!old) continue;
-        if (labels_in(j, old, k).positive > 0) return n_lost >= LEAST_LOST ? g->last + j->event_window : (double)NAN;
-        n_lost += labels_in(j, recorded_lists(j, g), k).positive;
-    }
-    return NAN;
-}
-
-void selection_find_expired(const struct row_selection *j)
-{
-    for (size_t k = 1; k < j->width && k < 64; k++) {
-        const double end = end_of_expiry(j, k);
-        for (struct group *g = j->groups; g < j->groups + j->n_timed && g->first <= end; g++) {
-            const uint64_t *old = lists_of_old_rows(j, g);
-            if (!old) continue;
-            const struct labels then = labels_in(j, recorded_lists(j, g), k), now = labels_in(j, old, k);
-            if (now.positive < then.positive || now.n < then.n) g->corrected_tasks |= learnt_task_bit(k - 1);
-        }
+        const struct labels then = labels_in(j, recorded_lists(j, g), 1 + task), now = labels_in(j, old, 1 + task);
+        if (now.positive < then.positive || now.n < then.n) g->corrected_tasks |= learnt_task_bit(task);
     }
 }
 

@@ -35,8 +35,7 @@ struct row_selection {
     uint8_t training;      /* the TALLY_ flag of training rows: SELECTED, or OFFERED without a validation split */
     double fraction;       /* the share of rows held out for validation (data.valid.fraction) */
     uint64_t tasks, frozen_tasks;
-    double event_window; /* the most seconds between two events that can belong to one row; NaN without event logs */
-    size_t seam;         /* the time span (numbered as in tally.h) in which this run's new rows begin */
+    size_t seam; /* the time span (numbered as in tally.h) in which this run's new rows begin */
     struct group *groups;
     size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;
@@ -78,9 +77,9 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
 
 /* ---- late_rows.c ---- */
 
-/* Marks the learnt time spans whose labels have changed only because their events have expired, so that their tasks
- * skip them. Call it before selection_decide_periods(). */
-void selection_find_expired(const struct row_selection *j);
+/* Lets a task skip the learnt time spans that have lost labels and begin before `end`, since their events have
+ * expired. Call it before selection_decide_periods(). */
+void selection_skip_expired(const struct row_selection *j, size_t task, double end);
 /* Decides which rows a hot start skips as already learnt, and stores that in the member `skipped` of groups[n]. Each
  * group is a time span or a chunk of a file. Groups with the same `period` (day or file) must be adjacent. */
 void selection_decide_periods(const struct row_selection *j, struct group *groups, size_t n);

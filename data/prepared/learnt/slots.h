@@ -78,6 +78,7 @@ struct learnt_slots {
     /* The hashes of the names of the features that the rows' checksums cover, and then zeros
      * (tally_choose_features()). */
     uint64_t features[SLOTS_FEATURES];
+    bool has_absent; /* not stored: the run that made this record had no row of some earlier time span */
 };
 void slots_close(struct learnt_slots *p);
 

@@ -222,7 +222,33 @@ static void add_unread_rows(const struct row_selection *j, struct group *g)
         for (size_t i = 0; i < SLOT_LISTS * j->width; i++) g->sums[set][i] += g->slot->sums[j->width + i];
 }
 
-static void judge_times(struct row_selection *j)
+/* Returns the time before which a task's rows may have had events that precede its event logs, or NaN. */
+static double end_of_expiry(const struct dataset *d, size_t task)
+{
+    const struct schema *s = d->spec.schema;
+    const struct task_plan *t = &s->plan->tasks[task];
+    const struct schema_expr *all[] = {&t->label, &t->present, &t->weight, &t->duration};
+    double end = NAN;
+    for (size_t e = 0; e < sizeof all / sizeof all[0]; e++)
+        for (size_t i = 0; i < all[e]->n; i++) {
+            const int join = s->plan->columns[all[e]->inputs[i]].owner;
+            if (join >= 0) end = fmax(end, d->report.events_start[join] + s->settings->data.joins[join].events.early);
+        }
+    return end;
+}
+
+static void skip_expired(const struct row_selection *j, const struct dataset *d)
+{
+    const struct sizes_cfg *steps = &d->spec.schema->settings->model.steps;
+    for (size_t k = 0; k + 1 < j->width && k < MOST_RULED_TASKS; k++) selection_skip_expired(j, k, end_of_expiry(d, k));
+    /* The label of a funnel's step is a product with those before it. */
+    for (size_t i = 0; i < steps->n; i++)
+        for (size_t later = i + 1; later < steps->n; later++)
+            if (steps->v[later] < MOST_RULED_TASKS)
+                selection_skip_expired(j, steps->v[later], end_of_expiry(d, steps->v[i]));
+}
+
+static void judge_times(struct row_selection *j, const struct dataset *d)
 {
     const bool adds_unread = j->tally->lacks_learnt_files && j->record->rules == SLOT_RULES_CURRENT;
     for (struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
@@ -234,7 +260,7 @@ static void judge_times(struct row_selection *j)
         g->period = period_of(j, g->place);
         g->is_fresh = g->place >= j->seam || isnan(g->period);
     }
-    selection_find_expired(j);
+    skip_expired(j, d);
     selection_decide_periods(j, j->groups, j->n_timed);
 }
 
@@ -401,6 +427,7 @@ static void write_times(const struct row_selection *j, struct learnt_slots *afte
         if (place % 2 && (g == end || g->place != place)) {
             struct learnt_slot absent = *timed_slot(j, place / 2);
             if (!isnan(own)) absent.period = own;
+            after->has_absent = true;
             pack(&after->timed, &absent, sizeof absent);
             pack(&after->timed, timed_slot(j, place / 2)->sums, slots_stride(j->record) - sizeof absent);
         }
@@ -439,11 +466,11 @@ static void write_chunks(const struct row_selection *j, struct learnt_slots *aft
     after->chunk_level = j->tally->chunk_level;
 }
 
-static enum status judge_all(struct row_selection *j, size_t n_files, struct error *err)
+static enum status judge_all(struct row_selection *j, const struct dataset *d, struct error *err)
 {
     struct learnt_slots *after = &j->out->after;
-    TRY(make_groups(j, n_files, err));
-    judge_times(j);
+    TRY(make_groups(j, d->inputs.n_files, err));
+    judge_times(j, d);
     TRY(judge_files(j, err));
     TRY(judge_chunks(j, err));
     for (size_t i = 0; i < j->n_groups; i++) count_group(j, &j->groups[i], j->n_timed && (!i || i + 1 == j->n_timed));
@@ -457,14 +484,6 @@ static enum status judge_all(struct row_selection *j, size_t n_files, struct err
     TRY(slots_status(after, err));
     slots_compact(after);
     return ST_OK;
-}
-
-static double longest_event_window(const struct data_cfg *data)
-{
-    double longest = NAN;
-    for (const struct join_cfg *join = data->joins; join < data->joins + data->n_joins; join++)
-        if (join->events.given) longest = fmax(longest, join->events.early + join->events.wait);
-    return longest;
 }
 
 enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, bool is_unsplit, uint64_t tasks,
@@ -482,11 +501,10 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, 
                               .fraction = has_fraction ? split.valid_fraction : 0,
                               .tasks = tasks,
                               .frozen_tasks = t->frozen_at_first,
-                              .event_window = longest_event_window(&d->spec.schema->settings->data),
                               .out = out};
     *out = (struct learnt_verdict){.skipped = mem_zeroed(n_places, 2), .n_places = n_places};
     if (out->skipped) out->unlabelled = out->skipped + n_places;
-    enum status st = out->skipped ? judge_all(&j, n_files, err) : mem_error(err, WHAT, n_places);
+    enum status st = out->skipped ? judge_all(&j, d, err) : mem_error(err, WHAT, n_places);
     arena_close(&j.arena);
     return st;
 }

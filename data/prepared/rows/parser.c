@@ -751,8 +751,10 @@ static enum status collect(struct parser *p, struct error *err)
     const struct schema *s = r->schema;
     uint64_t *names;
     size_t n;
-    for (size_t j = 0; j < s->settings->data.n_joins; j++)
+    for (size_t j = 0; j < s->settings->data.n_joins; j++) {
         if (!raw_reads_side(p->all->raw, j)) r->joined[j] = JOIN_UNREAD;
+        r->events_start[j] = raw_events_start(p->all->raw, j);
+    }
     if (p->scratch->notes) memcpy(r->notes, p->scratch->notes, s->plan->n_columns * sizeof *r->notes);
     memcpy(r->hex_note, p->scratch->hex_note, sizeof r->hex_note);
     r->summary.ignored_values = raw_ignored_values(p->raw) - p->ignored_values;

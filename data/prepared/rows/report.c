@@ -14,6 +14,8 @@ enum status parse_report_open(const struct schema *s, struct parse_report *out, 
     ARENA_ARRAY(&out->arena, out->joined, s->settings->data.n_joins);
     ARENA_ARRAY(&out->arena, out->longest, s->plan->n_multi);
     ARENA_ARRAY(&out->arena, out->notes, s->plan->n_columns);
+    ARENA_ARRAY(&out->arena, out->events_start, s->settings->data.n_joins);
+    for (size_t j = 0; out->events_start && j < s->settings->data.n_joins; j++) out->events_start[j] = NAN;
     return arena_status(&out->arena, "counts of rows", err);
 }
 
@@ -120,6 +122,11 @@ void parse_report_pack(const struct parse_report *r, const struct bad_rows *side
         pack_u64(out, c);
         pack(out, &r->notes[c], sizeof r->notes[c]);
     }
+    for (size_t j = 0; j < s->settings->data.n_joins; j++) {
+        if (isnan(r->events_start[j])) continue;
+        pack_u64(out, s->plan->n_columns + j); /* the joins are numbered after the columns */
+        pack(out, &r->events_start[j], sizeof r->events_start[j]);
+    }
 }
 
 /* ---- adding up ---- */
@@ -157,7 +164,12 @@ static enum status add_counts(struct parse_report *r, struct unpacker *u, struct
         if (key_set_add(&r->ignored, unpack_u64(u)) == SET_NONE)
             return mem_error(err, "unused names", r->ignored.n * sizeof(uint64_t));
     while (u->left && !u->bad) {
-        uint64_t c = unpack_u64(u);
+        const uint64_t c = unpack_u64(u), j = c - s->plan->n_columns;
+        if (j < s->settings->data.n_joins) {
+            const double *start = unpack(u, 1, sizeof *start);
+            if (start) r->events_start[j] = *start;
+            continue;
+        }
         const struct feature_note *note = unpack(u, 1, sizeof *note);
         if (note && c < s->plan->n_columns && !r->notes[c].text[0]) r->notes[c] = *note;
     }

@@ -25,6 +25,7 @@ struct parse_report {
     bool has_side_rows;         /* `bad` includes the bad rows of the side tables */
     uint64_t *filled;           /* [n_features] how many rows have a value for each feature */
     uint64_t *joined;           /* [n_joins] rows with a match in the side table */
+    double *events_start;       /* [n_joins] when a finished event log begins; otherwise NaN */
     uint64_t *longest;          /* [M] for each list feature, the most items in any row */
     struct key_set ignored;     /* hashes of the names that no feature reads */
     struct feature_note *notes; /* [the schema's columns] */

@@ -49,6 +49,7 @@ struct events {
     struct time_span complete;
     struct time_spans unknown, doubtful;
     bool is_finished;
+    double start;
     _Atomic uint64_t n_unmatchable, n_uncovered, n_doubted;
 };
 
@@ -62,6 +63,7 @@ enum status events_create(const struct join_cfg *cfg, const char *const *names, 
     e->n_names = n;
     e->limit = limit;
     e->complete = (struct time_span){NAN, NAN};
+    e->start = NAN;
     e->flag = SIZE_MAX;
     for (size_t i = 0; cfg->events.flag && i < n; i++)
         if (!strcmp(names[i], cfg->events.flag)) e->flag = i;
@@ -538,7 +540,13 @@ static enum status index_finished(struct events *e, struct time_stretches stretc
     TRY(arena_status(arena, "event log", err));
     stretches_unite(&unknown, always);
     e->is_finished = true;
+    for (size_t i = 0; i < stretches.n; i++) e->start = fmin(e->start, stretches.v[i].first);
     return events_index(e, always, unknown, err);
+}
+
+double events_start(const struct events *e)
+{
+    return e->start;
 }
 
 enum status events_read_finished(struct events *e, struct bad_rows *bad, struct error *err)

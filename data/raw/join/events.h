@@ -57,6 +57,9 @@ enum status events_check(struct events *e, struct bad_rows *bad, struct error *e
 /* Reads an event log that is finished into an empty table, and indexes it. */
 enum status events_read_finished(struct events *e, struct bad_rows *bad, struct error *err) MUST_USE;
 
+/* Returns the time of a finished log's first row; NaN if it has none, or is not finished. */
+double events_start(const struct events *e);
+
 enum event_match {
     EVENT_FOUND,
     EVENT_NONE,

@@ -81,6 +81,9 @@ skips "  and repeats no row either" 6000
 restore && sed -i 100,199d log/2.csv
 run "${night[@]}"
 starts_from "  as it does if a few later rows are gone" runs/run-1
+restore && sed -i 127,251d log/2.csv
+run "${night[@]}"
+starts_from "  or a whole hour" runs/run-1
 restore && sed -i '100,199s/,0,t/,1,t/' log/2.csv
 run "${night[@]}"
 starts_from "  but not if they are corrected" null

@@ -16,8 +16,9 @@ struct log {
     bool are_late_liked;
     /* The list of files proves that the file begins with the learnt rows. */
     bool is_appended;
-    /* The first n_unliked rows have lost all their likes, and the next n_thinned rows every other one. */
-    int n_unliked, n_thinned;
+    /* An event comes 100 rows after its row. The event log begins at the time of row n_expired. */
+    int n_expired;
+    int n_thinned, n_unclicked; /* the first rows, which have lost every other event, or all clicks */
 };
 
 static const struct story {
@@ -25,7 +26,7 @@ static const struct story {
     struct log log;
     int learnt[2]; /* rows, by task */
     enum slot_rules rules;
-    bool is_untimed, has_event_log; /* whose `wait` spans 360 rows */
+    bool is_untimed, has_event_log; /* the likes come from it */
 } stories[] = {
 #define TODAY .rules = SLOT_RULES_CURRENT
     {"10: nothing has changed", {0}, {0, 0}, TODAY},
@@ -45,19 +46,18 @@ static const struct story {
      .rules = SLOT_RULES_SECOND},
     {"12: without times, the file is the period", {.n_flipped = 100}, {0, 2 * DAY}, TODAY, true},
     {"13: likes have expired", {.new_days = 1, .lacks_likes = true}, {DAY, DAY}, TODAY},
-    {"13: the first events have expired",
-     {.new_days = 1, .n_unliked = 200, .n_thinned = 350},
-     {DAY, DAY},
-     TODAY,
-     .has_event_log = true},
-    {"13: that is the only change", {.n_unliked = 200, .n_thinned = 350}, {0, 0}, TODAY, .has_event_log = true},
-    {"12: events beyond the wait are gone too",
-     {.n_unliked = 200, .n_thinned = 1000},
+    {"13: the first events have expired", {.new_days = 1, .n_expired = 700}, {DAY, DAY}, TODAY, .has_event_log = true},
+    {"13: that is the only change", {.n_expired = 700}, {0, 0}, TODAY, .has_event_log = true},
+    {"12: later events are withdrawn too",
+     {.n_expired = 700, .n_thinned = 1000},
      {0, DAY},
      TODAY,
      .has_event_log = true},
-    {"12: some of the first events are withdrawn", {.n_thinned = 350}, {0, DAY}, TODAY, .has_event_log = true},
-    {"12: the first likes of a plain log are withdrawn", {.n_unliked = 200}, {0, DAY}, TODAY},
+    {"12: clicks before the event log are withdrawn",
+     {.n_expired = 700, .n_unclicked = 300},
+     {DAY, 0},
+     TODAY,
+     .has_event_log = true},
     {"14: late rows are appended", {.new_days = 1, .n_late = 200, .is_appended = true}, {DAY + 200, DAY + 200}, TODAY},
     {"14: a run of 0.8.0 resumes with them",
      {.new_days = 1, .n_late = 200, .is_appended = true},
@@ -84,24 +84,29 @@ static void open_log(struct data_sample *s, const struct log *log, const struct 
     static const char CONFIG[] = "data: {train: '${dir}/log.csv'}\n"
                                  "features: [{name: request}, {name: second, column: time}]\n"
                                  "tasks: {click: {label: click, loss: bce}, like: {label: like, loss: bce}}\n";
-    static const char JOINS[] = "data.joins=[{files: '${dir}/events.csv', key: request, events: {wait: 3 h}}]";
+    static const char JOINS[] =
+        "data.joins=[{files: '${dir}/events.csv', key: request, events: {wait: 3 h, flag: liked}}]";
     const char *sets[] = {c->is_untimed ? "data.time=null" : "data.time=time",
                           c->has_event_log ? JOINS : "data.joins=[]",
+                          c->has_event_log ? "tasks.like.label=liked" : "tasks.like.label=like",
                           lacks_feature ? "features=[{name: request}]" : NULL, NULL};
     const int end = (2 + log->new_days) * DAY;
-    struct buffer text = {0};
+    struct buffer text = {0}, events = {0};
+    buffer_puts(&events, "time,request\n");
     buffer_puts(&text, "time,request,click,like\n");
     for (int n = log->first_row; n < end; n++) {
         const int i = log->is_reversed ? end - 1 - n : n;
         const bool is_flipped = i % SLOT == 1 && i / SLOT < log->n_flipped;
-        const bool is_gone = i < log->n_unliked || (i < log->n_unliked + log->n_thinned && i % 2);
-        const char *like = (i % 5 == 0 && !is_gone) || is_flipped ? "1" : "0";
-        add_row(&text, STEP_S * i, i % 2, log->lacks_likes && i < DAY ? "" : like);
+        const char *like = i % 5 == 0 || is_flipped ? "1" : "0";
+        if (*like == '1' && i + 100 >= log->n_expired && !(i < log->n_thinned && i % 2))
+            buffer_printf(&events, "%d,r%d\n", 1700006400 + STEP_S * (i + 100), STEP_S * i);
+        add_row(&text, STEP_S * i, i % 2 && i >= log->n_unclicked, log->lacks_likes && i < DAY ? "" : like);
     }
     for (int i = 0; i < log->n_late; i++)
         add_row(&text, STEP_S * SLOT * i + 1, i % 2, log->are_late_liked || i % 5 == 0 ? "1" : "0");
     data_sample_file(s, "log.csv", text.text);
-    data_sample_file(s, "events.csv", "time,request\n1700006400,r0\n");
+    data_sample_file(s, "events.csv", events.text);
+    buffer_close(&events);
     buffer_close(&text);
     s->spec.force = true; /* the file may keep its size and its time */
     if (data_sample_config(s, CONFIG, sets) != ST_OK) fail_msg("%s", s->err.text);
