@@ -11,6 +11,7 @@ import random
 import numpy as np
 import scipy.sparse
 from oracle import Differs, Unsuitable, draw_ranks, main, mtps, predict, same, train, write_config, wrong_rules
+from scipy.optimize import brentq
 from scipy.special import expit, logit
 from scipy.stats import binomtest
 from sklearn.preprocessing import MinMaxScaler, StandardScaler
@@ -20,6 +21,7 @@ from sql_log import Log, db
 # Tolerances are relative and absolute. A value is one float32, and weights and scores are sums of about a thousand.
 VALUE_TOLERANCE, WEIGHT_TOLERANCE, SCORE_TOLERANCE = (1e-6, 1e-5), (2e-4, 2e-7), (2e-4, 5e-5)
 LEAST_CHANCE, RAREST_LABEL = 1e-5, 0.001
+WIDTHS = 3  # how far a standardized number may leave the range of the training rows
 LEAST_UNTESTED_ROWS = 100  # test rows are not trained on if so many other rows remain, unless there is only one pass
 BINARY_TASKS, TASKS_OF_EVENTS = ["click", "like", "long"], ["like", "long", "spent"]
 
@@ -55,7 +57,10 @@ def dense_column(feature, x, is_trained):
     x = np.nan_to_num(x, nan=default)[:, None]
     if "log1p" in feature["transform"]:
         x = np.log1p(x.clip(*CLIP))
-    scaler = StandardScaler() if "standardize" in feature["transform"] else MinMaxScaler()
+    scaler = MinMaxScaler()
+    if "standardize" in feature["transform"]:
+        scaler, low, high = StandardScaler(), x[is_trained].min(), x[is_trained].max()
+        x = x.clip(low - WIDTHS * (high - low), high + WIDTHS * (high - low)) if high > low else x
     return scipy.sparse.coo_matrix(scaler.fit(x[is_trained]).transform(x))
 
 
@@ -107,6 +112,11 @@ def sampling_weights(config, labels, is_wanted, is_trained):
     return is_trained / np.where(is_negative, share, 1)
 
 
+def log_factor(z, w, rate):
+    """The shift of the logits that brings their mean score to the rate."""
+    return brentq(lambda shift: w @ expit(z + shift) - rate, -30, 30)
+
+
 def fit_linear_model(config, x, labels, row_weights, n_trained):
     """Returns the coefficients, and the scores of all rows."""
     is_binary = np.isin(list(config["tasks"]), BINARY_TASKS)
@@ -121,6 +131,9 @@ def fit_linear_model(config, x, labels, row_weights, n_trained):
         gradient = w * np.where(is_binary, expit(z) - y, 2 * (z - y)) * n_trained / config["train"]["batch_size"]
         coefficients, bias = coefficients - x.T @ gradient, bias - gradient.sum(0)
     z = x @ coefficients + bias
+    # Without shuffling, the last tenth of these logs has too few rows of each class for a factor.
+    for k in np.flatnonzero(is_binary) if config["data"]["shuffle"] and "scores have no factor" not in wrong_rules else ():
+        z[:, k] += log_factor(z[:, k], w[:, k], mean[k])
     return coefficients, np.where(is_binary, expit(z), z)
 
 
@@ -187,4 +200,4 @@ def check(seed):
 
 if __name__ == "__main__":
     main(check, ["a counter sees rows of the same time", "the label window excludes its end", "as_of includes the row's time",
-                 "an outage gives negatives", "sampled negatives keep their weight"], __doc__)
+                 "an outage gives negatives", "sampled negatives keep their weight", "scores have no factor"], __doc__)

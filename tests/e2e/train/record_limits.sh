@@ -43,8 +43,11 @@ if [ "${1:-}" = files ]; then
     train "one file" first --set data.train=old
     train "20,000 others" second "$(from first)" --set data.train=new
     says 0 'remembers only'
-    train "the first file again" next "$(from second)" --set data.train=old
-    same "  is learnt again" 2 "$(json rows <next/result.json)"
+    expect_error 65 'cannot be told from the new ones' "the first file again" \
+        "$MTPS" train m.yaml --run-dir refused "$(from second)" --set data.train=old
+    printf 'user,click\nnew,0\nnew,1\n' >newest.csv
+    train "a new file" next "$(from second)" --set data.train=newest.csv
+    same "  is learnt" 2 "$(json rows <next/result.json)"
     says 1 'remembers only its last 20000 files'
 fi
 finish
