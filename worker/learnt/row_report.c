@@ -236,7 +236,7 @@ static void log_limits_of_record(const struct row_comparison *c)
     if (n_files >= LEARNT_MOST_FILES && v->n_skipped + v->n_again < v->n_rows)
         log_line(LOG_INFO, "hot",
                  "hot start: the checkpoint remembers only its last %zu files without times, "
-                 "so any older file in data.train is learnt again; data.time avoids that",
+                 "so an older file in data.train is refused or learnt again; data.time avoids that",
                  n_files);
 }
 
