@@ -516,8 +516,9 @@ static double labelled_rows(const struct trainer *t, const struct batch *b, size
     const double presence = t->label_shares[task];
     const bool is_even = presence == 1 && !settings->tasks[task].row_weight.text;
     const bool is_ranking = task < settings->n_ranking_tasks;
-    /* The statistics know neither the later passes nor the labels that a hot start skips. */
-    const bool may_differ = session_follows(s) ? is_ranking : s->train->uses && s->train->uses->changed;
+    const struct label_uses *uses = s->train->uses;
+    /* The statistics know neither the later passes nor the labels that a hot start skips, and may be the source's. */
+    const bool may_differ = session_follows(s) ? is_ranking : uses && (uses->changed || uses->diluted);
     if ((is_even || !is_ranking) && !may_differ) return (double)b->n_rows;
     double weight = 0;
     for (size_t at = task; at < b->n_rows * b->n_tasks; at += b->n_tasks)

@@ -1,7 +1,7 @@
 """Draws a job, and repeats all its steps in PyTorch. Half of the seeds go on with a hot start that adds a task.
 
-The oracle takes these from a checkpoint of step 0: the first weights and optimiser states, the boosts of rare tasks,
-and the scale and weight of a regression. It compares the last weights, the scores and the logged losses.
+The oracle takes these from a checkpoint of step 0: the first weights and optimiser states, and the scale of a regression.
+The boosts of rare tasks and a regression's weight are the run's own. It compares the last weights, the scores and the logged losses.
 """
 
 import copy
@@ -20,6 +20,7 @@ from torch_training import Training, table_array
 # mtps computes in float32, and the oracle in float64. A weight may be off by a share of its tensor's largest change,
 # plus the rounding of its updates. Scores and losses have a relative and an absolute tolerance.
 SHARE_OF_CHANGE, ROUNDING, SCORE_TOLERANCE = 2e-3, 3e-6, (1e-3, 1e-5)
+TASK_WEIGHTS = ("task_boost/", "task_weight/", "weight_cap/")
 LOWEST_WEIGHT = -100  # the bias of a closed gate would hide all other changes
 
 
@@ -44,6 +45,7 @@ def compare_weights(run, checkpoint, training):
 
 def compare_run(run, training, ranks):
     checkpoint = train(training.job, run, ranks=ranks)
+    training.state |= {name: value for name, value in checkpoint.state.items() if name.startswith(TASK_WEIGHTS)}
     training.run()
     compare_weights(run, checkpoint, training)
     lines = map(json.loads, Path(run, "metrics.jsonl").read_text().splitlines())
@@ -67,6 +69,8 @@ def check_hot_start(job, days, old, added, ranks):
     files, loads_network = job["data"]["train"]["files"], job["hot_start"]["mode"] != "sparse"
     log = pd.concat([days[file] for file in files], ignore_index=True)
     examples = Examples(job, log, fitted=days["1.csv"] if loads_network else log)
+    for task in job["tasks"].keys() - {added}:  # beside an added task, each keeps at least its source's mean weight
+        examples.mean_weight[task] = max(examples.mean_weight[task], Examples(job, days["1.csv"], log).mean_weight[task])
     if "1.csv" in files:
         examples.skip_learnt(job["tasks"].keys() - {added}, len(days["1.csv"]))
     start, untrained = first_checkpoints(job, "hot")
