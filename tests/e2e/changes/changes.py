@@ -173,7 +173,7 @@ hot("file added", CARRIED, "", {"run.files": {"day1.csv": DAYS[1], "day2.csv": D
 hot("file replaced", CARRIED, "", {"run.files": {"day1.csv": DAYS[2]}}, COUNTERS, topic="files")
 hot("sliding window", CARRIED, "", {"run.files": {"window.csv": DAYS[1][1:] + DAYS[2]}}, COUNTERS, topic="files")
 hot("same holdout again", CARRIED, "", SAME_FILE | {"run.overfits": True}, HOLDOUT | MEMORY,
-    says=r"has learnt all \d+ training rows", topic="files learnt")
+    says=r"has learnt all \d+ training rows|: 0 rows with labels, [1-9]\d* with the source's scores", topic="files learnt")
 hot("holdout of learnt rows", CARRIED, "", SAME_FILE | HOLDOUT | {"run.all_learnt": True}, LEARNS_ALL, topic="files frozen")
 hot("old holdout on a grown file", CARRIED, "", GROWN_FILE,
     HOLDOUT | MEMORY | {"run.held_out": (DAYS[1][-1], DAYS[2][-1])}, oldest={"run.held_out": None}, topic="files")

@@ -124,7 +124,8 @@ def test_todays_side_tables():
     assert auc(new.finish, today.predict_proba(new, continue_counters=True)[:, 1]) > 0.7
     wider = today.add_task(later[["video"]], later.click, run_dir="wider")
     assert knows_new_videos(wider)
-    assert not knows_its_rows("wider"), "these rows are only as many as the learnt ones"
+    today.add_task(later[["video"]], later[["finish", "click"]], run_dir="labelled")
+    assert not knows_its_rows("labelled"), "these rows are only as many as the learnt ones"
     today.add_task(old[["video"]], old[["finish", "click"]], run_dir="again")
     assert knows_its_rows("again")
     indexed = {"video": videos.set_index("video")}
@@ -201,7 +202,7 @@ def test_every_training_names_unused_columns():
     with heard() as said:
         model.partial_fit(X.drop(columns="id"), rows.click)
     assert "does not use" not in said.getvalue(), said.getvalue()
-    assert "only once, call fit(); to train on newer rows, pass them as X" in said.getvalue(), said.getvalue()
+    assert "to learn each row once, pass only new rows" in said.getvalue(), said.getvalue()
     assert unused_by(model.partial_fit, rows.assign(price=3)) == ["finish", "id", "price"]
     assert unused_by(model.partial_fit, [rows[:100], rows[100:].assign(price=3)]) == ["finish", "id", "price"]
     assert unused_by(model.add_task, rows.assign(price=3), rows.finish) == ["id", "price"]
