@@ -93,13 +93,16 @@ stage_fuzz() {
     command -v clang >/dev/null || { printf 'error: thorough: no clang\nhint: apt-get install clang\n' >&2; exit 66; }
     { cmake --preset fuzz && cmake --build --preset fuzz --target fuzz; } >build/fuzz.log 2>&1 ||
         { tail -n 40 build/fuzz.log >&2; printf 'error: thorough: build/fuzz: failed\nhint: the whole log is build/fuzz.log\n' >&2; exit 70; }
-    local failed=0 target name
+    local failed=0 target name limits
     for target in build/fuzz/bin/fuzz_*; do
         name=${target##*/fuzz_}
         mkdir -p "build/fuzz/found/$name"
         echo "-- $name"
+        limits=(-timeout=1 -rss_limit_mb=512)
+        # A valid graph may have millions of fields (GRAPH_MOST_LINKS).
+        if [ "$name" = blocks ]; then limits=(-timeout=60 -rss_limit_mb=2048); fi
         UBSAN_OPTIONS="halt_on_error=1:suppressions='$PWD/tests/lib/fuzz_ubsan.supp'" \
-            "$target" -max_total_time="$seconds" -timeout=1 -rss_limit_mb=512 -max_len=80000 -print_final_stats=1 \
+            "$target" -max_total_time="$seconds" "${limits[@]}" -max_len=80000 -print_final_stats=1 \
             -artifact_prefix="build/fuzz/$name-" "build/fuzz/found/$name" "tests/fuzz/corpus/$name" >"build/fuzz/$name.log" 2>&1 || failed=1
         grep -E '^stat::number_of_executed_units|^stat::average_exec_per_sec|ERROR|SUMMARY' "build/fuzz/$name.log" || true
     done
