@@ -376,7 +376,7 @@ static void rows_must_be_of_the_same_kind(void **state)
 static void nothing_loaded_is_refused(void **state)
 {
     (void)state;
-    refused(NULL, SETS(ALL, "hot_start.exclude=['*']"), "no table or tensor of ", "hot_start.mode=cold");
+    refused(NULL, SETS(ALL, "hot_start.exclude=['*']"), "no table or tensor of ", "hot_start.mode=none");
     struct hot_side_sample s;
     struct hot_start hot = {0};
     struct error err;
