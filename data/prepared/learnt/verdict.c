@@ -8,6 +8,7 @@
 #include "common/base/hash.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/learnt/row_selection.h"
+#include "data/prepared/rows/row_labels.h"
 
 #define WHAT "the comparison of learnt periods"
 
@@ -226,14 +227,10 @@ static void add_unread_rows(const struct row_selection *j, struct group *g)
 static double end_of_expiry(const struct dataset *d, size_t task)
 {
     const struct schema *s = d->spec.schema;
-    const struct task_plan *t = &s->plan->tasks[task];
-    const struct schema_expr *all[] = {&t->label, &t->present, &t->weight, &t->duration};
     double end = NAN;
-    for (size_t e = 0; e < sizeof all / sizeof all[0]; e++)
-        for (size_t i = 0; i < all[e]->n; i++) {
-            const int join = s->plan->columns[all[e]->inputs[i]].owner;
-            if (join >= 0) end = fmax(end, d->report.events_start[join] + s->settings->data.joins[join].events.early);
-        }
+    for (size_t join = 0; join < s->settings->data.n_joins; join++)
+        if (row_labels_use_join(s->plan, task, join))
+            end = fmax(end, d->report.events_start[join] + s->settings->data.joins[join].events.early);
     return end;
 }
 

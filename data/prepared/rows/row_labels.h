@@ -14,17 +14,23 @@
 #include "data/feature/fit_impl.h"
 #include "data/raw/raw.h"
 
-/* Whether the task's label is unknown for this row, because it comes from an event log that does not cover the row's
- * time. */
-static inline bool row_labels_are_unknown(const struct schema_plan *plan, size_t task, const struct raw_row *row)
+/* Whether one of the task's expressions reads a column of this entry of data.joins. */
+static inline bool row_labels_use_join(const struct schema_plan *plan, size_t task, size_t join)
 {
     const struct task_plan *t = &plan->tasks[task];
     const struct schema_expr *all[] = {&t->label, &t->present, &t->weight, &t->duration};
     for (size_t e = 0; e < sizeof all / sizeof all[0]; e++)
-        for (size_t i = 0; i < all[e]->n; i++) {
-            const int join = plan->columns[all[e]->inputs[i]].owner;
-            if (join >= 0 && row->side[join] == RAW_UNKNOWN) return true;
-        }
+        for (size_t i = 0; i < all[e]->n; i++)
+            if (plan->columns[all[e]->inputs[i]].owner == (int)join) return true;
+    return false;
+}
+
+/* Whether the task's label is unknown for this row, because it comes from an event log that does not cover the row's
+ * time. */
+static inline bool row_labels_are_unknown(const struct schema *s, size_t task, const struct raw_row *row)
+{
+    for (size_t join = 0; join < s->settings->data.n_joins; join++)
+        if (row_labels_use_join(s->plan, task, join) && row->side[join] == RAW_UNKNOWN) return true;
     return false;
 }
 
@@ -34,7 +40,7 @@ static inline enum status row_labels_read(const struct schema *s, size_t task, c
                                           struct feature_scratch *x, float *label, float *weight, struct error *err)
 {
     TRY(feature_label(s, task, row->fields, x, label, weight, err));
-    if (s->settings->data.n_joins && row_labels_are_unknown(s->plan, task, row)) {
+    if (row_labels_are_unknown(s, task, row)) {
         *label = LABEL_UNKNOWN;
         *weight = 0;
     }
