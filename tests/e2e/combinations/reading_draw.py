@@ -327,7 +327,9 @@ class Job:
         rows = [{"item": item, "since": since, "shop": self.one("s0", "s1", "s2", "NA", "?", None),
                  "size": self.one(self.real(30), self.real(30), -1, None), "genres": self.one(["t0", "t1"], ["t2"], None)}
                 for item in range(1, N_ITEMS) for since in (START - 5000, START + 50000)[:1 + self.is_dated]]
-        rows[0] |= {"shop": "s0", "size": 2.125, "genres": ["t1"]}
+        # Among semicolons, 2.125 could be in thousands, and is refused unless another number shows the sign.
+        size = 2.5 if self.sources[name][0].get("delimiter") == ";" else 2.125
+        rows[0] |= {"shop": "s0", "size": size, "genres": ["t1"]}
         return rows
 
     def write(self, folder):

@@ -24,7 +24,9 @@ def draw_log(rng, day):
         "tags": [" ".join(f"{tag}:{rng.choice([0.5, 1, 2])}" for tag in rng.integers(0, 9, size)) for size in rng.integers(0, 4, n)]})
     for name, rate in {"click": 0.5, "buy": 0.4, "like": 0.06}.items():
         log[name] = pd.Series(rng.random(n) < rate, dtype=float).mask(rng.random(n) < rng.choice([0, 0.3]))
-    log["watch"] = pd.Series(rng.exponential(8, n).round(1) * (rng.random(n) < 0.8)).mask(rng.random(n) < 0.2)
+    # Each day has the same share of these labels. A lower share than the source's would give the run of step 0 another
+    # weight of the task, and so other optimiser states, than the real hot start.
+    log["watch"] = pd.Series(rng.exponential(8, n).round(1) * (rng.random(n) < 0.8)).mask(rng.random(n).argsort() < n // 2)
     log.loc[n // 2, ["click", "buy", "like", "w"]] = 1  # every task has a positive
     return log
 
