@@ -22,6 +22,7 @@ enum status comparison_open(struct row_comparison *c, struct error *err)
         pack(&c->message, &s->learnt->positives, sizeof s->learnt->positives);
         pack(&c->message, &s->learnt->uses, sizeof s->learnt->uses);
         slots_pack(&s->learnt->before, &c->message);
+        pack_text(&c->message, s->learnt->before.event_starts.text, s->learnt->before.event_starts.n);
     }
     TRY(team_tell(s->team, &c->message, err));
     struct unpacker u = unpacker_of(&c->message);
@@ -36,6 +37,7 @@ enum status comparison_open(struct row_comparison *c, struct error *err)
     const struct learnt_uses *uses = unpack(&u, 1, sizeof *uses);
     if (uses) c->uses = *uses;
     enum status st = slots_unpack(&u, &c->before, err);
+    if (st == ST_OK) st = slots_unpack_event_starts(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n) st = slots_set_tasks(&c->before, s->spec.settings, err);
     return team_agree(s->team, st, err);
 }

@@ -273,9 +273,8 @@ void selection_skip_expired(const struct row_selection *j, size_t task, double e
 {
     for (struct group *g = j->groups; g < j->groups + j->n_timed && g->first < end; g++) {
         const uint64_t *old = lists_of_old_rows(j, g);
-        if (!old) continue;
-        const struct labels then = labels_in(j, recorded_lists(j, g), 1 + task), now = labels_in(j, old, 1 + task);
-        if (now.positive < then.positive || now.n < then.n) g->corrected_tasks |= learnt_task_bit(task);
+        if (old && was_learnt(j, g, 1 + task) && old[1 + task] != recorded_lists(j, g)[1 + task])
+            g->corrected_tasks |= learnt_task_bit(task);
     }
 }
 

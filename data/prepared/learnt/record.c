@@ -242,6 +242,8 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
     pack_u64(out, l->frozen_tasks);
     pack_text(out, l->label_counts.text, l->label_counts.n);
     pack(out, &l->uses, sizeof l->uses);
+    pack_text(out, l->before.event_starts.text, l->before.event_starts.n);
+    pack_text(out, l->after.event_starts.text, l->after.event_starts.n);
 }
 
 static enum status unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
@@ -255,6 +257,8 @@ static enum status unpack_periods(struct learnt *l, struct unpacker *u, struct e
     if (counts.n && !u->bad) pack(&l->label_counts, counts.s, counts.n);
     const struct learnt_uses *uses = u->left ? unpack(u, 1, sizeof *uses) : NULL;
     if (uses) l->uses = *uses;
+    if (u->left) TRY(slots_unpack_event_starts(u, &l->before, err));
+    if (u->left) TRY(slots_unpack_event_starts(u, &l->after, err));
     if (is_known && !u->bad) return packed_status(&l->label_counts, WHAT, err);
     return error_set(err, ST_NOINPUT, "the array '" LEARNT_PERIODS_ARRAY "' is damaged, or from a later release");
 }

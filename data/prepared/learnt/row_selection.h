@@ -77,7 +77,7 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
 
 /* ---- late_rows.c ---- */
 
-/* Lets a task skip the learnt time spans that have lost labels and begin before `end`, since their events have
+/* Lets a task skip the learnt time spans whose labels have changed and that begin before `end`, since their events have
  * expired. Call it before selection_decide_periods(). */
 void selection_skip_expired(const struct row_selection *j, size_t task, double end);
 /* Decides which rows a hot start skips as already learnt, and stores that in the member `skipped` of groups[n]. Each

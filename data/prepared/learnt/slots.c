@@ -12,12 +12,14 @@ void slots_close(struct learnt_slots *p)
     buffer_close(&p->timed);
     buffer_close(&p->files);
     buffer_close(&p->chunks);
+    buffer_close(&p->event_starts);
     *p = (struct learnt_slots){0};
 }
 
 enum status slots_status(const struct learnt_slots *p, struct error *err)
 {
-    if (!p->tasks.failed && !p->timed.failed && !p->files.failed && !p->chunks.failed) return ST_OK;
+    if (!p->tasks.failed && !p->timed.failed && !p->files.failed && !p->chunks.failed && !p->event_starts.failed)
+        return ST_OK;
     return mem_error(err, "the record of learnt periods", p->timed.n + p->files.n);
 }
 
@@ -43,15 +45,22 @@ double sketch_distance(uint64_t a, uint64_t b)
 
 /* ---- tasks ---- */
 
+/* Returns the index in `from` of a task of `to`, or SIZE_MAX if `from` lacks it. */
+static size_t find_task(const struct learnt_slots *to, size_t task, const struct learnt_slots *from)
+{
+    const uint64_t *wanted = (void *)to->tasks.text, *known = (void *)from->tasks.text;
+    for (size_t i = 0; i + 1 < slots_width(from); i++)
+        if (known[i] == wanted[task]) return i;
+    return SIZE_MAX;
+}
+
 /* Translates checksums between two lists of tasks. `sums` is in the order of the tasks of `from`. Returns its entry
  * for index k of `to`, which is 0 for the rows and 1 + t for task t. The result is 0 if `from` lacks that task. */
 static uint64_t sum_for(const struct learnt_slots *to, size_t k, const struct learnt_slots *from, const uint64_t *sums)
 {
-    const uint64_t *wanted = (void *)to->tasks.text, *known = (void *)from->tasks.text;
     if (!k) return sums[0];
-    for (size_t i = 1; i < slots_width(from); i++)
-        if (known[i - 1] == wanted[k - 1]) return sums[i];
-    return 0;
+    const size_t task = find_task(to, k - 1, from);
+    return task == SIZE_MAX ? 0 : sums[1 + task];
 }
 
 static void copy_slots(const struct learnt_slots *from, const struct buffer *list, const struct learnt_slots *to,
@@ -104,7 +113,7 @@ enum status slots_hand_on_tasks(struct learnt_slots *p, const struct settings *s
                                 struct error *err)
 {
     struct learnt_slots old = *p;
-    p->tasks = p->timed = p->files = p->chunks = (struct buffer){0};
+    p->tasks = p->timed = p->files = p->chunks = p->event_starts = (struct buffer){0};
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
         const struct task_cfg *source = then ? rename_old_task(s, t, then) : NULL;
         pack_u64(&p->tasks, hash_task(source ? source : t));
@@ -112,6 +121,8 @@ enum status slots_hand_on_tasks(struct learnt_slots *p, const struct settings *s
     copy_slots(&old, &old.timed, p, &p->timed);
     copy_slots(&old, &old.files, p, &p->files);
     copy_slots(&old, &old.chunks, p, &p->chunks);
+    for (size_t k = 0; k + 1 < slots_width(p); k++)
+        pack(&p->event_starts, &(double){slots_event_start(&old, find_task(p, k, &old))}, sizeof(double));
     slots_close(&old);
     uint64_t *hashes = (void *)p->tasks.text;
     for (size_t k = 0; k + 1 < slots_width(p); k++) hashes[k] = hash_task(&s->tasks[k]);
@@ -211,4 +222,10 @@ enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct er
         u->bad |= !(s->first >= 0 && s->first < 0x1p53 && isfinite(s->period));
     }
     return slots_status(out, err);
+}
+
+enum status slots_unpack_event_starts(struct unpacker *u, struct learnt_slots *p, struct error *err)
+{
+    unpack_list(u, sizeof(double), &p->event_starts);
+    return slots_status(p, err);
 }

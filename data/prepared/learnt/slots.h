@@ -16,6 +16,8 @@
 #ifndef MTPS_DATA_PREPARED_LEARNT_SLOTS_H
 #define MTPS_DATA_PREPARED_LEARNT_SLOTS_H
 
+#include <math.h>
+
 #include "common/config/settings.h"
 #include "data/prepared/rows/packed.h"
 
@@ -73,6 +75,9 @@ struct learnt_slots {
     struct buffer timed;  /* a struct learnt_slot for each time span, ascending and disjoint */
     struct buffer files;  /* a struct learnt_slot for each file without times, the oldest first */
     struct buffer chunks; /* the checksums (struct learnt_slot) of each chunk of the last run's files, in order */
+    /* A double for each task: the earliest time at which its event logs have begun in any run, or NaN. A record may
+     * lack the last ones. */
+    struct buffer event_starts;
     uint64_t chunk_level;
     uint64_t rules; /* the version of the rules for skipping rows (enum slot_rules) */
     /* The hashes of the names of the features that the rows' checksums cover, and then zeros
@@ -101,6 +106,12 @@ static inline size_t slots_count(const struct learnt_slots *p, const struct buff
 static inline struct learnt_slot *slots_at(const struct learnt_slots *p, const struct buffer *list, size_t i)
 {
     return (void *)(list->text + i * slots_stride(p));
+}
+
+static inline double slots_event_start(const struct learnt_slots *p, size_t task)
+{
+    return task < p->event_starts.n / sizeof(double) ? ((const double *)(void *)p->event_starts.text)[task]
+                                                     : (double)NAN;
 }
 
 /* Returns the number of the interval that has this time, in a grid of nested intervals. Level 0 has seconds, and
@@ -135,5 +146,7 @@ enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_U
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
 /* Fills an empty record of learnt rows from the bytes of slots_pack(), which it copies. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
+/* The bytes of slots_pack() lack p->event_starts. This reads them from those of pack_text(). */
+enum status slots_unpack_event_starts(struct unpacker *u, struct learnt_slots *p, struct error *err) MUST_USE;
 
 #endif

@@ -223,26 +223,36 @@ static void add_unread_rows(const struct row_selection *j, struct group *g)
         for (size_t i = 0; i < SLOT_LISTS * j->width; i++) g->sums[set][i] += g->slot->sums[j->width + i];
 }
 
-/* Returns the time before which a task's rows may have had events that precede its event logs, or NaN. */
-static double end_of_expiry(const struct dataset *d, size_t task)
+/* Returns the time from which on a task's event logs have all events of its rows, or NaN. */
+static double start_of_events(const struct dataset *d, size_t task)
 {
     const struct schema *s = d->spec.schema;
-    double end = NAN;
+    double start = NAN;
     for (size_t join = 0; join < s->settings->data.n_joins; join++)
         if (row_labels_use_join(s->plan, task, join))
-            end = fmax(end, d->report.events_start[join] + s->settings->data.joins[join].events.early);
-    return end;
+            start = fmax(start, d->report.events_start[join] + s->settings->data.joins[join].events.early);
+    return start;
+}
+
+/* Returns the time before which a task's rows have lost events because the start of a log was deleted, or NaN. A log
+ * that never began earlier has lost none, so its rows' changed labels are corrections or late events. */
+static double end_of_expiry(const struct row_selection *j, const struct dataset *d, size_t task)
+{
+    enum { LEAST_MOVE_S = 1800 }; /* the start also moves a little if a correction removes the first event */
+    const double start = start_of_events(d, task);
+    return start > slots_event_start(j->record, task) + LEAST_MOVE_S ? start : (double)NAN;
 }
 
 static void skip_expired(const struct row_selection *j, const struct dataset *d)
 {
     const struct sizes_cfg *steps = &d->spec.schema->settings->model.steps;
-    for (size_t k = 0; k + 1 < j->width && k < MOST_RULED_TASKS; k++) selection_skip_expired(j, k, end_of_expiry(d, k));
+    for (size_t k = 0; k + 1 < j->width && k < MOST_RULED_TASKS; k++)
+        selection_skip_expired(j, k, end_of_expiry(j, d, k));
     /* The label of a funnel's step is a product with those before it. */
     for (size_t i = 0; i < steps->n; i++)
         for (size_t later = i + 1; later < steps->n; later++)
             if (steps->v[later] < MOST_RULED_TASKS)
-                selection_skip_expired(j, steps->v[later], end_of_expiry(d, steps->v[i]));
+                selection_skip_expired(j, steps->v[later], end_of_expiry(j, d, steps->v[i]));
 }
 
 static void judge_times(struct row_selection *j, const struct dataset *d)
@@ -475,6 +485,9 @@ static enum status judge_all(struct row_selection *j, const struct dataset *d, s
     pack(&after->tasks, j->record->tasks.text, j->record->tasks.n);
     after->rules = SLOT_RULES_CURRENT;
     memcpy(after->features, j->record->features, sizeof after->features);
+    for (size_t k = 0; k + 1 < j->width; k++)
+        pack(&after->event_starts, &(double){fmin(slots_event_start(j->record, k), start_of_events(d, k))},
+             sizeof(double));
     write_times(j, after);
     write_files(j, after);
     write_chunks(j, after);

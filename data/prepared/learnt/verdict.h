@@ -9,7 +9,7 @@
  *  12. Rows whose labels have changed are never learnt by themselves. Their task repeats the whole period, or skips
  *      these rows if they are few and the run has new rows.
  *  13. A task learns no row again because another task's labels have changed, or because its own were removed.
- *      That includes the labels that turn to 0 in rows from before the start of the task's event log.
+ *      That includes the labels that change in the oldest rows when the start of the task's event log is deleted.
  *  14. Rows that arrive late are learnt without the rest of their period, unless that would bias the task. If they
  *      cannot be told from the learnt rows, their time spans or files are learnt again, or are skipped if that would
  *      add much to the run.

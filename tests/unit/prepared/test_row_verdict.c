@@ -27,6 +27,7 @@ static const struct story {
     int learnt[2]; /* rows, by task */
     enum slot_rules rules;
     bool is_untimed, has_event_log; /* the likes come from it */
+    bool is_negated;                /* the label is 1 without an event */
 } stories[] = {
 #define TODAY .rules = SLOT_RULES_CURRENT
     {"10: nothing has changed", {0}, {0, 0}, TODAY},
@@ -48,6 +49,18 @@ static const struct story {
     {"13: likes have expired", {.new_days = 1, .lacks_likes = true}, {DAY, DAY}, TODAY},
     {"13: the first events have expired", {.new_days = 1, .n_expired = 700}, {DAY, DAY}, TODAY, .has_event_log = true},
     {"13: that is the only change", {.n_expired = 700}, {0, 0}, TODAY, .has_event_log = true},
+    {"13: the label says that there was none",
+     {.n_expired = 700},
+     {0, 0},
+     TODAY,
+     .has_event_log = true,
+     .is_negated = true},
+    {"12: events of rows before the log's start are withdrawn",
+     {.n_thinned = 90},
+     {0, DAY},
+     TODAY,
+     .has_event_log = true},
+    {"12: so is the first event", {.n_expired = 105, .n_thinned = 90}, {0, DAY}, TODAY, .has_event_log = true},
     {"12: later events are withdrawn too",
      {.n_expired = 700, .n_thinned = 1000},
      {0, DAY},
@@ -86,9 +99,10 @@ static void open_log(struct data_sample *s, const struct log *log, const struct 
                                  "tasks: {click: {label: click, loss: bce}, like: {label: like, loss: bce}}\n";
     static const char JOINS[] =
         "data.joins=[{files: '${dir}/events.csv', key: request, events: {wait: 3 h, flag: liked}}]";
+    const char *of_events = c->is_negated ? "tasks.like.label=not liked" : "tasks.like.label=liked";
     const char *sets[] = {c->is_untimed ? "data.time=null" : "data.time=time",
                           c->has_event_log ? JOINS : "data.joins=[]",
-                          c->has_event_log ? "tasks.like.label=liked" : "tasks.like.label=like",
+                          c->has_event_log ? of_events : "tasks.like.label=like",
                           lacks_feature ? "features=[{name: request}]" : NULL, NULL};
     const int end = (2 + log->new_days) * DAY;
     struct buffer text = {0}, events = {0};
