@@ -223,24 +223,32 @@ static void add_unread_rows(const struct row_selection *j, struct group *g)
         for (size_t i = 0; i < SLOT_LISTS * j->width; i++) g->sums[set][i] += g->slot->sums[j->width + i];
 }
 
-/* Returns the time from which on a task's event logs have all events of its rows, or NaN. */
+/* Returns the time at which the last of a task's event logs begins, or NaN. */
 static double start_of_events(const struct dataset *d, size_t task)
 {
     const struct schema *s = d->spec.schema;
     double start = NAN;
     for (size_t join = 0; join < s->settings->data.n_joins; join++)
-        if (row_labels_use_join(s->plan, task, join))
-            start = fmax(start, d->report.events_start[join] + s->settings->data.joins[join].events.early);
+        if (row_labels_use_join(s->plan, task, join)) start = fmax(start, d->report.events_start[join]);
     return start;
 }
 
-/* Returns the time before which a task's rows have lost events because the start of a log was deleted, or NaN. A log
- * that never began earlier has lost none, so its rows' changed labels are corrections or late events. */
+/* Returns the time before which a task's labels have changed only because the start of an event log was deleted, or
+ * NaN. A log that never began earlier has lost no events. And the rows that were still waiting for events when they
+ * were learnt may have gained some. */
 static double end_of_expiry(const struct row_selection *j, const struct dataset *d, size_t task)
 {
     enum { LEAST_MOVE_S = 1800 }; /* the start also moves a little if a correction removes the first event */
-    const double start = start_of_events(d, task);
-    return start > slots_event_start(j->record, task) + LEAST_MOVE_S ? start : (double)NAN;
+    const struct schema *s = d->spec.schema;
+    double end = NAN;
+    if (!j->n_slots || !(start_of_events(d, task) > slots_event_start(j->record, task) + LEAST_MOVE_S)) return NAN;
+    for (size_t join = 0; join < s->settings->data.n_joins; join++) {
+        const struct events_cfg *events = &s->settings->data.joins[join].events;
+        const double start = d->report.events_start[join];
+        if (isnan(start) || !row_labels_use_join(s->plan, task, join)) continue;
+        end = fmax(end, fmin(start + events->early, timed_slot(j, j->n_slots - 1)->last - events->wait));
+    }
+    return end;
 }
 
 static void skip_expired(const struct row_selection *j, const struct dataset *d)

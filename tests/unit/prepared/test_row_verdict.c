@@ -28,6 +28,7 @@ static const struct story {
     enum slot_rules rules;
     bool is_untimed, has_event_log; /* the likes come from it */
     bool is_negated;                /* the label is 1 without an event */
+    const char *wait;               /* of the second run, instead of 3 hours, with further keys of `events` */
 } stories[] = {
 #define TODAY .rules = SLOT_RULES_CURRENT
     {"10: nothing has changed", {0}, {0, 0}, TODAY},
@@ -61,6 +62,18 @@ static const struct story {
      TODAY,
      .has_event_log = true},
     {"12: so is the first event", {.n_expired = 105, .n_thinned = 90}, {0, DAY}, TODAY, .has_event_log = true},
+    {"12: the rows were still waiting for events",
+     {.n_expired = 700},
+     {0, DAY},
+     TODAY,
+     .has_event_log = true,
+     .wait = "2 d"},
+    {"12: `early` moves no start",
+     {.n_thinned = 90},
+     {0, DAY},
+     TODAY,
+     .has_event_log = true,
+     .wait = "3 h, early: 1 h"},
     {"12: later events are withdrawn too",
      {.n_expired = 700, .n_thinned = 1000},
      {0, DAY},
@@ -97,11 +110,13 @@ static void open_log(struct data_sample *s, const struct log *log, const struct 
     static const char CONFIG[] = "data: {train: '${dir}/log.csv'}\n"
                                  "features: [{name: request}, {name: second, column: time}]\n"
                                  "tasks: {click: {label: click, loss: bce}, like: {label: like, loss: bce}}\n";
-    static const char JOINS[] =
-        "data.joins=[{files: '${dir}/events.csv', key: request, events: {wait: 3 h, flag: liked}}]";
+    char joins[200];
+    snprintf(joins, sizeof joins,
+             "data.joins=[{files: '${dir}/events.csv', key: request, events: {wait: %s, flag: liked}}]",
+             log == &c->log && c->wait ? c->wait : "3 h");
     const char *of_events = c->is_negated ? "tasks.like.label=not liked" : "tasks.like.label=liked";
     const char *sets[] = {c->is_untimed ? "data.time=null" : "data.time=time",
-                          c->has_event_log ? JOINS : "data.joins=[]",
+                          c->has_event_log ? joins : "data.joins=[]",
                           c->has_event_log ? of_events : "tasks.like.label=like",
                           lacks_feature ? "features=[{name: request}]" : NULL, NULL};
     const int end = (2 + log->new_days) * DAY;
