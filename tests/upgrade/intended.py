@@ -131,9 +131,10 @@ def differ_by_a_factor(old, new, fact):
         pairs = [(float(a), float(b)) for a, b in zip(old.facts[fact], new.facts[fact], strict=True) if a or b]
         p, q = min(pairs, key=lambda pair: abs(pair[0] - 0.5))
         factor = q / (1 - q) / (p / (1 - p))
+        tolerance = 1e-6 * max(factor, 1 / factor)  # the factor also multiplies the rounding of a score near 0 or 1
     except (KeyError, TypeError, ValueError, ZeroDivisionError):
         return False
-    return all(0 <= a <= 1 and abs(b - factor * a / (1 - a + factor * a)) < 1e-6 for a, b in pairs)
+    return all(0 <= a <= 1 and abs(b - factor * a / (1 - a + factor * a)) < tolerance for a, b in pairs)
 
 
 def only_ties_move(old, new, fact):
@@ -204,13 +205,21 @@ def keeps_labelled_share(old, new, _):
     return has_gaps and not same_weights(old, new) and (adds_task(new) or "expiring events" in new.drawn.get("habits", ()))
 
 
-def scores_covered_rows(old, new, _):
-    return all(says(record, "that the bundle's counters already cover") for record in (old, new))
+def scores_covered_rows(_, new, __):
+    return says(new, "that the bundle's counters already cover")
+
+
+def skips_a_class(_, new, __):
+    return says(new, r"next to no \w+ label of task \w+, so it does not learn")
+
+
+def tests_no_positive(record):
+    return says(record, r"test\.csv: task \w+: all \d+ labels are 0")
 
 
 def has_only_a_broken_test(old, new, fact):
     """The labels that the night lacks are in its test file, and it trains on sound rows."""
-    return is_taught(old, new, fact) and says(new, r"test\.csv: task \w+: all \d+ labels are 0") and not says(new, "next to no")
+    return is_taught(old, new, fact) and tests_no_positive(new) and not says(new, "next to no")
 
 
 def keeps_weaker_like(old, new, _):
@@ -231,6 +240,8 @@ INTENDED = [
              r"(?<=may overfit;).*"),
     removed("hot_start.relearn also acts on a new network.", "train|pause|resume|hot start",
             r".*: says .*hot_start\.relearn has no effect without hot_start\.mode: all.*"),
+    reworded("Hints name the starts by the words of --load.", TRAININGS, r".*: says .* has no effect with hot_start\.mode: .*",
+             r"(?<=hot_start\.mode: )[\w+]+|(?<=set hot_start\.mode to ).*"),
     Intended("fresh_steps is not called useless while a run may still choose its staleness.", TRAININGS,
              r".*: says .*train\.fresh_steps has no effect without staleness.*", lambda _, new, fact: fact not in new.facts),
     Intended("With counters, a night no longer counts a row twice in a warning.", NIGHTS, r"retrain: says \d+ rows get no labels from .*",
@@ -254,8 +265,7 @@ INTENDED = [
              lambda old, new, _: both_freeze(old, new) and says(old, r"early stopping watches \w+, which \S+ freezes")),
     Intended("A changed model learns the source's scores of learnt rows.", HOT_STARTS, ALL_BUT_FAILURES, is_taught),
     added("A hot start warns if its source cannot score the learnt rows.", NIGHTS, r".*: says hot start: the source cannot score these rows .*"),
-    Intended("A task skips new rows that lack a class.", HOT_STARTS, ALL_BUT_FAILURES,
-             lambda _, new, __: says(new, r"next to no \w+ label of task \w+, so it does not learn")),
+    Intended("A task skips new rows that lack a class.", HOT_STARTS, ALL_BUT_FAILURES, skips_a_class),
     Intended("A night that adds a task stays hot.", NIGHTS, ALL_BUT_FAILURES,
              lambda old, new, _: says(old, "would learn most old rows a second time") and adds_task(new)),
     Intended("A task keeps at least the source's share of labelled rows, if a task is added or learnt labels are gone.", HOT_STARTS,
@@ -269,4 +279,8 @@ PRICES = [
     Price("The next nights begin from that model.", r"night \d+", r"predict: true AUC\.like", keeps_weaker_like, 0.025),
     Price("A model that its source has taught is sound, and passes a broken test that the release's weaker model fails.", NIGHTS,
           PUBLISHED, has_only_a_broken_test),
+    Price("A task that skips its broken labels stays sound, so the night passes a sound test.", NIGHTS, PUBLISHED,
+          lambda old, new, name: skips_a_class(old, new, name) and not tests_no_positive(new)),
+    Price("On a test without positive labels the lower scores win, so a factor turns the verdict either way.", NIGHTS,
+          rf"{PUBLISHED}|predict: true AUC\..*", lambda old, new, name: tests_no_positive(new) and verdict_turns(old, new, name), 0.035),
 ]
