@@ -128,6 +128,8 @@ enum status names_expand_list(struct arena *a, struct list_cfg *list,
                               struct error *err) MUST_USE;
 bool names_is_pattern(const char *text);
 bool names_is_range(const char *text);
+/* Returns the number of names in a range, and 1 for any other text. */
+size_t names_count(const char *text);
 /* Only the entries of `names` can be patterns; a `name` is taken as it is. */
 static inline bool feature_is_pattern(const struct feature_cfg *f, size_t k)
 {

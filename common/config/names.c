@@ -43,6 +43,14 @@ bool names_is_range(const char *text)
     return is_range(text, &prefix, &low, &high, &width);
 }
 
+size_t names_count(const char *text)
+{
+    size_t prefix;
+    unsigned long low, high;
+    int width;
+    return is_range(text, &prefix, &low, &high, &width) && low <= high ? high - low + 1 : 1;
+}
+
 enum status names_expand(struct arena *a, struct name_list *out, const char *text,
                          struct origin at, struct error *err)
 {

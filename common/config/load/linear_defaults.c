@@ -54,7 +54,8 @@ static bool is_left_out(const struct node *node)
 
 static size_t count_name(const struct node *name, bool is_list)
 {
-    return name->kind == NODE_SCALAR && (is_list || strpbrk(name->text, "*?[")) ? MANY_IDS : 1;
+    if (name->kind != NODE_SCALAR) return 1;
+    return is_list || strpbrk(name->text, "*?[") ? MANY_IDS : names_count(name->text);
 }
 
 static size_t count_ids(const struct node *feature)

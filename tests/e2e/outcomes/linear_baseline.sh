@@ -27,4 +27,8 @@ train written --set model=lr --set tables.default.optimizer=adagrad
 same "  a written optimiser keeps its own defaults" "0.4 0.1" "$(rate lr) $(rate written)"
 train next --set model=lr --from written --data new.csv
 same "  and a hot start that of its source" 0.1 "$(rate next)"
+awk -F, 'NR <= 200 { row = $4; for (i = 1; i <= 12; i++) row = row "," (NR > 1 ? $1 : "c" i); print row }' new.csv >wide.csv
+echo '{data: {train: wide.csv}, features: [{names: [c1..12]}], tasks: [like], model: lr}' >job.yaml
+train range
+same "  each id of a range lowers the rate" 0.2 "$(rate range)"
 finish
