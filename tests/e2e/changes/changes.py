@@ -75,12 +75,14 @@ OTHER_WEIGHT = GRADIENTS | {"topic": "gradients learnt"}
 OTHER_LABEL = GRADIENTS | {"topic": "gradients learnt decay"}
 hot("task added", CARRIED, "", {"tasks.share": {"label": "share"}}, **NEW_TASK)
 hot("task removed", CARRIED, "", {"tasks.like": None}, **GRADIENTS)
+# One task drowns the source's others. On learnt rows alone, those would keep or learn their poor scores.
+DROWNED = GRADIENTS | {"topic": "gradients learnt frozen"}
 hot("regression removed", RESET, "optimiser/sparse", {"tasks.watch": None, "hot_start.mode": "sparse"},
-    WATCH | ADAGRAD, **GRADIENTS)
+    WATCH | ADAGRAD, **DROWNED)
 hot("regression without weight", RESET, "optimiser/sparse", {"tasks.watch.weight": 0, "hot_start.mode": "sparse"},
-    WATCH | ADAGRAD, **GRADIENTS)
+    WATCH | ADAGRAD, **DROWNED)
 hot("heavy task removed", CONVERTED, "optimiser/sparse", {"tasks.share": None},
-    {"tasks.share": {"label": "share", "weight": 100}} | ADAGRAD, **GRADIENTS)
+    {"tasks.share": {"label": "share", "weight": 100}} | ADAGRAD, **DROWNED)
 hot("lighter tasks", CONVERTED, "optimiser/sparse", {"tasks.click.weight": 1, "tasks.like.weight": 1},
     {"tasks.click.weight": 8, "tasks.like.weight": 8} | ADAGRAD, **GRADIENTS)
 hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": None},
