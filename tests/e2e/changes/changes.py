@@ -73,16 +73,15 @@ NEW_TASK = {"topic": "gradients"}
 # The topic `learnt` is what a run does with learnt rows. A decay leaves a restarted tower too little of a holdout's training.
 OTHER_WEIGHT = GRADIENTS | {"topic": "gradients learnt"}
 OTHER_LABEL = GRADIENTS | {"topic": "gradients learnt decay"}
+DROWNED = {"run.drowned": True}
 hot("task added", CARRIED, "", {"tasks.share": {"label": "share"}}, **NEW_TASK)
 hot("task removed", CARRIED, "", {"tasks.like": None}, **GRADIENTS)
-# One task drowns the source's others. On learnt rows alone, those would keep or learn their poor scores.
-DROWNED = GRADIENTS | {"topic": "gradients learnt frozen"}
-hot("regression removed", RESET, "optimiser/sparse", {"tasks.watch": None, "hot_start.mode": "sparse"},
-    WATCH | ADAGRAD, **DROWNED)
-hot("regression without weight", RESET, "optimiser/sparse", {"tasks.watch.weight": 0, "hot_start.mode": "sparse"},
-    WATCH | ADAGRAD, **DROWNED)
-hot("heavy task removed", CONVERTED, "optimiser/sparse", {"tasks.share": None},
-    {"tasks.share": {"label": "share", "weight": 100}} | ADAGRAD, **DROWNED)
+hot("regression removed", RESET, "optimiser/sparse", {"tasks.watch": None, "hot_start.mode": "sparse"} | DROWNED,
+    WATCH | ADAGRAD, **GRADIENTS)
+hot("regression without weight", RESET, "optimiser/sparse", {"tasks.watch.weight": 0, "hot_start.mode": "sparse"} | DROWNED,
+    WATCH | ADAGRAD, **GRADIENTS)
+hot("heavy task removed", CONVERTED, "optimiser/sparse", {"tasks.share": None} | DROWNED,
+    {"tasks.share": {"label": "share", "weight": 100}} | ADAGRAD, **GRADIENTS)
 hot("lighter tasks", CONVERTED, "optimiser/sparse", {"tasks.click.weight": 1, "tasks.like.weight": 1},
     {"tasks.click.weight": 8, "tasks.like.weight": 8} | ADAGRAD, **GRADIENTS)
 hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": None},

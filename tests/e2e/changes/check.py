@@ -132,7 +132,8 @@ def check_figures(d, folder, done, cold, fresh):
         said = f"{task} has a printed AUC of {auc:.4f}"
         on_fresh_rows = f"{said}, but {fresh[task]:.4f} on fresh rows"
         require(auc <= fresh[task] + AUC_TOLERANCE, on_fresh_rows)
-        if not d.new["run"].get("overfits"):  # The holdout's model may overfit far more than the final one.
+        stays_poor = d.new["run"].get("drowned") and not blocks_of(d.new) - blocks_of(d.earlier[-1])
+        if not d.new["run"].get("overfits") and not stays_poor:  # The holdout's model may overfit far more than the final one.
             require(auc >= fresh[task] - most_below, on_fresh_rows)
             require(auc >= cold_aucs[task] - AUC_TOLERANCE, f"{said}, but {cold_aucs[task]:.4f} after a cold start")
         require(cold_aucs[task] >= LEAST_COLD_AUC, f"a cold start does not learn {task}: {cold_aucs[task]:.4f}")

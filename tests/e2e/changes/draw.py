@@ -14,6 +14,7 @@ BASE = {
         # held_out: the blocks of that holdout (default: the last one).
         # test_files: as `files`, for data.eval (default: later rows).
         # all_learnt: no test row is new to the model, so the run must say that its figures are not held out.
+        # drowned: one task has drowned the source's others, which keep their poor scores unless there are new rows.
         # overfits: it repeats rows that it remembers, as in a second epoch, so a cold start may be better.
         # counters: it has the counters below, and their features.
         # until, follows, verbose: it gets --until, --follow or --verbose.
