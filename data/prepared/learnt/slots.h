@@ -75,8 +75,8 @@ struct learnt_slots {
     struct buffer timed;  /* a struct learnt_slot for each time span, ascending and disjoint */
     struct buffer files;  /* a struct learnt_slot for each file without times, the oldest first */
     struct buffer chunks; /* the checksums (struct learnt_slot) of each chunk of the last run's files, in order */
-    /* A double for each task: the earliest time at which its event logs have begun in any run, or NaN. A record may
-     * lack the last ones. */
+    /* A double for each task: the earliest time at which its event logs have begun in any run, or NaN. The list may be
+     * shorter than that of the tasks, so read it with slots_event_start(). */
     struct buffer event_starts;
     uint64_t chunk_level;
     uint64_t rules; /* the version of the rules for skipping rows (enum slot_rules) */

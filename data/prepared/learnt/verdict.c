@@ -234,8 +234,8 @@ static double start_of_events(const struct dataset *d, size_t task)
 }
 
 /* Returns the time before which a task's labels have changed only because the start of an event log was deleted, or
- * NaN. A log that never began earlier has lost no events. And the rows that were still waiting for events when they
- * were learnt may have gained some. */
+ * NaN. A deletion shows in a start that is later than the one that earlier runs have recorded. Rows whose `wait` was
+ * not over when they were learnt are excluded, because late events may have changed their labels. */
 static double end_of_expiry(const struct row_selection *j, const struct dataset *d, size_t task)
 {
     enum { LEAST_MOVE_S = 1800 }; /* the start also moves a little if a correction removes the first event */
