@@ -16,6 +16,7 @@ struct schedule_cfg {
 enum layer1_form { FORM_AUTO, FORM_GATHER, FORM_PROJECT };
 enum precision { PRECISION_F32, PRECISION_BF16 };
 enum products { PRODUCTS_OWN, PRODUCTS_BLAS };
+enum device { DEVICE_CPU, DEVICE_CUDA };
 
 struct train_cfg {
     size_t batch_size;      /* rows of a step over all workers; while it is auto, the base batch (shape.h) */
@@ -35,6 +36,7 @@ struct train_cfg {
     uint64_t table_memory; /* bytes of all tables on all servers; 0 = no limit */
     double clip_norm;      /* global norm of the dense gradient; 0 = off */
     bool average_weights;  /* scoring uses a running mean of the dense weights */
+    enum device device;    /* what computes the steps of a training */
     enum layer1_form form;
     enum precision precision;    /* the number format of matrix products */
     enum products products;      /* what computes matrix products in f32 */

@@ -12,6 +12,7 @@ _Static_assert(sizeof(enum model_type) == sizeof(int), "OPTION_ENUM fills an int
 
 static const char *const precisions[] = {"f32", "bf16", NULL};
 static const char *const product_kinds[] = {"own", "blas", NULL};
+static const char *const devices[] = {"cpu", "cuda", NULL};
 static const char *const forms[] = {"auto", "gather", "project", NULL};
 static const char *const log_levels[] = {"error", "warning", "info", "debug", NULL};
 static const char *const wire_formats[] = {"f32", "bf16", "auto", NULL};
@@ -150,6 +151,11 @@ static const struct option train_rows[] = {
              "multiplies each distinct embedding once, which is faster when ids repeat in a "
              "batch. auto: chosen for each feature from data statistics, and stored in the "
              "checkpoint."},
+    {"device", OPTION_ENUM, .def = "cpu", .names = devices, AT(train_cfg, device),
+     .flags = OPTION_RESUMABLE,
+     .help = "What computes the steps of a training. cuda: an NVIDIA card for each worker. Resumes and hot starts "
+             "keep the last device used. Checkpoints and bundles do not depend on it, and evaluation and scoring "
+             "always run on the CPU."},
     {"precision", OPTION_ENUM, .def = "f32", .names = precisions, AT(train_cfg, precision),
      .flags = OPTION_RESUMABLE,
      .needs = {NEED_MATRICES},
