@@ -13,7 +13,7 @@ endif()
 
 # One rule a folder: the folders that its files may include beside their own.
 set(may_common_base "")
-set(may_common_kinds "common/base;common/config/sections;common/config/table/option_rows.h;common/config/table/options.h;common/math/fmath.h;common/math/tiny.h")
+set(may_common_kinds "common/base;common/config/sections;common/config/table/option_rows.h;common/config/table/options.h;common/math/fmath.h;common/math/fmath_scalar.h;common/math/tiny.h")
 set(may_common_config "common/base;common/kinds;common/store/run_dir.h;common/upgrade/config.h")
 set(may_common_math "common/base;common/config")
 set(may_common_net "common/base")

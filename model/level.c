@@ -6,6 +6,7 @@
 #include "model/ops/op.h"
 
 #include "common/math/activation.h"
+#include "common/math/activation_scalar.h"
 #include "common/math/vec.h"
 #include "model/train/surgery.h"
 

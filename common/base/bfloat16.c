@@ -1,12 +1,5 @@
 #include "common/base/bfloat16.h"
 
-ALWAYS_INLINE uint32_t bits_of(float x)
-{
-    uint32_t u;
-    memcpy(&u, &x, sizeof u);
-    return u;
-}
-
 /* Rounds x, which is no NaN, to the nearest bfloat16. Faster than rounded(). */
 ALWAYS_INLINE float nearest(float x)
 {
@@ -86,19 +79,8 @@ void bfloat16_to_floats(size_t n, const uint16_t *x, float *restrict out)
     for (size_t i = 0; i < n; i++) out[i] = widened(x[i]);
 }
 
-/* Adds a random number below the last bit that is kept, and truncates. The numbers are those of
- * "lowbias32" (Chris Wellons, hash-prospector, public domain) along a Weyl sequence. */
 VECTOR_CLONES
 void bfloat16_stochastic(size_t n, const float *restrict x, uint64_t seed, uint16_t *restrict out)
 {
-    const uint32_t start = (uint32_t)seed, step = (uint32_t)(seed >> 32) | 1;
-    for (size_t i = 0; i < n; i++) {
-        uint32_t r = start + (uint32_t)i * step;
-        r ^= r >> 16;
-        r *= 0x7feb352du;
-        r ^= r >> 15;
-        r *= 0x846ca68bu;
-        r ^= r >> 16;
-        out[i] = (uint16_t)((bits_of(x[i]) + (r & 0xffffu)) >> 16);
-    }
+    for (size_t i = 0; i < n; i++) out[i] = bfloat16_stochastic_of(x[i], seed, (uint32_t)i);
 }

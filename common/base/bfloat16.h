@@ -2,7 +2,7 @@
  *
  * Rounding is to the nearest value, ties to even, with a relative error of at most 2^-8.
  * Values beyond the largest become infinite, NaN stays NaN, and rounding twice changes
- * nothing. Messages, tables and matrix products all round with this file. */
+ * nothing. Messages, tables and matrix products all round with this file, on the CPU and on the card. */
 #ifndef MTPS_BASE_BFLOAT16_H
 #define MTPS_BASE_BFLOAT16_H
 
@@ -50,6 +50,20 @@ ALWAYS_INLINE float bfloat16_value(uint32_t u)
     u &= 0xffff0000u;
     memcpy(&x, &u, sizeof x);
     return x;
+}
+
+/* Returns element i of bfloat16_stochastic(). It adds a random number below the last bit that is kept, and truncates.
+ * The numbers are those of "lowbias32" (Chris Wellons, hash-prospector, public domain) along a Weyl sequence. */
+ALWAYS_INLINE uint16_t bfloat16_stochastic_of(float x, uint64_t seed, uint32_t i)
+{
+    uint32_t u, r = (uint32_t)seed + i * ((uint32_t)(seed >> 32) | 1);
+    r ^= r >> 16;
+    r *= 0x7feb352du;
+    r ^= r >> 15;
+    r *= 0x846ca68bu;
+    r ^= r >> 16;
+    memcpy(&u, &x, sizeof u);
+    return (uint16_t)((u + (r & 0xffffu)) >> 16);
 }
 
 /* ---- vectors of n values ---- */

@@ -28,7 +28,8 @@ struct loss_entry {
     const char *help;
     enum loss_labels labels;
     enum loss_link link;
-    /* The loss of one example, which is never negative. *dz gets its derivative by z. */
+    /* The loss of one example, which is never negative. *dz gets its derivative by z. This is loss_NAME() of
+     * losses/NAME.h, which the card compiles too. */
     double (*value)(double parameter, double z, double y, double *dz);
 
     /* The members from here on are optional: a loss that does not need one leaves it zero. */
@@ -36,6 +37,7 @@ struct loss_entry {
     size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */
     bool is_squared;   /* the loss is (z - y)^2 */
+    bool is_entropy;   /* the loss is loss_bce(), which training computes in vectors */
     /* For LINK_IDENTITY: returns roughly the loss that a prediction error of this size causes. When a task is
      * standardised, its loss is divided by this value for a typical error. If NULL, the result is the error itself. */
     double (*of_error)(double parameter, double error);
@@ -93,17 +95,5 @@ double loss_parameter(const struct task_cfg *t); /* 0 by default */
 double loss_of_error(const struct task_cfg *t, double error);
 double loss_largest_slope(const struct task_cfg *t);     /* a bound on the derivative; infinite by default */
 double loss_unit(const struct task_cfg *t, double mean); /* loss_entry.unit; 1 without one, or with a loss_expression */
-
-/* The functions for loss_entry.value that several losses share. Training has a vectorised cross entropy of its own. */
-double loss_squared_error(double parameter, double z, double y, double *dz);
-double loss_cross_entropy(double parameter, double z, double y, double *dz);
-
-/* Returns the cross entropy and its derivative, given e = exp(-|z|) and log1p(e): softplus(z) = max(z, 0) +
- * log1p(e), sigmoid(z) = 1/(1+e) or e/(1+e). */
-static inline double loss_cross_entropy_of_terms(double z, double y, double e, double log1p_e, double *dz)
-{
-    *dz = (z < 0 ? e : 1) / (1 + e) - y;
-    return (z > 0 ? z : 0) + log1p_e - y * z;
-}
 
 #endif

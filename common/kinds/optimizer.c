@@ -55,17 +55,7 @@ const struct option_group option_dense_optimizer = {ROWS(for_network)};
 
 /* ---- arithmetic ---- */
 
-double optimizer_power(double x, uint64_t n)
-{
-    double y = 1.0;
-    for (; n; n >>= 1) {
-        if (n & 1) y *= x;
-        x *= x;
-    }
-    return y;
-}
-
 double optimizer_compound(double x, double k)
 {
-    return optimizer_power(x, (uint64_t)k) * (1 - (k - floor(k)) * (1 - x));
+    return scalar_power(x, (uint64_t)k) * (1 - (k - floor(k)) * (1 - x));
 }

@@ -9,22 +9,9 @@
 
 #include "common/config/sections/features.h"
 #include "common/config/table/options.h"
+#include "common/kinds/optimizer_step.h"
 
-enum { OPTIM_MAX_SLOTS = 2, OPTIMIZER_HELP_BYTES = 512 };
-
-/* An optimiser's coefficients for one step. optim_make() sets kind, lr, eps, batches and shrink, and the optimiser's
- * own `prepare` function sets what else its update reads. */
-struct optim {
-    enum optimizer_kind kind;
-    float lr; /* the step's learning rate; for adam, divided by 1 - beta1^t */
-    float eps;
-    float batches; /* k = batch size / base batch size */
-    float rise;    /* adam: the factor by which a larger batch has raised lr */
-    float beta1, beta2, one_minus_beta1, one_minus_beta2;
-    float root_scale;   /* adam: 1 / sqrt(1 - beta2^t) */
-    float beta, l1, l2; /* ftrl: l1 and l2 times lr */
-    float shrink;       /* lr * weight_decay */
-};
+enum { OPTIMIZER_HELP_BYTES = 512 };
 
 /* The help text and the keys that an optimiser has in one use: for the embedding tables and the wide part, or for
  * the network. */
@@ -52,13 +39,10 @@ struct optimizer_entry {
     /* Sets this optimiser's own coefficients in *o for update number t, counted from 1. `lr` is the learning rate
      * that the schedule gives for that update. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
-    /* Adapts the coefficients in *o, such as the learning rate, for updating the embedding of a rare id. It applies
-     * if the batch is k times the base batch size. `share` is the fraction of those k base batches in which the id
-     * occurs. */
-    void (*for_id)(struct optim *o, float share);
     /* Set for a row-wise optimiser, whose state is one float for a whole embedding row. Dense weights have no rows,
      * so they use the elementwise optimiser that this points to. */
     const struct optimizer_entry *rowwise_of;
+    bool adapts_to_id;    /* with a raised batch, optim_adapt_to_id() applies to each embedding row */
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
     bool counts_updates;  /* the state needs the number of updates, as Adam's bias correction does */
@@ -95,8 +79,6 @@ static inline double optimizer_batches(const struct optimizer_cfg *cfg)
     return cfg->batches > 0 ? cfg->batches : 1;
 }
 
-/* x^n by multiplications only, so the bits depend on no library. */
-double optimizer_power(double x, uint64_t n);
 /* Returns x^k for a whole k, and interpolates linearly between those powers for any other k. */
 double optimizer_compound(double x, double k);
 

@@ -6,7 +6,6 @@
 #include "common/base/compiler.h"
 #include "common/config/table/option_rows.h"
 #include "common/kinds/optimizer.h"
-#include "common/math/tiny.h"
 
 #define LR(default)                                                                                                    \
     {                                                                                                                  \
@@ -30,9 +29,6 @@
                                      .help = "Decoupled weight decay: each update "                                    \
                                              "subtracts lr * weight_decay * weight."                                   \
     }
-
-/* Put this before a loop over a row. Unrolled for a narrow width, the loop would not become vector code. */
-#define AS_VECTORS _Pragma("GCC unroll 1")
 
 /* Defines an optimiser's update() and update_rows() for each instruction set. `loop` is an ALWAYS_INLINE function
  * with the parameters of update(). It must compute the same bits for an element whether that falls into a SIMD

@@ -7,50 +7,19 @@
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
 #include "common/math/activation.h"
+#include "common/math/activation_scalar.h"
 #include "common/math/tiny.h"
 #include "common/math/transpose.h"
 #include "common/math/vec.h"
 #include "common/math/vec_impl.h"
 #include "common/math/vec_sums.h"
 
-/* 2^n, -126 <= n <= 127. */
-ALWAYS_INLINE float power_of_two(int32_t n)
-{
-    uint32_t bits = ((uint32_t)n + 127) << 23;
-    float x;
-    memcpy(&x, &bits, sizeof x);
-    return x;
-}
-
-/* Gives r and k for x = k ln 2 + r, |r| <= ln 2 / 2. */
-ALWAYS_INLINE float reduced(float x, int32_t *exponent)
-{
-    float k = x * 1.44269504f + 12582912.0f; /* 1.5 * 2^23: rounds to an integer */
-    uint32_t bits;
-    memcpy(&bits, &k, sizeof bits);
-    *exponent = (int32_t)(bits - UINT32_C(0x4b400000));
-    k -= 12582912.0f;
-    return (x - k * 0.693145752f) - k * 1.42860677e-6f;
-}
-
-/* e^r of such an r. It sums the Taylor series, whose 8th term is below 2^-27. */
-ALWAYS_INLINE float exp_series(float r)
-{
-    float p = 1.98412698e-4f;
-    p = p * r + 1.38888889e-3f;
-    p = p * r + 8.33333333e-3f;
-    p = p * r + 4.16666667e-2f;
-    p = p * r + 0.166666667f;
-    p = p * r + 0.5f;
-    return 1.0f + (r + r * r * p);
-}
-
 /* p 2^k in two factors: k = 128 is beyond one float, and a result below 2^-126
  * must be rounded once. */
 ALWAYS_INLINE float times_power(float p, int32_t k)
 {
     int32_t half = k >> 1;
-    return p * power_of_two(half) * power_of_two(k - half);
+    return p * exp_power_of_two(half) * exp_power_of_two(k - half);
 }
 
 /* The bounds are where e^x is surely inf and surely 0. */
@@ -61,47 +30,18 @@ ALWAYS_INLINE float exp_of(float x)
     x = x > EXP_HIGHEST ? EXP_HIGHEST : x;
     x = x < EXP_LOWEST ? EXP_LOWEST : x;
     int32_t k;
-    float p = exp_series(reduced(x, &k));
+    float p = exp_series(exp_reduced(x, &k));
     return times_power(p, k);
 }
 
-/* Gates and activations use e^-|x|, which cannot overflow, and take it as 0 below `least`. The
- * exponent stops a little below that point, so that no subnormal number arises on the way. */
-struct cutoff {
-    float least, lowest_exponent;
-};
-
-static const struct cutoff USUAL = {TINY_VALUE, -36.0f};
-static const struct cutoff SCORED_GATE = {TINY_VALUE * TINY_VALUE, -71.0f};
-
-ALWAYS_INLINE float falling_reduced(struct cutoff cut, float x, int32_t *k)
-{
-    const float falling = -__builtin_fabsf(x), lowest = cut.lowest_exponent;
-    return reduced(falling < lowest ? lowest : falling, k);
-}
-
-ALWAYS_INLINE float falling_power(struct cutoff cut, float r, int32_t k)
-{
-    const float e = exp_series(r) * power_of_two(k);
-    return e < cut.least ? 0.0f : e;
-}
-
-/* It limits the exponent a second time. Without AVX-512's masks, the compiler also computes the
- * power for an x beyond the cutoff, and only then discards it. */
-ALWAYS_INLINE float falling_exp(struct cutoff cut, float x)
-{
-    enum { LEAST_POWER = -110 }; /* below that of any cutoff */
-    int32_t k;
-    const float r = falling_reduced(cut, x, &k);
-    return falling_power(cut, r, k < LEAST_POWER ? LEAST_POWER : k);
-}
+static const struct exp_cutoff SCORED_GATE = {TINY_VALUE * TINY_VALUE, -71.0f};
 
 /* e[i] = falling_exp(x[i]), for n <= STRIP. It takes several short loops,
  * because a processor overlaps few iterations of one long chain of dependent steps. The series runs
  * over whole vectors, so e needs STRIP_ROOM floats. */
 enum { STRIP = 256, WIDEST = 16, STRIP_ROOM = STRIP + WIDEST };
 
-ALWAYS_INLINE void falling_exps(struct cutoff cut, size_t n, const float *restrict x, float *restrict e)
+ALWAYS_INLINE void falling_exps(struct exp_cutoff cut, size_t n, const float *restrict x, float *restrict e)
 {
     _Alignas(64) int32_t k[STRIP_ROOM];
     const size_t vectors = (n + WIDEST - 1) / WIDEST;
@@ -111,55 +51,13 @@ ALWAYS_INLINE void falling_exps(struct cutoff cut, size_t n, const float *restri
     for (size_t i = 0; i < vectors * WIDEST; i++) e[i] = falling_power(cut, e[i], k[i]);
 }
 
-/* 1 / (1 + e^-x), from e = falling_exp(x). */
-ALWAYS_INLINE float sigmoid_from(float x, float e)
-{
-    return (x < 0 ? e : 1.0f) / (1.0f + e);
-}
-
-ALWAYS_INLINE float sigmoid_of(float x)
-{
-    return sigmoid_from(x, falling_exp(USUAL, x));
-}
-
-/* sigmoid(x) and its slope g (1 - g), without the cancellation of 1 - g. */
-struct sigmoid_slope {
-    float g, slope;
-};
-
-ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_from(float x, float e)
-{
-    float big = 1.0f / (1.0f + e), small = e * big;
-    return (struct sigmoid_slope){x < 0 ? small : big, small * big};
-}
-
-ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_of(float x)
-{
-    return sigmoid_slope_from(x, falling_exp(USUAL, x));
-}
-
-/* Odd series where 1 - e would cancel, else (1 - e) / (1 + e) with e = exp(-2|x|). */
-ALWAYS_INLINE float tanh_of(float x)
-{
-    float a = __builtin_fabsf(x), s = x * x;
-    float e = falling_exp(USUAL, 2.0f * a);
-    float big = (1.0f - e) / (1.0f + e);
-    float p = -8.86323553e-3f;
-    p = p * s + 2.18694885e-2f;
-    p = p * s - 5.39682540e-2f;
-    p = p * s + 0.133333333f;
-    p = p * s - 0.333333333f;
-    float small = a + a * s * p;
-    return __builtin_copysignf(a < 0.35f ? small : big, x);
-}
-
 VECTOR_CLONES void vec_exp(size_t n, const float *x, float *y)
 {
     ELEMENTWISE
     for (size_t i = 0; i < n; i++) y[i] = exp_of(x[i]);
 }
 
-ALWAYS_INLINE void sigmoids(struct cutoff cut, size_t n, const float *x, float *y)
+ALWAYS_INLINE void sigmoids(struct exp_cutoff cut, size_t n, const float *x, float *y)
 {
     _Alignas(64) float e[STRIP_ROOM];
     for (size_t m; n > 0; n -= m, x += m, y += m) {
@@ -171,7 +69,7 @@ ALWAYS_INLINE void sigmoids(struct cutoff cut, size_t n, const float *x, float *
 
 VECTOR_CLONES void vec_sigmoid(size_t n, const float *x, float *y)
 {
-    sigmoids(USUAL, n, x, y);
+    sigmoids(USUAL_CUTOFF, n, x, y);
 }
 
 VECTOR_CLONES void scoring_sigmoid(size_t n, const float *x, float *y)
@@ -188,7 +86,7 @@ VECTOR_CLONES void vec_tanh(size_t n, const float *x, float *y)
 VECTOR_CLONES void vec_tanh_backward(size_t n, const float *y, const float *dy, float *dx)
 {
     ELEMENTWISE
-    for (size_t i = 0; i < n; i++) dx[i] = dy[i] * (1.0f - y[i] * y[i]);
+    for (size_t i = 0; i < n; i++) dx[i] = tanh_gradient(y[i], dy[i]);
 }
 
 VECTOR_CLONES void vec_relu(size_t n, const float *x, float *y)
@@ -203,39 +101,25 @@ VECTOR_CLONES void vec_relu_backward(size_t n, const float *y, const float *dy, 
     for (size_t i = 0; i < n; i++) dx[i] = relu_gradient(y[i], dy[i]);
 }
 
-/* gelu(x) = x/2 (1 + tanh(u)) = x sigmoid(2u), u = sqrt(2/pi) (x + 0.044715 x^3).
- * The sigmoid does not cancel where tanh(u) is near -1. */
 VECTOR_CLONES void vec_gelu(size_t n, const float *x, float *y)
 {
     ELEMENTWISE
-    for (size_t i = 0; i < n; i++) {
-        float u2 = 1.59576912f * (x[i] + 0.044715f * x[i] * x[i] * x[i]);
-        y[i] = x[i] * sigmoid_of(u2);
-    }
+    for (size_t i = 0; i < n; i++) y[i] = gelu_of(x[i]);
 }
 
-/* gelu'(x) = g + x g (1 - g) 2u', g = sigmoid(2u). Beyond |x| = 20 g is 0 or 1, and
- * the square of x could overflow. */
 VECTOR_CLONES void vec_gelu_backward(size_t n, const float *x, const float *dy, float *dx)
 {
     ELEMENTWISE
-    for (size_t i = 0; i < n; i++) {
-        float z = x[i] > 20.0f ? 20.0f : x[i];
-        z = z < -20.0f ? -20.0f : z;
-        float s = z * z;
-        struct sigmoid_slope at = sigmoid_slope_of(1.59576912f * (z + 0.044715f * z * s));
-        float du2 = 1.59576912f * (1.0f + 0.134145f * s);
-        dx[i] = tiny_flush(dy[i] * (at.g + z * at.slope * du2));
-    }
+    for (size_t i = 0; i < n; i++) dx[i] = gelu_gradient(x[i], dy[i]);
 }
 
 VECTOR_CLONES void vec_silu(size_t n, const float *x, float *y)
 {
     _Alignas(64) float e[STRIP_ROOM];
     for (size_t m; n > 0; n -= m, x += m, y += m) {
-        falling_exps(USUAL, m = smaller(n, STRIP), x, e);
+        falling_exps(USUAL_CUTOFF, m = smaller(n, STRIP), x, e);
         ELEMENTWISE
-        for (size_t i = 0; i < m; i++) y[i] = x[i] * sigmoid_from(x[i], e[i]);
+        for (size_t i = 0; i < m; i++) y[i] = silu_from(x[i], e[i]);
     }
 }
 
@@ -243,12 +127,9 @@ VECTOR_CLONES void vec_silu_backward(size_t n, const float *x, const float *dy, 
 {
     _Alignas(64) float e[STRIP_ROOM];
     for (size_t m; n > 0; n -= m, x += m, dy += m, dx += m) {
-        falling_exps(USUAL, m = smaller(n, STRIP), x, e);
+        falling_exps(USUAL_CUTOFF, m = smaller(n, STRIP), x, e);
         ELEMENTWISE
-        for (size_t i = 0; i < m; i++) {
-            struct sigmoid_slope at = sigmoid_slope_from(x[i], e[i]);
-            dx[i] = tiny_flush(dy[i] * (at.g + x[i] * at.slope));
-        }
+        for (size_t i = 0; i < m; i++) dx[i] = silu_gradient_from(x[i], e[i], dy[i]);
     }
 }
 
@@ -277,7 +158,7 @@ ALWAYS_INLINE float largest_of(size_t n, const float *x)
     return s[0];
 }
 
-ALWAYS_INLINE void softmax_row(struct cutoff cut, size_t n, float *x)
+ALWAYS_INLINE void softmax_row(struct exp_cutoff cut, size_t n, float *x)
 {
     float most = largest_of(n, x);
     for (size_t i = 0; i < n; i++) x[i] = falling_exp(cut, x[i] - most);
@@ -291,7 +172,7 @@ enum { SQUARE = 8, SIDE = 16, SHORT = STRIP / SIDE };
 /* The loop becomes vector instructions; unrolled it does not. */
 #define EACH_ROW _Pragma("GCC unroll 1") for (size_t r = 0; r < rows; r++)
 
-ALWAYS_INLINE void softmax_side_by_side(struct cutoff cut, const size_t rows, size_t n, float *x, size_t ld)
+ALWAYS_INLINE void softmax_side_by_side(struct exp_cutoff cut, const size_t rows, size_t n, float *x, size_t ld)
 {
     _Alignas(64) float t[STRIP], e[STRIP_ROOM], most[SIDE], sum[SIDE] = {0};
     const size_t whole = n / SQUARE * SQUARE;
@@ -311,7 +192,7 @@ ALWAYS_INLINE void softmax_side_by_side(struct cutoff cut, const size_t rows, si
         for (size_t r = 0; r < rows; r++) x[r * ld + i] = e[i * rows + r];
 }
 
-ALWAYS_INLINE void softmax_rows(struct cutoff cut, size_t rows, size_t n, float *x, size_t ld)
+ALWAYS_INLINE void softmax_rows(struct exp_cutoff cut, size_t rows, size_t n, float *x, size_t ld)
 {
     if (n == 0) return;
     size_t i = 0;
@@ -322,7 +203,7 @@ ALWAYS_INLINE void softmax_rows(struct cutoff cut, size_t rows, size_t n, float 
 
 VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
 {
-    softmax_rows(USUAL, rows, n, x, ld);
+    softmax_rows(USUAL_CUTOFF, rows, n, x, ld);
 }
 
 VECTOR_CLONES void scoring_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
@@ -336,8 +217,8 @@ VECTOR_CLONES void scoring_softmax_rows(size_t rows, size_t n, float *x, size_t 
 ALWAYS_INLINE float share_of(float x)
 {
     int32_t n;
-    float p = exp_series(reduced(x, &n));
-    p *= power_of_two(n);
+    float p = exp_series(exp_reduced(x, &n));
+    p *= exp_power_of_two(n);
     return x < -40.0f ? 0.0f : p;
 }
 

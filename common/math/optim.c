@@ -28,7 +28,7 @@ float optim_initial_state(const struct optimizer_cfg *cfg)
 struct optim optim_make(const struct optimizer_cfg *cfg, double lr, uint64_t t)
 {
     const double k = optimizer_batches(cfg), shrink = lr * cfg->weight_decay;
-    struct optim o = {.kind = cfg->kind, .lr = (float)lr, .eps = (float)cfg->eps, .batches = (float)k};
+    struct optim o = {.kind = (int)cfg->kind, .lr = (float)lr, .eps = (float)cfg->eps, .batches = (float)k};
     /* With eps 0, a flushed gradient and its state would give 0 / 0. This is too little to change
      * the root of any state that is kept. */
     o.eps = fmaxf(o.eps, TINY_VALUE * TINY_VALUE);
@@ -65,30 +65,23 @@ bool optim_is_finite(size_t n, const float *g)
     return !bad;
 }
 
-float optim_share_with_id(const struct optim *o, uint32_t count)
-{
-    const double k = (double)o->batches;
-    if (count <= 1) return 1 / o->batches;
-    return k <= 1 ? 1 : (float)(1 - optimizer_power(1 - 1 / k, count));
-}
-
 struct optim optim_for_id(const struct optim *o, float share)
 {
     struct optim own = *o;
-    if (optim_differs_by_id(o)) optimizer_entries[o->kind]->for_id(&own, share);
+    if (optim_differs_by_id(o)) optim_adapt_to_id(&own, share);
     return own;
 }
 
 VECTOR_CLONES
 void optim_add_l2(float l2, size_t dim, const float *g, const float *w, float *x)
 {
-    for (size_t i = 0; i < dim; i++) x[i] = g[i] + l2 * w[i];
+    for (size_t i = 0; i < dim; i++) x[i] = optim_with_l2(l2, g[i], w[i]);
 }
 
 ALWAYS_INLINE void decay_weights(size_t n, float shrink, const float *restrict mask,
                           float *restrict w)
 {
-    for (size_t i = 0; i < n; i++) w[i] -= shrink * mask[i] * w[i];
+    for (size_t i = 0; i < n; i++) w[i] = optim_decayed(shrink, mask[i], w[i]);
 }
 
 VECTOR_CLONES
@@ -104,7 +97,7 @@ void optim_dense(const struct optim *o, size_t n, const float *g, float *w,
 static double decay_part(const struct schedule_cfg *s, uint64_t update, uint64_t total)
 {
     if (s->decay == DECAY_STEP) {
-        double part = s->decay_every ? optimizer_power(s->decay_factor, update / s->decay_every) : 1.0;
+        double part = s->decay_every ? scalar_power(s->decay_factor, update / s->decay_every) : 1.0;
         return part > s->decay_floor ? part : s->decay_floor;
     }
     if (s->decay != DECAY_COSINE) return 1.0;

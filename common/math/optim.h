@@ -49,13 +49,10 @@ void optim_rows(const struct optim *o, size_t n, size_t dim, const float *g, flo
 /* Whether none of g[n] is infinite or NaN, which would stay in the weights for good. */
 bool optim_is_finite(size_t n, const float *g);
 
-/* The expected share of a step's base batches that have an id which occurs `count` times in the
- * step. Each of them would add l2 once, so this is its factor. It is 1 at the base batch. */
-float optim_share_with_id(const struct optim *o, uint32_t count);
 /* Lazy Adam skips the base batches without an id, so a row's k is only that share of them. */
 static inline bool optim_differs_by_id(const struct optim *o)
 {
-    return o->batches != 1 && optimizer_entries[o->kind]->for_id;
+    return o->batches != 1 && optimizer_entries[o->kind]->adapts_to_id;
 }
 struct optim optim_for_id(const struct optim *o, float share);
 

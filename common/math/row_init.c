@@ -4,6 +4,7 @@
 
 #include "common/base/bfloat16.h"
 #include "common/math/fmath.h"
+#include "common/math/row_init_scalar.h"
 #include "common/math/tiny.h"
 
 enum { PIECE = 256 }; /* values */
@@ -22,13 +23,12 @@ static void draw(const struct init_cfg *init, const struct rng *rng, const struc
     size_t n = p->n;
     rng_uniforms(rng, n, p->key, p->column, u);
     if (init->kind == INIT_UNIFORM) {
-        for (size_t i = 0; i < n; i++) w[i] = tiny_flush((float)(scale * (2.0 * u[i] - 1.0)));
+        for (size_t i = 0; i < n; i++) w[i] = row_init_uniform(scale, u[i]);
         return;
     }
-    /* Half a unit up keeps the argument inside (0, 1). */
-    for (size_t i = 0; i < n; i++) u[i] += 0x1p-54;
+    for (size_t i = 0; i < n; i++) u[i] = row_init_probability(u[i]);
     fmath_normal_quantiles(n, u, x);
-    for (size_t i = 0; i < n; i++) w[i] = tiny_flush((float)(scale * x[i]));
+    for (size_t i = 0; i < n; i++) w[i] = row_init_scaled(scale, x[i]);
 }
 
 VECTOR_CLONES

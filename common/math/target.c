@@ -2,12 +2,11 @@
 
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
+#include "common/math/target_scalar.h"
 
 double target_of_label(enum loss_kind kind, double y, double d)
 {
-    if (loss_entries[kind]->link == LINK_EXPM1) return fmath_log1p(y);
-    if (!loss_has_duration(kind)) return y;
-    return y < d ? y / d : 1;
+    return target_of(loss_entries[kind]->link == LINK_EXPM1, loss_has_duration(kind), y, d);
 }
 
 double target_logit(enum loss_kind kind, double mean)

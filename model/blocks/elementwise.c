@@ -6,6 +6,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/activation.h"
+#include "common/math/activation_scalar.h"
 #include "common/math/vec.h"
 #include "common/math/vec_impl.h"
 #include "common/math/vec_sums.h"

@@ -5,7 +5,7 @@
 #include "common/base/compiler.h"
 #include "common/base/hash.h"
 #include "common/base/rng.h"
-#include "common/math/activation.h"
+#include "common/math/activation_scalar.h"
 
 struct dropout dropout_make(double rate, const char *unit, size_t layer)
 {
@@ -22,30 +22,15 @@ void dropout_keys(uint64_t seed, uint64_t step, size_t n, const uint64_t *row,
     for (size_t i = 0; i < n; i++) keys[i] = rng_u64(&r, row[i], 0);
 }
 
-/* A 32-bit mixer with full avalanche (C. Wellons' search for such functions, 2018), one
- * half of the key before each of its halves. */
-ALWAYS_INLINE uint32_t mix(uint32_t low, uint32_t high, uint32_t j)
-{
-    uint32_t x = low + j * UINT32_C(0x9e3779b9);
-    x ^= x >> 16;
-    x *= UINT32_C(0x21f0aaad);
-    x ^= x >> 15;
-    x ^= high;
-    x *= UINT32_C(0x735a2d97);
-    x ^= x >> 15;
-    x *= UINT32_C(0x21f0aaad);
-    return x ^ x >> 16;
-}
-
 ALWAYS_INLINE void apply_rows(const bool relu, const struct dropout *d, size_t rows, size_t n,
                               const uint64_t *keys, float *y, size_t ld)
 {
     const struct dropout own = *d; /* a copy, which y cannot alias */
     for (size_t r = 0; r < rows; r++, y += ld) {
-        const uint64_t key = hash_mix(keys[r] ^ own.name);
+        const uint64_t key = dropout_layer_key(&own, keys[r]);
         uint32_t column = 0; /* vectors count it in 32 bits */
         for (size_t j = 0; j < n; j++, column++) {
-            const bool dropped = mix((uint32_t)key, (uint32_t)(key >> 32), column) < own.below;
+            const bool dropped = dropout_drops(&own, key, column);
             const float kept = relu ? relu_of(y[j]) : y[j];
             y[j] = dropped ? 0.0f : kept * own.scale;
         }
@@ -68,6 +53,5 @@ void dropout_apply_with_relu(const struct dropout *d, size_t rows, size_t n, con
 
 bool dropout_keeps(const struct dropout *d, uint64_t key, size_t j)
 {
-    uint64_t k = hash_mix(key ^ d->name);
-    return mix((uint32_t)k, (uint32_t)(k >> 32), (uint32_t)j) >= d->below;
+    return !dropout_drops(d, dropout_layer_key(d, key), (uint32_t)j);
 }

@@ -15,12 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Of one layer; all 0: none. */
-struct dropout {
-    float rate, scale; /* scale = 1 / (1 - rate) */
-    uint32_t below;    /* columns whose number is below are 0 */
-    uint64_t name;
-};
+#include "model/layers/dropout_scalar.h"
 
 /* 0 < rate < 1. unit: "tower/click". */
 struct dropout dropout_make(double rate, const char *unit, size_t layer);

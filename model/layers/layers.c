@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/math/activation.h"
+#include "common/math/activation_scalar.h"
 #include "common/math/tiny.h"
 #include "common/math/vec.h"
 #include "common/math/vec_sums.h"

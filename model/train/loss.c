@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "common/kinds/loss.h"
+#include "common/kinds/losses/bce.h"
 #include "common/math/fmath.h"
 #include "common/math/target.h"
 #include "common/math/tiny.h"
@@ -50,7 +51,7 @@ void loss_forward_backward(enum loss_kind kind, double parameter,
                            const struct loss_rows *rows, double scale, double task_weight,
                            double *sum, float *dz)
 {
-    const bool is_entropy = loss_entries[kind]->value == loss_cross_entropy;
+    const bool is_entropy = loss_entries[kind]->is_entropy;
     const double factor = task_weight * label_scale_slope(rows->label_scale);
     struct terms t;
     for (size_t r = 0; r < rows->n; r++) {

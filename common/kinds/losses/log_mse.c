@@ -1,4 +1,5 @@
-/* The squared error of the label's logarithm: (z - log(1 + label))^2 */
+#include "common/kinds/losses/log_mse.h"
+
 #include "common/kinds/loss.h"
 
 const struct loss_entry loss_entry_log_mse = {
@@ -6,6 +7,6 @@ const struct loss_entry loss_entry_log_mse = {
             "makes its predictions add up to the labels.",
     .labels = LABELS_AMOUNTS,
     .link = LINK_EXPM1,
-    .value = loss_squared_error,
+    .value = loss_log_mse,
     .is_squared = true,
 };

@@ -1,16 +1,11 @@
-/* The squared error: (z - y)^2 */
-#include "common/kinds/loss.h"
+#include "common/kinds/losses/mse.h"
 
-double loss_squared_error(UNUSED double parameter, double z, double y, double *dz)
-{
-    *dz = 2 * (z - y);
-    return (z - y) * (z - y);
-}
+#include "common/kinds/loss.h"
 
 const struct loss_entry loss_entry_mse = {
     .help = "The squared error. It predicts the mean label.",
     .labels = LABELS_NUMBERS,
     .link = LINK_IDENTITY,
-    .value = loss_squared_error,
+    .value = loss_mse,
     .is_squared = true,
 };

@@ -1,10 +1,5 @@
-/* The Adam optimiser. Update t changes a weight w with the gradient g as follows:
- *
- * m = b1 m + (1 - b1) g
- * v = b2 v + (1 - b2) g^2
- * w -= lr / (1 - b1^t) m / (sqrt(v) / sqrt(1 - b2^t) + eps)
- *
- * If the batch is k times the base batch, g is multiplied by sqrt(k), and lr by up to sqrt(k). */
+#include "common/kinds/optimizers/adam.h"
+
 #include <math.h>
 
 #include "common/kinds/optimizer_parts.h"
@@ -25,20 +20,7 @@
 static const struct option table_keys[] = {LR("0.001"), BETAS, EPS("1e-8")};
 static const struct option network_keys[] = {LR("0.001"), BETAS, EPS("1e-8"), WEIGHT_DECAY};
 
-ALWAYS_INLINE void adam(const struct optim *o, size_t n, const float *restrict g, float *restrict w, float *restrict m,
-                        float *restrict v)
-{
-    const struct optim c = *o;
-    AS_VECTORS
-    for (size_t i = 0; i < n; i++) {
-        const float x = tiny_flush(g[i]);
-        m[i] = tiny_flush(c.beta1 * m[i] + c.one_minus_beta1 * x);
-        v[i] = tiny_flush_state(c.beta2 * v[i] + c.one_minus_beta2 * (x * x));
-        w[i] = tiny_flush(w[i] - c.lr * m[i] / (sqrtf(v[i]) * c.root_scale + c.eps));
-    }
-}
-
-OPTIMIZER_KERNELS(adam)
+OPTIMIZER_KERNELS(optimizer_adam)
 
 /* Returns the factor on the learning rate at update t, for a batch that is k times the base batch. A larger batch
  * has less noisy gradients, which allows up to sqrt(k). But too high a rate diverges whatever the noise, most of all
@@ -62,8 +44,8 @@ static void rescale_beta2(struct optim *o, double beta2, double k, uint64_t t)
 {
     static const double LOWEST = 0.95; /* the lowest rescaled beta2: a mean of fewer squares is too noisy */
     const double decay = fmax(optimizer_compound(beta2, k), fmin(beta2, LOWEST));
-    const double newest = (1 - decay) / (1 - optimizer_power(decay, t));
-    const double now = 1 - optimizer_power(beta2, t), before = 1 - optimizer_power(beta2, t - 1);
+    const double newest = (1 - decay) / (1 - scalar_power(decay, t));
+    const double now = 1 - scalar_power(beta2, t), before = 1 - scalar_power(beta2, t - 1);
     o->beta2 = (float)((1 - newest) * now / before);
     o->one_minus_beta2 = (float)(newest * now * k);
 }
@@ -73,20 +55,13 @@ static void prepare(struct optim *o, const struct optimizer_cfg *cfg, double lr,
     const double k = optimizer_batches(cfg);
     const double rise = adam_rise(cfg->lr, k, t);
     o->rise = (float)rise;
-    o->lr = (float)(lr * rise / (1.0 - optimizer_power(cfg->beta1, t)));
-    o->root_scale = (float)(1.0 / sqrt(1.0 - optimizer_power(cfg->beta2, t)));
+    o->lr = (float)(lr * rise / (1.0 - scalar_power(cfg->beta1, t)));
+    o->root_scale = (float)(1.0 / sqrt(1.0 - scalar_power(cfg->beta2, t)));
     o->beta1 = (float)cfg->beta1;
     o->beta2 = (float)cfg->beta2;
     o->one_minus_beta1 = (float)((1.0 - cfg->beta1) * sqrt(k));
     o->one_minus_beta2 = (float)((1.0 - cfg->beta2) * k);
     if (cfg->rescales_beta2 && k > 1 && t > 1) rescale_beta2(o, cfg->beta2, k, t);
-}
-
-static void for_id(struct optim *o, float share)
-{
-    o->lr *= sqrtf(o->batches * share) / o->rise;
-    o->one_minus_beta1 /= sqrtf(share);
-    o->one_minus_beta2 /= share;
 }
 
 static const char *other_meaning(const struct optimizer_cfg *now, const struct optimizer_cfg *then)
@@ -114,7 +89,7 @@ const struct optimizer_entry optimizer_entry_adam = {
     .update_rows = update_rows,
     .slots = {{.name = "m"}, {"v", .has_squares = true}},
     .prepare = prepare,
-    .for_id = for_id,
+    .adapts_to_id = true,
     .has_means = true,
     .counts_updates = true,
     .raises_rate = true,
