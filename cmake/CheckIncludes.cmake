@@ -15,6 +15,8 @@ endif()
 set(may_common_base "")
 set(may_common_kinds "common/base;common/config/sections;common/config/table/option_rows.h;common/config/table/options.h;common/math/fmath.h;common/math/fmath_scalar.h;common/math/tiny.h")
 set(may_common_config "common/base;common/kinds;common/store/run_dir.h;common/upgrade/config.h")
+set(may_common_cuda "common/base")
+set(may_common_loan "common/base;common/config;common/math")
 set(may_common_math "common/base;common/config")
 set(may_common_net "common/base")
 set(may_common_remote "common/base")
@@ -30,7 +32,7 @@ set(may_data_prepared "common/base;common/config;common/math;common/store;data/c
 set(may_data_synth "common/base;common/math;common/store")
 set(may_data_upgrade "common/base;common/config;common/upgrade;data/counters;data/feature;data/prepared")
 set(may_model "common/base;common/config;common/math;data/feature")
-set(may_ps "common/base;common/config;common/math;common/net;common/store")
+set(may_ps "common/base;common/config;common/loan;common/math;common/net;common/store")
 set(may_worker "common;data;model")
 set(may_worker_publish "common;data;model;serve/export;serve/publish;serve/score;worker")
 set(may_serve_infer "common/base;common/config;common/math;data/counters/arithmetic;data/counters/request;data/feature;data/raw/parquet/arrow_datum.h;model;common/upgrade/config.h;data/upgrade/misread_counters.h;serve/upgrade")
@@ -48,8 +50,8 @@ set(may_cli "common;data;model;ps;worker;serve;cli")
 set(may_tests "common;data;model;ps;worker;serve;cli")
 
 # Rooms from the bottom up, where they have an order: a room may include itself and those before it.
-set(rooms_worker worker/deal worker/state worker/client worker/hot/plan worker/checks worker/session worker/step worker/ckpt
-    worker/vectors worker/erase worker/counters worker/retrieval worker/learnt worker/calibrate/applied worker/eval
+set(rooms_worker worker/deal worker/state worker/client worker/hot/plan worker/checks worker/session worker/gpu
+    worker/step worker/ckpt worker/vectors worker/erase worker/counters worker/retrieval worker/learnt worker/calibrate/applied worker/eval
     worker/calibrate worker/hot worker/publish worker/judge worker/guard worker/report worker/bench worker worker/follow)
 set(rooms_model model/layers model/layer1 model/ops model/train model/metrics model/infer model/assemble)
 set(rooms_data data/prepared/identity data/prepared/rows data/prepared/retrieval data/prepared/cache data/prepared/read

@@ -22,6 +22,7 @@ mtps_library(worker
     follow/log_state.c follow/orders.c
     follow/pass_items.c follow/requests.c follow/retention.c follow/stage.c follow/start.c follow/verdicts.c
     follow/versions.c
+    gpu/gpu.c
     guard/baseline.c guard/demand.c guard/fitness.c guard/guard.c guard/ordinary.c guard/pass_groups.c
     guard/periods.c guard/profile.c guard/retrieval.c guard/review.c guard/rules.c guard/sample.c
     guard/series.c guard/spelling.c
@@ -50,5 +51,5 @@ mtps_library(worker
     client/client_dense.c client/client_transfer.c
     client/client_mean.c client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
     upgrade/counters.c upgrade/guard.c upgrade/session.c
-  PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::writer mtps::assemble mtps::model PkgConfig::JANSSON
+  PUBLIC mtps::base mtps::config mtps::cuda mtps::net mtps::store mtps::prepared mtps::writer mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math mtps::publish)

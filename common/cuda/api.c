@@ -1,0 +1,77 @@
+/* Loads NVIDIA's libraries (api.h). They are never unloaded. */
+#include "common/cuda/api.h"
+
+#include <dlfcn.h>
+#include <stdio.h>
+#include <string.h>
+
+/* The driver gives each function as this version declares it, whatever its own version is. */
+enum { OLDEST_CUDA = 12, DECLARED_VERSION = 12000 };
+
+struct cuda_api cuda;
+
+struct function {
+    const char *name;
+    size_t member; /* its offset in struct cuda_api */
+};
+#define AS_FUNCTION(name, ...) {#name, offsetof(struct cuda_api, name)},
+
+static void set_member(const struct function *f, void *address)
+{
+    memcpy((char *)&cuda + f->member, &address, sizeof address);
+}
+
+static enum status refuse_old_driver(struct error *err)
+{
+    error_set(err, ST_USAGE, "train.device: cuda: the NVIDIA driver is too old for CUDA %d", OLDEST_CUDA);
+    return error_hint(err, ST_USAGE, "install driver 525 or newer, or use --device cpu");
+}
+
+enum status cuda_load_driver(struct error *err)
+{
+    static const struct function functions[] = {DRIVER_FUNCTIONS(AS_FUNCTION)};
+    void *library = dlopen("libcuda.so.1", RTLD_NOW | RTLD_LOCAL);
+    if (!library) {
+        error_set(err, ST_USAGE, "train.device: cuda: no NVIDIA driver is installed (%s)", dlerror());
+        return error_hint(err, ST_USAGE, "install driver 525 or newer, or use --device cpu");
+    }
+    int (*find)(const char *, void **, int, uint64_t, int *);
+    void *address = dlsym(library, "cuGetProcAddress_v2");
+    if (!address) return refuse_old_driver(err);
+    memcpy(&find, &address, sizeof find);
+    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++) {
+        if (find(functions[i].name, &address, DECLARED_VERSION, 0, NULL) || !address) return refuse_old_driver(err);
+        set_member(&functions[i], address);
+    }
+    return ST_OK;
+}
+
+static enum status load(const char *stem, int newest, const struct function *functions, size_t n, struct error *err)
+{
+    void *library = NULL;
+    char name[64];
+    for (int version = newest; !library && version >= OLDEST_CUDA; version--) {
+        snprintf(name, sizeof name, "lib%s.so.%d", stem, version);
+        library = dlopen(name, RTLD_NOW | RTLD_LOCAL);
+    }
+    for (void *address; library && n > 0 && (address = dlsym(library, functions[n - 1].name));)
+        set_member(&functions[--n], address);
+    if (n == 0) return ST_OK;
+    error_set(err, ST_USAGE, "train.device: cuda: NVIDIA's library %s cannot be loaded (%s)", stem, dlerror());
+    return error_hint(err, ST_USAGE,
+                      "install the wheel's extra, mtps[cuda], or add the libraries of CUDA 12%s to LD_LIBRARY_PATH, "
+                      "or use --device cpu",
+                      newest > OLDEST_CUDA ? " or 13" : "");
+}
+
+enum status cuda_load_nvrtc(int newest, struct error *err)
+{
+    static const struct function functions[] = {NVRTC_FUNCTIONS(AS_FUNCTION)};
+    return load("nvrtc", newest, functions, sizeof functions / sizeof *functions, err);
+}
+
+enum status cuda_load_blas(int newest, struct error *err)
+{
+    static const struct function functions[] = {BLAS_FUNCTIONS(AS_FUNCTION) AS_FUNCTION(cublasLtGetVersion, void)};
+    return load("cublasLt", newest, functions, sizeof functions / sizeof *functions, err);
+}

@@ -1,0 +1,188 @@
+/* Opens the card, and keeps its queues and its first failure (card.h). */
+#include "common/cuda/card.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/cuda/card_impl.h"
+
+enum { ERROR_OUT_OF_MEMORY = 2, ERROR_STUB_LIBRARY = 34, ERROR_NO_DEVICE = 100 };
+enum { ATTRIBUTE_MULTIPROCESSORS = 16, ATTRIBUTE_MAJOR = 75, ATTRIBUTE_MINOR = 76 };
+enum { STREAM_NON_BLOCKING = 1, EVENT_DISABLE_TIMING = 2 };
+enum { OLDEST_ARCHITECTURE = 70, OLDEST_OF_CUDA_13 = 75 };
+
+struct card card;
+
+/* ---- failures ---- */
+
+void card_fail(enum status st, const char *fmt, ...)
+{
+    if (card.status != ST_OK) return;
+    char text[sizeof card.failure.text];
+    va_list arguments;
+    va_start(arguments, fmt);
+    vsnprintf(text, sizeof text, fmt, arguments);
+    va_end(arguments);
+    card.status = error_set(&card.failure, st, "the card %s %s: %s", card.name,
+                            st == ST_NOMEM ? "is out of memory" : "has failed", text);
+    error_hint(&card.failure, st, "%s",
+               st == ST_NOMEM ? "end other programs on the card, lower train.batch_size, or use --device cpu"
+                              : "run the command again to resume from the last checkpoint, or add --device cpu");
+}
+
+void card_fail_for_host_memory(size_t bytes)
+{
+    if (card.status == ST_OK) card.status = mem_error(&card.failure, "the card's buffers in the host's memory", bytes);
+}
+
+static const char *text_of(int code)
+{
+    const char *text = NULL;
+    return cuda.cuGetErrorString(code, &text) == 0 && text ? text : "unknown error";
+}
+
+bool card_check(int code, const char *function)
+{
+    if (code)
+        card_fail(code == ERROR_OUT_OF_MEMORY ? ST_NOMEM : ST_IO, "%s (error %d in %s)", text_of(code), code, function);
+    return !code;
+}
+
+enum status card_status(struct error *err)
+{
+    if (card.status != ST_OK && err) *err = card.failure;
+    return card.status;
+}
+
+enum status card_finish(struct error *err)
+{
+    if (card.status == ST_OK) card_check(cuda.cuCtxSynchronize(), "cuCtxSynchronize");
+    return card_status(err);
+}
+
+/* ---- opening ---- */
+
+void card_choose(size_t number)
+{
+    card.number = number;
+}
+
+static enum status count_cards(int *n, struct error *err)
+{
+    int code = cuda.cuInit(0);
+    if (!code) code = cuda.cuDeviceGetCount(n);
+    if (!code && *n > 0) return ST_OK;
+    if (code == ERROR_STUB_LIBRARY) {
+        error_set(err, ST_USAGE, "train.device: cuda: libcuda.so.1 is the toolkit's stub, and no NVIDIA driver");
+        return error_hint(err, ST_USAGE, "remove the folder stubs from LD_LIBRARY_PATH, or use --device cpu");
+    }
+    if (code && code != ERROR_NO_DEVICE) {
+        error_set(err, ST_USAGE, "train.device: cuda: the NVIDIA driver does not start: %s (error %d)", text_of(code),
+                  code);
+        return error_hint(err, ST_USAGE, "see whether nvidia-smi works, or use --device cpu");
+    }
+    error_set(err, ST_USAGE, "train.device: cuda: the NVIDIA driver shows no card");
+    return error_hint(err, ST_USAGE, "check nvidia-smi and CUDA_VISIBLE_DEVICES, or use --device cpu");
+}
+
+static int attribute(int device, int which)
+{
+    int value = 0;
+    (void)DRIVER(cuDeviceGetAttribute, &value, which, device);
+    return value;
+}
+
+static enum status load_libraries(struct error *err)
+{
+    if (card.architecture < OLDEST_ARCHITECTURE) {
+        error_set(err, ST_USAGE, "train.device: cuda: the card %s has compute capability %d.%d, but 7.0 is needed",
+                  card.name, card.architecture / 10, card.architecture % 10);
+        return error_hint(err, ST_USAGE, "choose another card with CUDA_VISIBLE_DEVICES, or use --device cpu");
+    }
+    int driver = 0;
+    (void)DRIVER(cuDriverGetVersion, &driver);
+    const int newest = driver >= 13000 && card.architecture >= OLDEST_OF_CUDA_13 ? 13 : 12;
+    TRY(cuda_load_nvrtc(newest, err));
+    return cuda_load_blas(newest, err);
+}
+
+static void describe_kind(const char *model, int device)
+{
+    int major = 0, minor = 0;
+    cuda.nvrtcVersion(&major, &minor);
+    const char *tf32 = getenv("NVIDIA_TF32_OVERRIDE");
+    snprintf(card.kind, sizeof card.kind, "%.48s with %d multiprocessors, NVRTC %d.%d, cuBLASLt %zu%s", model,
+             attribute(device, ATTRIBUTE_MULTIPROCESSORS), major, minor, cuda.cublasLtGetVersion(),
+             tf32 && !strcmp(tf32, "0") ? ", no TF32" : "");
+}
+
+static void start(int device)
+{
+    void *context = NULL;
+    (void)DRIVER(cuDevicePrimaryCtxRetain, &context, device);
+    (void)DRIVER(cuCtxSetCurrent, context);
+    for (size_t i = 0; i < CARD_QUEUES; i++) (void)DRIVER(cuStreamCreate, &card.queues[i], STREAM_NON_BLOCKING);
+}
+
+enum status card_open(struct error *err)
+{
+    if (card.is_open || card.status != ST_OK) return card_status(err);
+    int n = 0, device = 0;
+    char model[256] = "";
+    TRY(cuda_load_driver(err));
+    TRY(count_cards(&n, err));
+    const int number = (int)(card.number % (size_t)n);
+    (void)DRIVER(cuDeviceGet, &device, number);
+    (void)DRIVER(cuDeviceGetName, model, sizeof model, device);
+    snprintf(card.name, sizeof card.name, "%s (cuda:%d)", model, number);
+    card.architecture = 10 * attribute(device, ATTRIBUTE_MAJOR) + attribute(device, ATTRIBUTE_MINOR);
+    TRY(card_status(err));
+    TRY(load_libraries(err));
+    describe_kind(model, device);
+    start(device);
+    card.is_open = card.status == ST_OK;
+    return card_status(err);
+}
+
+bool card_is_open(void)
+{
+    return card.is_open;
+}
+
+const char *card_name(void)
+{
+    return card.name;
+}
+
+const char *card_kind(void)
+{
+    return card.kind;
+}
+
+/* ---- events ---- */
+
+void card_event_set(struct card_event *e, enum card_queue queue)
+{
+    if (!e->handle) (void)DRIVER(cuEventCreate, &e->handle, EVENT_DISABLE_TIMING);
+    (void)DRIVER(cuEventRecord, e->handle, card.queues[queue]);
+}
+
+void card_event_follow(const struct card_event *e)
+{
+    if (e->handle) (void)DRIVER(cuStreamWaitEvent, card.queues[CARD_WORK], e->handle, 0);
+}
+
+enum status card_event_wait(const struct card_event *e, struct error *err)
+{
+    if (e->handle) (void)DRIVER(cuEventSynchronize, e->handle);
+    return card_status(err);
+}
+
+void card_event_close(struct card_event *e)
+{
+    if (e->handle) cuda.cuEventDestroy(e->handle);
+    e->handle = NULL;
+}

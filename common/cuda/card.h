@@ -1,0 +1,42 @@
+/* The process's NVIDIA card. Only the thread that has opened it may call the functions of this folder.
+ *
+ * Work for the card is queued, and so a failure shows some calls later. Most functions therefore return nothing. The
+ * first failure is remembered, all later calls do nothing, and card_status() reports it. */
+#ifndef MTPS_CUDA_CARD_H
+#define MTPS_CUDA_CARD_H
+
+#include <stddef.h>
+
+#include "common/base/status.h"
+
+/* Says which card to open, modulo the number of visible ones. The default is 0. */
+void card_choose(size_t number);
+/* Loads NVIDIA's libraries and opens the card, unless that has been done. ST_USAGE says what is missing. The card stays
+ * open until the process ends, and a child that is forked afterwards cannot use it. */
+enum status card_open(struct error *err) MUST_USE;
+bool card_is_open(void);
+/* Of the open card: a description for people, and all that the bits of a result depend on. */
+const char *card_name(void);
+const char *card_kind(void);
+
+/* ST_NOMEM if the card was full, and ST_IO if it has failed. Only a new process can go on after that. */
+enum status card_status(struct error *err) MUST_USE;
+/* Waits for all queued work, and gives card_status(). */
+enum status card_finish(struct error *err) MUST_USE;
+
+/* The work of each queue is done in order. Everything goes into CARD_WORK unless a function takes a queue. */
+enum card_queue { CARD_WORK, CARD_UPLOADS, CARD_QUEUES };
+
+/* A point in a queue. A zeroed event has been reached. */
+struct card_event {
+    void *handle;
+};
+/* Sets the event to the end of what the queue has now. */
+void card_event_set(struct card_event *e, enum card_queue queue);
+/* Makes later work of CARD_WORK wait for the event. */
+void card_event_follow(const struct card_event *e);
+/* Waits for the event, and gives card_status(). */
+enum status card_event_wait(const struct card_event *e, struct error *err) MUST_USE;
+void card_event_close(struct card_event *e);
+
+#endif

@@ -1,0 +1,80 @@
+/* Describes a product to cuBLASLt (product.h). That library stores matrices column by column, so it computes the
+ * transposed result from b and a. */
+#include "common/cuda/product.h"
+
+#include "common/cuda/card_impl.h"
+
+enum { TYPE_F32 = 0, TYPE_BF16 = 14, COMPUTE_F32 = 68, COMPUTE_TF32 = 77 };
+enum { LAYOUT_BATCH_COUNT = 5, LAYOUT_BATCH_OFFSET = 6 };
+enum { PRODUCT_TRANSA = 3, PRODUCT_TRANSB = 4, PRODUCT_EPILOGUE = 7, PRODUCT_BIAS = 8, PRODUCT_BIAS_STRIDE = 10 };
+enum { EPILOGUE_BIAS = 4, EPILOGUE_RELU_BIAS = 6 };
+enum { WISH_WORKSPACE = 1, WISH_REDUCTIONS = 3, WISH_ALIGNMENT_A = 5, WISH_ALIGNMENT_D = 8 };
+enum { REDUCTION_IN_COMPUTE_TYPE = 2, STATUS_ALLOC_FAILED = 3 };
+enum { WORKSPACE_BYTES = 16 << 20, ALIGNMENT = 16 };
+
+static bool check(int code, const char *function)
+{
+    if (code) card_fail(code == STATUS_ALLOC_FAILED ? ST_NOMEM : ST_IO, "cuBLASLt gave error %d in %s", code, function);
+    return !code;
+}
+#define BLAS(function, ...) (card.status == ST_OK && check(cuda.function(__VA_ARGS__), #function))
+#define SET(object, handle, attribute, type, value)                                                                    \
+    (void)BLAS(cublasLt##object##SetAttribute, handle, attribute, &(type){value}, sizeof(type))
+
+static void *make_layout(struct card_matrix x, size_t rows, size_t columns, size_t copies, bool bf16)
+{
+    void *layout = NULL;
+    (void)BLAS(cublasLtMatrixLayoutCreate, &layout, bf16 ? TYPE_BF16 : TYPE_F32, x.transposed ? rows : columns,
+               x.transposed ? columns : rows, (int64_t)x.ld);
+    if (copies == 1) return layout;
+    SET(MatrixLayout, layout, LAYOUT_BATCH_COUNT, int32_t, (int32_t)copies);
+    SET(MatrixLayout, layout, LAYOUT_BATCH_OFFSET, int64_t, (int64_t)x.step);
+    return layout;
+}
+
+static void *make_operation(const struct card_product *p)
+{
+    void *operation = NULL;
+    (void)BLAS(cublasLtMatmulDescCreate, &operation, p->bf16 ? COMPUTE_F32 : COMPUTE_TF32, TYPE_F32);
+    SET(MatmulDesc, operation, PRODUCT_TRANSA, int32_t, p->b.transposed);
+    SET(MatmulDesc, operation, PRODUCT_TRANSB, int32_t, p->a.transposed);
+    if (!p->bias.at) return operation;
+    SET(MatmulDesc, operation, PRODUCT_EPILOGUE, uint32_t, p->relu ? EPILOGUE_RELU_BIAS : EPILOGUE_BIAS);
+    SET(MatmulDesc, operation, PRODUCT_BIAS, void *, p->bias.at);
+    if (p->copies > 1) SET(MatmulDesc, operation, PRODUCT_BIAS_STRIDE, int64_t, (int64_t)p->bias.step);
+    return operation;
+}
+
+/* Takes the heuristic's first algorithm. One that was chosen by timing could change the bits from run to run. */
+static void choose(void *operation, void *a, void *b, void *c, struct blas_choice *choice)
+{
+    void *wishes = NULL;
+    int found = 0;
+    (void)BLAS(cublasLtMatmulPreferenceCreate, &wishes);
+    SET(MatmulPreference, wishes, WISH_WORKSPACE, uint64_t, WORKSPACE_BYTES);
+    SET(MatmulPreference, wishes, WISH_REDUCTIONS, uint32_t, REDUCTION_IN_COMPUTE_TYPE);
+    for (int which = WISH_ALIGNMENT_A; which <= WISH_ALIGNMENT_D; which++)
+        SET(MatmulPreference, wishes, which, uint32_t, ALIGNMENT);
+    if (BLAS(cublasLtMatmulAlgoGetHeuristic, card.blas, operation, b, a, c, c, wishes, 1, choice, &found) && !found)
+        card_fail(ST_IO, "cuBLASLt has no algorithm for a matrix product");
+    if (wishes) cuda.cublasLtMatmulPreferenceDestroy(wishes);
+}
+
+void product_queue(const struct card_product *p, void *stream, void **workspace)
+{
+    if (!card.blas) (void)BLAS(cublasLtCreate, &card.blas);
+    void *operation = make_operation(p);
+    void *a = make_layout(p->a, p->m, p->k, p->copies, p->bf16);
+    void *b = make_layout(p->b, p->k, p->n, p->copies, p->bf16);
+    void *c = make_layout(p->c, p->m, p->n, p->copies, p->bf16 && !p->f32_result);
+    struct blas_choice choice = {0};
+    choose(operation, a, b, c, &choice);
+    if (choice.workspace_bytes && !*workspace) (void)DRIVER(cuMemAlloc, workspace, WORKSPACE_BYTES);
+    const float one = 1, kept = p->adds ? 1 : 0;
+    (void)BLAS(cublasLtMatmul, card.blas, operation, &one, p->b.at, b, p->a.at, a, &kept, p->c.at, c, p->c.at, c,
+               choice.algorithm, choice.workspace_bytes ? *workspace : NULL, choice.workspace_bytes, stream);
+    if (c) cuda.cublasLtMatrixLayoutDestroy(c);
+    if (b) cuda.cublasLtMatrixLayoutDestroy(b);
+    if (a) cuda.cublasLtMatrixLayoutDestroy(a);
+    if (operation) cuda.cublasLtMatmulDescDestroy(operation);
+}
