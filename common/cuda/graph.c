@@ -54,7 +54,7 @@ static struct use *name_use(struct card_graph *g, const void *what)
     const size_t known = g->names.n;
     uint32_t i;
     if (!ARRAY_RESERVE(g->uses, g->max_uses, known + 1) || !ARRAY_RESERVE(g->named, g->max_named, g->n_named + 1) ||
-        (i = key_set_add(&g->names, hash_mix((uintptr_t)what))) == SET_NONE) {
+        (i = key_set_add(&g->names, (uintptr_t)what)) == SET_NONE) {
         card_fail_for_host_memory(known * sizeof *g->uses);
         return NULL;
     }
