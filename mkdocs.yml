@@ -54,6 +54,7 @@ nav:
       - train/running.md
       - train/several-hosts.md
       - train/cluster.md
+      - train/gpu.md
       - train/hot-start.md
       - serve/every-day.md
       - serve/deployment.md

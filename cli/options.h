@@ -120,6 +120,10 @@ struct cli_option {
 #define RUN_DIR_OPTION(letter)                                                          \
     {"run-dir", letter, "DIR", AS_KEY("run_dir"),                                       \
      .help = "run directory, which holds checkpoints, metrics and logs (default: runs/NAME)"}
+#define DEVICE_OPTION                                                                   \
+    {"device", 0, "cpu|cuda", AS_KEY("train.device"),                                   \
+     .help = "what computes the steps: the CPU, or an NVIDIA card for each worker "     \
+             "(default: the device that the run or its source has last used, or else cpu)"}
 #define SERVERS_OPTION(field)                                                           \
     {"servers", 's', "S", AS_WHOLE(field, 1, 65536 /* the range of cluster.servers */),           \
      .help = "under mpirun: number of ranks that act as parameter servers"}

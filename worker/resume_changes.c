@@ -162,6 +162,15 @@ static void warn_of_table_rates(const struct session *session, const struct sett
                  "because each table is frozen or has a rate of its own");
 }
 
+static void warn_of_device(const struct train_run *r, const struct settings *then)
+{
+    if (r->settings->train.device == then->train.device) return;
+    log_line(LOG_WARN, "train",
+             "the run moves from %s at step %" PRIu64 ", so the model will differ in its last bits from that of a run "
+             "on one device",
+             then->train.device == DEVICE_CUDA ? "a card to the CPU" : "the CPU to a card", r->state.step);
+}
+
 static void log_changes(const struct train_run *r, const struct settings *then, const struct train_state *stored)
 {
     const struct settings *now = r->settings;
@@ -170,6 +179,7 @@ static void log_changes(const struct train_run *r, const struct settings *then, 
     const struct decision *rates = decisions_find(now, RATE_CHANGES);
     if (rates) log_line(LOG_INFO, "train", "the learning rates change %s", rates->text);
     if (r->state.step < r->total_steps && !r->state.stopped_early) {
+        warn_of_device(r, then);
         warn_of_network_rate(r->spec->session, then);
         warn_of_table_rates(r->spec->session, then);
     }

@@ -103,6 +103,7 @@ static enum status check_options(struct cli_parser *p)
 
 static const struct cli_option options[] = {
     RUN_DIR_OPTION('o'),
+    DEVICE_OPTION,
     {"workers", 0, "N", AS_WHOLE(workers, 1, MAX_WORKERS),
      .help = "start N workers and the parameter servers as processes on this host"},
     {WORKERS_RANK_OPTION, AS_FLAG(is_rank)},
@@ -151,6 +152,7 @@ static const struct cli_option options[] = {
     {"trial", AS_FLAG(run.is_trial)},     /* for mtps init */
     {"scratch", AS_FLAG(run.is_scratch)}, /* for mtps init and Python's Estimator */
     {"curve", AS_FLAG(run.draws_curve)}, /* for mtps compare: see validation_trace() */
+    {"first-card", 0, "N", AS_WHOLE(run.first_card, 0, INT_MAX)}, /* for mtps compare */
     {"pause-fd", 0, "FD",
      AS_WHOLE(run.pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
     {"resume", 'r', "WHEN", AS_CHOICE(run.resume), .choices = "auto|require|never",
@@ -174,6 +176,7 @@ static const struct cli_syntax command_line = {
         "Examples:\n"
         "  mtps train my.yaml\n"
         "  mtps train my.yaml --workers 2 --servers 1\n"
+        "  mtps train my.yaml --device cuda\n"
         "  mtps train runs/my\n"
         "  mtps train --from runs/my --add-task like=is_like --data 'new/*.csv'\n"
         "  mtps train my.yaml --from vectors/ --run-dir runs/imported\n"

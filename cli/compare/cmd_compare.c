@@ -108,6 +108,7 @@ static const struct cli_option options[] = {
     {"on", 0, "ROWS,...", AS_CUSTOM(read_splits),
      .help = "splits to evaluate on: eval, valid, train; the first one picks the best combination (default: "
              "eval, or valid if data.eval is not given)"},
+    DEVICE_OPTION,
     {"jobs", 0, "N", AS_WHOLE(compare.jobs, 1, 1024),
      .help = "number of runs to train in parallel (default: as many as the cores and the memory allow)"},
     {"workers", 0, "N", AS_WHOLE(compare.workers, 1, 4096),

@@ -8,6 +8,7 @@
 #include "cli/compare/compare_starts.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
+#include "cli/config/train_check.h"
 #include "cli/hints/valid_rows.h"
 #include "cli/job/inherit.h"
 #include "cli/job/vectors/vector_start.h"
@@ -158,6 +159,7 @@ enum status planner_load_cell(struct planner *p, const struct compare_cell *cell
     if (st == ST_OK) st = assemble_check(*out, p->err);
     const struct rule_facts facts = {.has = {[TRAIT_COMPARE] = true, [TRAIT_FOLLOW] = (*out)->follow.enabled}};
     if (st == ST_OK) st = rules_check(RULES_TRAINING, NULL, &facts, p->err);
+    if (st == ST_OK) st = train_check_device(*out, p->err);
     if (st != ST_OK) {
         settings_destroy(*out);
         *out = NULL;

@@ -56,6 +56,7 @@ struct child {
     long log_start; /* of this child's lines in output.log */
     enum phase phase;
     int pause_fd; /* -1: none */
+    size_t seat;  /* a number that no other working child had at its start; it chooses the card */
     uint64_t bytes; /* of memory, when last measured */
     double since;   /* when it began to work, by clock_seconds() */
 };
@@ -132,6 +133,8 @@ static enum status make_command(struct crowd *w, const struct child *ch, struct 
         key_changes_add(&l->words, (const char *const[]){"mtps", "train"}, 2);
         TRY(compare_command_train(c, r, threads_of_run(w), &l->words, w->err));
         if (l->pause_fd >= 0) compare_command_add(&l->words, arena_printf(c->arena, "--pause-fd=%d", l->pause_fd));
+        const size_t first_card = ch->seat * (c->args->workers ? c->args->workers : 1);
+        if (first_card) compare_command_add(&l->words, arena_printf(c->arena, "--first-card=%zu", first_card));
     } else {
         const char *const words[] = {"mtps", "eval", "--ckpt", r->dir, "--on", compare_on_names[ch->need.on]};
         key_changes_add(&l->words, words, sizeof words / sizeof *words);
@@ -193,10 +196,18 @@ static void close_pause(struct child *ch)
     ch->pause_fd = -1;
 }
 
+static bool is_taken(const struct crowd *w, size_t seat)
+{
+    for (const struct child *ch = w->children; ch < w->children + w->places; ch++)
+        if (ch->pid && ch->phase == CHILD_WORKING && ch->seat == seat) return true;
+    return false;
+}
+
 static enum status start(struct crowd *w, struct child *ch, struct compare_run *r,
                          struct need need)
 {
     *ch = (struct child){.run = r, .need = need, .pause_fd = -1};
+    while (is_taken(w, ch->seat)) ch->seat++;
     int other_end;
     const bool may_pause = need.step == STEP_TRAIN && r->until && !w->c->args->workers;
     if (!may_pause || !pause_open(&ch->pause_fd, &other_end)) return spawn(w, ch, -1);

@@ -40,6 +40,11 @@ enum status train_check_job(const struct settings *s, struct error *err)
     return idle_keys_log_skipped(s, err);
 }
 
+enum status train_check_device(const struct settings *s, struct error *err)
+{
+    return rules_check(RULES_STEPPING, s, &(struct rule_facts){0}, err);
+}
+
 /* ---- the steps that need a model ---- */
 
 static enum status check_items(const struct schema *schema, const struct model_tables *tables, struct error *err)
@@ -241,6 +246,7 @@ enum status train_check(const struct settings *s, char **unread, struct error *e
 {
     TRY(schema_check(s, unread, err));
     TRY(check_kind_of_job(s, err));
+    TRY(train_check_device(s, err));
     if (s->pretrain.settings) {
         enum status st = check_training(s->pretrain.settings, err);
         if (st != ST_OK) return error_wrap(err, st, "pretrain");

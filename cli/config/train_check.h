@@ -13,6 +13,9 @@
  * settings. */
 enum status train_check_job(const struct settings *s, struct error *err) MUST_USE;
 
+/* Refuses a model that the device cannot train. Only a training with steps left asks this. */
+enum status train_check_device(const struct settings *s, struct error *err) MUST_USE;
+
 struct model_tables;
 /* Checks the tables against their memory limit. The servers do so too, but they start only after the run's directory
  * has changed. */

@@ -7,6 +7,7 @@
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/holdout.h"
+#include "cli/job/job_device.h"
 #include "cli/job/kept_erasures.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job_shape.h"
@@ -16,6 +17,7 @@
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
 #include "common/config/decisions.h"
+#include "common/config/device.h"
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
 #include "common/kinds/loss.h"
@@ -51,6 +53,8 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     if (!resume && !start->run && !start->is_pretraining) TRY(from_rows_settle_streams(s, true, err));
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
+    const struct device_origin origin = {start->in_place, start->previous};
+    if (!resume) TRY(device_inherit(s, job_device_find(s, origin, start->hot.ckpt), err));
     if (start->run) TRY(auto_weight_keep(s, start->run, NULL, err));
     if (!resume && !start->run) {
         const char *config = start->hot.ckpt ? ckpt_meta(start->hot.ckpt)->config : NULL;

@@ -100,7 +100,9 @@ static void record_exchange(const struct settings *s, const char *taken, bool is
 void decide_record_shape(const struct settings *s, const char *taken)
 {
     const struct train_cfg *t = &s->train;
-    const bool is_raised = t->batch_size != t->base_batch_size && !config_given(s, "train.batch_size");
+    /* On a card, a raised batch decides neither the lanes nor the exchange. */
+    const bool is_raised =
+        t->batch_size != t->base_batch_size && !config_given(s, "train.batch_size") && t->device == DEVICE_CPU;
     const char *lanes = is_raised ? "this many parts of a batch suit its size and the model's"
                                   : "this many parts of a batch suit the number of workers";
     put_key(s, (struct decision){"train.batch_size", DECIDED_COUNT(t->batch_size)}, taken ? taken : why_batch(s));
@@ -115,8 +117,8 @@ void decide_record_shape(const struct settings *s, const char *taken)
     if (t->window_rows != s->data.shuffle_window)
         decisions_put(
             s, (struct decision){"train.window_rows", DECIDED_COUNT(t->window_rows), .key = "data.shuffle_window"},
-            "%zu lanes share the memory of %d shuffle windows of %zu rows", t->lanes, SHAPE_LEAST_FACTOR,
-            s->data.shuffle_window);
+            "%zu %s the memory of %d shuffle windows of %zu rows", t->lanes, t->lanes == 1 ? "lane has" : "lanes share",
+            SHAPE_LEAST_FACTOR, s->data.shuffle_window);
 }
 
 void decide_record_obstacle(const struct settings *s, const char *obstacle)

@@ -52,6 +52,7 @@ static enum status give_same_result(struct settings *then, const struct settings
 {
     struct buffer a = {0}, b = {0};
     enum status st = ST_OK;
+    then->train.device = now->train.device; /* a run that moves keeps its metrics */
     if (shape_equal(shape_resumed(now, shape_of(then)), shape_of(then))) {
         st = shape_set(then, shape_of(now), err);
         then->train.has_network_staleness = now->train.has_network_staleness;

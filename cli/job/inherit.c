@@ -5,10 +5,12 @@
 
 #include "cli/config/from_rows.h"
 #include "cli/config/rare_task.h"
+#include "cli/job/job_device.h"
 #include "cli/job/job_shape.h"
 #include "cli/job/vectors/vector_start.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
+#include "common/config/device.h"
 #include "common/config/load/hot_mode.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
@@ -88,7 +90,9 @@ enum status inherit_from_checkpoint(struct settings *s, const char *resume, cons
                                     struct error *err)
 {
     if (resume) return inherit_from_path(s, resume, false, err);
-    return hot->ckpt ? inherit_from_hot(s, hot->ckpt, err) : inherit_from_earlier_training(s, err);
+    if (!hot->ckpt) return inherit_from_earlier_training(s, err);
+    TRY(inherit_from_hot(s, hot->ckpt, err));
+    return device_inherit(s, job_device_find(s, (struct device_origin){0}, hot->ckpt), err);
 }
 
 /* Copies the settings that a followed job must keep (inherit.h) from the newest checkpoint in run_dir, and sets
@@ -138,8 +142,10 @@ enum status inherit_from_journal(struct settings *s, size_t workers, const char 
 {
     bool found;
     TRY(inherit_from_run(s, s->run_dir, &found, err));
+    if (!found && replay) TRY(inherit_from_run(s, replay, &(bool){false}, err));
+    /* The journal has the device with which a stage began, which need not be the last one. */
+    if (found || replay) TRY(device_inherit(s, job_device_find(s, (struct device_origin){true, replay}, NULL), err));
     if (found) return keep_followed_weights(s, s->run_dir, err);
-    if (replay) TRY(inherit_from_run(s, replay, &found, err));
     if (replay) return keep_followed_weights(s, replay, err);
     TRY(from_rows_settle_streams(s, true, err));
     if (s->hot_start.from) {

@@ -123,7 +123,8 @@ static enum status setup(struct job *j, struct error *err)
     const struct cluster_cfg *c = &j->settings->cluster;
     const size_t written = j->is_server ? c->server_threads : c->threads;
     parallel_set_limit(written);
-    if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
+    const struct train_cfg *t = &j->settings->train;
+    if (!j->is_server) TRY(blas_select(t->products == PRODUCTS_BLAS && t->device == DEVICE_CPU, err));
     TRY(written ? threads_create(written, &j->threads, err)
                 : threads_create_up_to(layout_threads(j), &j->threads, err));
     if (j->leader && !written && usable_cores() < allowed_cores())
@@ -363,9 +364,9 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
 {
     enum status st = ST_OK;
     layout_log(j, spec);
-    if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
-        cli_say_bf16();
-    if (spec->uses & SESSION_TRAIN) TRY(compare_kernels(j, err));
+    const bool trains_on_cpu = spec->uses & SESSION_TRAIN && j->settings->train.device == DEVICE_CPU;
+    if (j->leader && trains_on_cpu && j->settings->train.precision == PRECISION_BF16) cli_say_bf16();
+    if (trains_on_cpu) TRY(compare_kernels(j, err));
     struct session_spec own = *spec;
     own.crew = &j->crew;
     own.threads = j->threads ? threads_size(j->threads) : j->settings->cluster.threads;

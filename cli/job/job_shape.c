@@ -26,6 +26,14 @@ static bool was_lowered(const struct ckpt *ckpt)
     return shapes && shapes->n_earlier && shapes->earlier[shapes->n_earlier - 1].batch_size > shapes->now.batch_size;
 }
 
+static struct run_shape stored_shape(const struct settings *then, const struct ckpt *ckpt)
+{
+    const struct step_shapes *shapes = ckpt_meta(ckpt)->shapes;
+    struct run_shape shape = shape_of(then);
+    shape.widens_windows = shapes && shapes->now.window_rows > then->data.shuffle_window;
+    return shape;
+}
+
 enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *asks_for_auto, struct error *err)
 {
     struct ckpt *ckpt;
@@ -33,7 +41,7 @@ enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *a
     TRY(ckpt_open(checkpoint, false, &ckpt, err));
     enum status st = settings_parse(ckpt_meta(ckpt)->config, checkpoint, NULL, 0, &then, err);
     *asks_for_auto = st == ST_OK && shape_asks_for_auto(s, then, was_lowered(ckpt));
-    if (st == ST_OK) st = continue_from(s, shape_of(then), err);
+    if (st == ST_OK) st = continue_from(s, stored_shape(then, ckpt), err);
     settings_destroy(then);
     ckpt_close(ckpt);
     return st;
@@ -70,7 +78,8 @@ enum status job_shape_tell(struct job *j, struct error *err)
 {
     if (!j->net) return ST_OK;
     const struct run_shape own = shape_of(j->settings);
-    uint64_t v[] = {own.batch, own.base, own.lanes, own.staleness, own.network_staleness, own.wire, own.rescales_beta2};
+    uint64_t v[] = {own.batch, own.base,           own.lanes,         own.staleness, own.network_staleness,
+                    own.wire,  own.rescales_beta2, own.widens_windows};
     void *data = v;
     size_t bytes = sizeof v;
     TRY(transport_bcast(j->net, j->topology.worker_rank[0], &data, &bytes, err));
@@ -79,8 +88,8 @@ enum status job_shape_tell(struct job *j, struct error *err)
         assert(bytes == sizeof v); /* all ranks have one build */
         memcpy(v, data, sizeof v);
         mem_free(data);
-        st = shape_set(j->settings, (struct run_shape){v[0], v[1], v[2], v[3], v[4], (enum wire_format)v[5], v[6] != 0},
-                       err);
+        const struct run_shape told = {v[0], v[1], v[2], v[3], v[4], (enum wire_format)v[5], v[6] != 0, v[7] != 0};
+        st = shape_set(j->settings, told, err);
     }
     return job_agree(j, st, "choosing the batch", err);
 }

@@ -266,7 +266,7 @@ void layout_log_lanes(const struct job *j)
                                                   "and it adds lanes once it has caught up"
                  : lanes && batch % (2 * lanes) ? "raise train.lanes, and make train.batch_size a multiple of it"
                                                 : "raise train.lanes, which a run also accepts when it resumes");
-    else if (j->all_threads > busy)
+    else if (j->all_threads > busy && j->settings->train.device == DEVICE_CPU)
         log_line(LOG_DETAIL, "job",
                  "a batch of %zu rows keeps only %zu of %zu threads fully busy; "
                  "raise train.batch_size to use more",

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/job/binding.h"
+#include "cli/job/job_device.h"
 #include "cli/job/layout.h"
 #include "cli/launch/rank_variables.h"
 #include "common/base/mem.h"
@@ -17,6 +18,8 @@
 /* Ranks sleep only if a host would have at least so many workers, beside its server. In smaller jobs, all ranks keep
  * working. */
 enum { MANY_WORKERS = 8 };
+/* The most cards that a host is expected to have. Up to so many workers may each have one, and so stay awake. */
+enum { MOST_CARDS = 16 };
 
 /* ---- obstacles ---- */
 
@@ -147,6 +150,10 @@ static enum status lend(struct job *j, size_t n_servers, int *host, int *keeper,
 enum status lend_cores(struct job *j, size_t n_servers, struct error *err)
 {
     if (most_workers(j) < MANY_WORKERS) return ST_OK;
+    bool need_cards = j->leader && most_workers(j) <= MOST_CARDS &&
+                      job_device_find(j->settings, (struct device_origin){.in_place = true}, NULL) == DEVICE_CUDA;
+    TRY(job_tell_flag(j, &need_cards, err));
+    if (need_cards) return ST_OK;
     const size_t n = (size_t)j->topology.size;
     int *host = NULL, *keeper = mem_array(n, sizeof *keeper);
     enum status st = keeper ? layout_hosts(j, &host, err) : mem_error(err, "ranks", n * sizeof *keeper);

@@ -3,7 +3,7 @@
  * If all were workers, each would send a whole dense gradient to its host's server in every step. So the surplus
  * ranks sleep (common/net/sleepers.h), and the host's remaining worker and server run threads on all their cores. No
  * rank sleeps if the user has configured the layout, or if some rank may not use the cores of the others on its
- * host. */
+ * host. A job on cards keeps up to 16 workers on a host, since each may have a card of its own. */
 #ifndef MTPS_CLI_JOB_LEND_H
 #define MTPS_CLI_JOB_LEND_H
 

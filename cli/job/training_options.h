@@ -18,6 +18,7 @@ struct training_options {
     const char *replay;
     uint64_t until;           /* the step to stop at; 0: the end */
     uint64_t pause_fd;        /* a socket on which the run awaits `mtps compare` at step `until`; 0: none */
+    uint64_t first_card;      /* the card of each host's first worker */
     bool is_earlier;          /* a pretraining or first training: it neither prints nor publishes */
     struct run_sequel sequel; /* what the caller does with the trained model; the training then prints no result */
     /* A callback, or NULL, that may cancel a new run by setting *is_skipped, once its training rows have been

@@ -82,8 +82,8 @@ static bool holds_on_any_host(const char *entry)
         "HOME=", "HOST=", "HOSTNAME=", "USER=", "LOGNAME=", "SHELL=", "SHLVL=", "_=", "PWD=",
         "OLDPWD=", "TMPDIR=", "TMP=", "TEMP=", "DISPLAY=", "KRB5CCNAME=", "SSH_", "XDG_", "DBUS_",
         "BASH_", "LD_", "NSS_WRAPPER_",
-        /* variables of the host's cores and network */
-        "OMP_", "OPENBLAS_", "HWLOC_", "UCX_", "FI_", "PSM",
+        /* variables of the host's cores, cards and network */
+        "OMP_", "OPENBLAS_", "HWLOC_", "CUDA_VISIBLE_DEVICES=", "NVIDIA_VISIBLE_DEVICES=", "UCX_", "FI_", "PSM",
         /* variables of MPI and the schedulers */
         "OMPI_", "OPAL_", "ORTE_", "PRTE_", "PMI_", "PMIX_", "SLURM", "PBS_", "SGE_"};
     // clang-format on

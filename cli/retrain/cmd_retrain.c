@@ -6,6 +6,7 @@
 #include "cli/eval/against.h"
 #include "cli/hints/train_again.h"
 #include "cli/config/idle_keys.h"
+#include "cli/job/job_device.h"
 #include "cli/job/lead.h"
 #include "cli/job/training/training.h"
 #include "cli/plan/memory_notice.h"
@@ -108,11 +109,12 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
         train_again_with_seed(is_whole ? r->typed.text : NULL, r->config.written->seed, o->hot);
     struct place place = {
         .start = {.needs_all_files = true, .lists_counted_files = true, .stale = {again.text, r->runs.own_source}}};
-    char source[PATH_MAX] = "", erased[PATH_MAX];
+    char source[PATH_MAX] = "", erased[PATH_MAX], previous[PATH_MAX];
     const bool is_from_scratch = j->leader && (r->is_from_scratch || runs_is_from_scratch(&r->runs, r->runs.number));
     if (j->leader && !is_from_scratch) find_source(&r->runs, source);
     place.start.keeps_settings = j->leader && same_place(source, r->runs.served) && runs_served_is_unchanged(&r->runs);
     place.start.published_in = o->publish;
+    if (j->leader) place.start.previous = runs_last_trained(&r->runs, previous);
     if (j->leader) place.start.erasures_from = runs_with_erasures(&r->runs, erased);
     if (place.start.erasures_from) {
         place.start.known_until = runs_tested_until(&r->runs);
@@ -153,10 +155,25 @@ static enum status train_current(struct retraining *r, struct error *err)
     return train_once(r, &is_skipped, err);
 }
 
+static enum status open_runs(void *retraining, struct error *err)
+{
+    struct retraining *r = retraining;
+    return runs_open(&r->runs, &r->config, err);
+}
+
+/* Opens the cards of a new run before an old run is removed to make room for it. */
+static enum status open_cards(struct retraining *r, struct error *err)
+{
+    struct job *j = &r->job;
+    char last[PATH_MAX];
+    const struct device_origin origin = {.previous = j->leader ? runs_last_trained(&r->runs, last) : NULL};
+    job_device_choose_card(j, 0);
+    return job_device_open_early(j, origin, j->leader && runs_need_another(&r->runs), err);
+}
+
 static enum status choose_run(void *retraining, struct error *err)
 {
     struct retraining *r = retraining;
-    TRY(runs_open(&r->runs, &r->config, err));
     return runs_choose(&r->runs, &r->is_final, err);
 }
 
@@ -165,6 +182,8 @@ static enum status choose_run(void *retraining, struct error *err)
 static enum status train(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
+    TRY(job_lead(j, open_runs, r, "--runs", err));
+    TRY(open_cards(r, err));
     TRY(job_lead(j, choose_run, r, "--runs", err));
     TRY(job_tell_flag(j, &r->is_final, err));
     enum status st = train_current(r, err);

@@ -42,6 +42,7 @@ static const struct cli_option options[] = {
     {"force", AS_FLAG(o.force), .help = "publish without comparing, even if earlier runs cannot be read"},
     {"until", 0, "STEP", AS_WHOLE(o.until, 1, UINT64_MAX),
      .help = "stop the training after this step, with a checkpoint and exit code 75"},
+    DEVICE_OPTION,
     SERVERS_OPTION(o.servers),
     {RETRAIN_LAUNCHED_OPTION, AS_FLAG(o.is_launched)},
     {"restarted", AS_FLAG(o.is_restart)}, /* set by mtps launch; a restart never takes a mirror from another job */

@@ -21,6 +21,8 @@
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/same_place.h"
+#include "common/config/config.h"
+#include "common/config/device.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/lock.h"
 #include "common/store/run_dir.h"
@@ -119,6 +121,17 @@ static enum status renew_notes(const struct run_series *r, struct retrain_config
     return *r->served ? renew_note(r, r->served, c, err) : ST_OK;
 }
 
+/* The device is left out, because a run may resume on another one. */
+static enum status print_settings(const struct settings *s, char **out, struct error *err)
+{
+    struct config tree = {.root = node_copy(s->arena, s->tree->root)};
+    if (!tree.root) return config_no_memory(err);
+    device_remove(tree.root);
+    struct settings rest = *s;
+    rest.tree = &tree;
+    return settings_print(&rest, false, out, err);
+}
+
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err)
 {
     const struct retrain_options *o = r->options = &c->options;
@@ -133,7 +146,7 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     if (!address_is(o->publish)) TRY(file_mkdirs(o->publish, err));
     TRY(runs_settle_announcement(r, err));
     runs_follow_link(r, "served", r->served);
-    TRY(settings_print(c->written, false, &config, err));
+    TRY(print_settings(c->written, &config, err));
     bytes_sha256(config, strlen(config), hash);
     mem_free(config);
     snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
@@ -322,6 +335,19 @@ static enum status resume_current(const struct run_series *r, struct error *err)
     if (!runs_has_todays_note(r, r->current) && !file_exists(run_dir_path(result, r->current, RUN_RESULT)))
         TRY(run_note_write(r->current, "settings", r->settings, err));
     return runs_link_to_current(r, RUNS_CURRENT, err);
+}
+
+const char *runs_last_trained(const struct run_series *r, char out[PATH_MAX])
+{
+    for (uint64_t number = UINT64_MAX; runs_step_back(r, &number, NULL) == ST_OK && number;)
+        if (stored_run_may_have_checkpoint(runs_path_of(out, r, number))) return out;
+    return NULL;
+}
+
+bool runs_need_another(const struct run_series *r)
+{
+    struct run_series last = *r;
+    return !runs_last_trained(r, last.current) || !seems_to_be_todays(&last);
 }
 
 enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)

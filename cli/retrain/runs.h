@@ -65,6 +65,11 @@ struct run_series {
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 
+/* Puts the newest run that has a checkpoint into `out`, and returns that; or NULL. */
+const char *runs_last_trained(const struct run_series *r, char out[PATH_MAX]);
+/* Whether no run has been trained with the present settings and data files, so that a new one must take steps. */
+bool runs_need_another(const struct run_series *r);
+
 /* Chooses the run directory to train in. The last run is resumed if it seems to have the present settings and data
  * files. Otherwise old runs are removed and a new one is begun.
  *

@@ -1,7 +1,7 @@
 # The typed settings without a YAML library: what scoring needs.
 mtps_library(config_core
   SOURCES
-    auto_epochs.c auto_weight.c decisions.c large_batch.c name_match.c names.c problems.c same_meaning.c settings.c shape.c small_batch.c stray_split.c unquoted_date.c
+    auto_epochs.c auto_weight.c decisions.c device.c large_batch.c name_match.c names.c problems.c same_meaning.c settings.c shape.c small_batch.c stray_split.c unquoted_date.c
     check/splits.c check/check_calibration.c table/option_calibration.c
     check/check.c check/check_bias.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
     check/check_vectors.c check/hot_words.c check/stop_rule.c

@@ -50,11 +50,9 @@ static bool names_auto(const struct settings *s)
     return shape_batch_is_auto(s) && config_given(s, "train.batch_size");
 }
 
-/* Sets a batch setting in the effective configuration. If the user left it out or wrote `auto`, the new value is
- * marked as coming from no file, by which shape_is_open() later knows that mtps chose it. A new key is inserted in
- * the order of the option table. */
-static enum status put_text(struct settings *s, const char *section, const char *key, const char *text,
-                            struct error *err)
+/* A new key is inserted in the order of the option table. */
+enum status shape_put_text(struct settings *s, const char *section, const char *key, const char *text,
+                           struct error *err)
 {
     char path[64];
     snprintf(path, sizeof path, "%s.%s", section, key);
@@ -78,14 +76,20 @@ static enum status put_count(struct settings *s, const char *key, uint64_t n, st
 {
     char text[32];
     snprintf(text, sizeof text, "%llu", (unsigned long long)n);
-    return put_text(s, "train", key, text, err);
+    return shape_put_text(s, "train", key, text, err);
 }
 
 struct run_shape shape_of(const struct settings *s)
 {
     const struct train_cfg *t = &s->train;
-    return (struct run_shape){t->batch_size,   t->base_batch_size,         t->lanes, t->staleness, t->network_staleness,
-                              s->cluster.wire, t->optimizer.rescales_beta2};
+    return (struct run_shape){.batch = t->batch_size,
+                              .base = t->base_batch_size,
+                              .lanes = t->lanes,
+                              .staleness = t->staleness,
+                              .network_staleness = t->network_staleness,
+                              .wire = s->cluster.wire,
+                              .rescales_beta2 = t->optimizer.rescales_beta2,
+                              .widens_windows = t->window_rows > s->data.shuffle_window};
 }
 
 bool shape_equal(struct run_shape a, struct run_shape b)
@@ -119,13 +123,24 @@ size_t shape_shared_window(const struct settings *s)
     return (rows * SHAPE_LEAST_FACTOR + t->lanes - 1) / t->lanes;
 }
 
-/* Sets the rows of a lane's shuffle window. With many lanes, the default of data.shuffle_window is reduced, but a
- * size that the user chose is not. The default is recognised by its value and not by a missing key, because a run's
- * config.yaml spells out the defaults, and must give the same model. */
-static void fill_window(struct settings *s)
+/* Sets the rows of a lane's shuffle window. With many lanes, the default of data.shuffle_window is reduced, and
+ * with few it may be widened, but a size that the user chose stays. The default is recognised by its value and not
+ * by a missing key, because a run's config.yaml spells out the defaults, and must give the same model. */
+static void fill_window(struct settings *s, bool widens)
 {
+    struct train_cfg *t = &s->train;
     const size_t rows = s->data.shuffle_window;
-    s->train.window_rows = rows == DEFAULT_WINDOW ? shape_shared_window(s) : rows;
+    if (rows != DEFAULT_WINDOW)
+        t->window_rows = rows;
+    else if (widens && t->batch_size > t->base_batch_size && t->lanes < SHAPE_LEAST_FACTOR)
+        t->window_rows = rows * SHAPE_LEAST_FACTOR / t->lanes;
+    else
+        t->window_rows = shape_shared_window(s);
+}
+
+static bool has_card(const struct settings *s)
+{
+    return s->train.device == DEVICE_CUDA;
 }
 
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err)
@@ -141,15 +156,15 @@ enum status shape_set(struct settings *s, struct run_shape shape, struct error *
     s->cluster.wire = shape.wire;
     t->lanes = shape.lanes;
     TRY(put_count(s, "lanes", shape.lanes, err));
-    fill_window(s);
+    fill_window(s, shape.widens_windows);
     TRY(put_count(s, "batch_size", shape.batch, err));
     if (stores_base || config_node(s, "train.base_batch_size")) TRY(put_count(s, "base_batch_size", shape.base, err));
     TRY(put_count(s, "staleness", shape.staleness, err));
     if (t->has_network_staleness) TRY(put_count(s, "network_staleness", shape.network_staleness, err));
     t->optimizer.rescales_beta2 = shape.rescales_beta2;
     if (shape.rescales_beta2 || config_node(s, "train.rescale_beta2"))
-        TRY(put_text(s, "train", "rescale_beta2", shape.rescales_beta2 ? "true" : "false", err));
-    return put_text(s, "cluster", "wire", shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32", err);
+        TRY(shape_put_text(s, "train", "rescale_beta2", shape.rescales_beta2 ? "true" : "false", err));
+    return shape_put_text(s, "cluster", "wire", shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32", err);
 }
 
 enum status shape_set_base(struct settings *s, size_t base, struct error *err)
@@ -157,23 +172,23 @@ enum status shape_set_base(struct settings *s, size_t base, struct error *err)
     if (base == s->train.base_batch_size) return ST_OK;
     s->train.base_batch_size = base;
     if (shape_batch_is_auto(s)) s->train.batch_size = base;
-    fill_window(s);
+    fill_window(s, shape_of(s).widens_windows);
     return put_count(s, "base_batch_size", base, err);
 }
 
 enum status shape_reopen_lanes(struct settings *s, struct error *err)
 {
-    return shape_is_open(s, "train.lanes") ? put_text(s, "train", "lanes", "auto", err) : ST_OK;
+    return shape_is_open(s, "train.lanes") ? shape_put_text(s, "train", "lanes", "auto", err) : ST_OK;
 }
 
 enum status shape_reopen(struct settings *s, struct error *err)
 {
     if (shape_is_open(s, "train.batch_size")) {
         s->train.batch_size = s->train.base_batch_size;
-        TRY(put_text(s, "train", "batch_size", "auto", err));
+        TRY(shape_put_text(s, "train", "batch_size", "auto", err));
     }
-    if (shape_is_open(s, "train.staleness")) TRY(put_text(s, "train", "staleness", "auto", err));
-    if (shape_is_open(s, "cluster.wire")) TRY(put_text(s, "cluster", "wire", "auto", err));
+    if (shape_is_open(s, "train.staleness")) TRY(shape_put_text(s, "train", "staleness", "auto", err));
+    if (shape_is_open(s, "cluster.wire")) TRY(shape_put_text(s, "cluster", "wire", "auto", err));
     return shape_reopen_lanes(s, err);
 }
 
@@ -280,7 +295,7 @@ void shape_fill(struct settings *s)
     if (!t->lanes) t->lanes = 1;
     if (!t->has_network_staleness) t->network_staleness = t->staleness;
     if (s->cluster.wire == WIRE_FORMAT_AUTO) s->cluster.wire = WIRE_FORMAT_F32;
-    fill_window(s);
+    fill_window(s, false);
 }
 
 /* ---- choosing ---- */
@@ -333,6 +348,7 @@ static size_t lanes_for(size_t factor, size_t params)
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape)
 {
     if (shape_is_open(s, "train.rescale_beta2")) shape.rescales_beta2 = shape.batch > shape.base;
+    shape.widens_windows = has_card(s) && !s->follow.enabled;
     return shape;
 }
 
@@ -351,6 +367,7 @@ static struct run_shape overlapped(const struct settings *s, struct run_shape sh
 /* tests/bench/studies.md has the losses that these exceptions avoid. */
 static const char *why_neither(const struct settings *s, size_t lanes)
 {
+    if (has_card(s)) return "the run began on a card, which gets exact messages and no staleness";
     if (lanes == 1) return "the run began with one lane, which needs no network";
     return s->data.shuffle ? NULL : "with data.shuffle: false, the model must follow its rows closely";
 }
@@ -386,19 +403,23 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
 {
     struct run_shape shape = shape_of(s);
     const size_t k = shape_batch_is_auto(s) ? factor_for(s, facts) : 1;
-    if (settings_lanes_auto(s)) shape.lanes = k > 1 ? lanes_for(k, facts.params) : settings_lanes_for(s, workers);
+    const bool spreads = k > 1 && !has_card(s); /* a raised batch is shaped for the many cores of a cluster */
     if (k > 1) shape.batch = k * shape.base;
+    struct settings raised = *s;
+    raised.train.batch_size = shape.batch;
+    if (settings_lanes_auto(s))
+        shape.lanes = spreads ? lanes_for(k, facts.params) : settings_lanes_for(&raised, workers);
     shape = shape_begun(s, shape);
-    return k > 1 ? overlapped(s, shape, true, true) : shape;
+    return spreads ? overlapped(s, shape, true, true) : shape;
 }
 
-/* Returns the number of lanes after a resume has changed the batch size. A larger batch gets more lanes. A smaller
- * one keeps their number, so that no worker falls idle, unless each lane would get very few rows. */
-static size_t lanes_after(struct run_shape then, size_t batch)
+/* Returns the number of lanes after a resume has changed the batch size. On the CPU, a larger batch gets more
+ * lanes. A smaller one keeps their number, so that no worker falls idle, unless each lane would get very few rows. */
+static size_t lanes_after(const struct settings *s, struct run_shape then, size_t batch)
 {
     enum { LEAST_LANE_ROWS = 64 };
     size_t lanes = then.lanes;
-    if (batch > then.batch)
+    if (batch > then.batch && !has_card(s))
         while (lanes < SHAPE_MOST_FACTOR && batch / (2 * lanes) >= SHAPE_BASE_BATCH) lanes *= 2;
     if (batch < then.batch)
         while (lanes > SHAPE_LEAST_FACTOR && batch / lanes < LEAST_LANE_ROWS) lanes /= 2;
@@ -412,7 +433,8 @@ struct run_shape shape_resumed(const struct settings *s, struct run_shape then)
     const bool keeps_staleness = shape_is_open(s, "train.staleness");
     if (shape_is_open(s, "train.batch_size")) shape.batch = then.batch;
     if (shape_is_open(s, "train.base_batch_size")) shape.base = then.base;
-    if (shape_is_open(s, "train.lanes")) shape.lanes = lanes_after(then, shape.batch);
+    if (shape_is_open(s, "train.lanes")) shape.lanes = lanes_after(s, then, shape.batch);
+    shape.widens_windows = then.widens_windows || (shape.batch > then.batch && shape_begun(s, shape).widens_windows);
     if (shape_is_open(s, "cluster.wire")) shape.wire = then.wire;
     if (keeps_staleness) shape.staleness = then.staleness;
     if (keeps_staleness && shape_is_open(s, "train.network_staleness"))

@@ -26,6 +26,9 @@ struct run_shape {
     uint64_t staleness, network_staleness;
     enum wire_format wire;
     bool rescales_beta2;
+    /* Whether the few lanes of a raised batch together shuffle as many rows as SHAPE_LEAST_FACTOR lanes do. A run gets
+     * this on a card, and keeps it on any device. Only checkpoints record it, so shape_equal() ignores it. */
+    bool widens_windows;
 };
 
 /* What `batch_size: auto` needs to know beside the settings. Nothing here may depend on the hosts. */
@@ -68,10 +71,11 @@ bool shape_decays_strongly(const struct settings *s, double rows);
  * the user writes `batch_size: auto`. */
 const char *shape_key_in_steps(const struct settings *s);
 
-/* Chooses the batch settings of a new run. `workers` matters only for the lanes of a batch that is not raised. */
+/* Chooses the batch settings of a new run. `workers` matters only for the lanes, and on the CPU only if the batch
+ * is not raised. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers);
 /* Returns `shape` with the staleness and wire that a new run gets for its lanes. Several lanes are meant for several
- * workers, so they get those of a raised batch. Call it last, when the batch and the lanes are final. */
+ * workers, so on the CPU they get those of a raised batch. Call it last, when the batch and the lanes are final. */
 struct run_shape shape_for_lanes(const struct settings *s, struct run_shape shape);
 /* Return, as a clause, why so many lanes give a new run no staleness, and no bf16 messages; or NULL if they do. */
 const char *shape_why_synchronous(const struct settings *s, size_t lanes);
@@ -80,7 +84,7 @@ const char *shape_why_exact(const struct settings *s, size_t lanes);
 bool shape_follows_lanes(const struct settings *s);
 /* Returns `shape` with the default of train.rescale_beta2 for a new run, which is true for a raised batch.
  * shape_for() applies the same default. Loading a configuration cannot apply it, because an old run whose stored
- * configuration lacks the key was trained without rescaling, and must resume so. */
+ * configuration lacks the key was trained without rescaling, and must resume so. It also sets widens_windows. */
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape);
 /* Chooses the batch settings of a resumed run, which had the settings `then`. A setting that the file leaves out or
  * has as `auto` keeps its value from `then`, except that the lanes are adapted if the batch size changes. */
@@ -92,6 +96,11 @@ struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 size_t shape_shared_window(const struct settings *s);
 /* Puts batch settings into `s` and its effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
+
+/* Sets the key SECTION.KEY in the effective configuration alone. If the user left it out or wrote `auto`, the new
+ * value is marked as coming from no file, by which shape_is_open() later knows that mtps chose it. */
+enum status shape_put_text(struct settings *s, const char *section, const char *key, const char *text,
+                           struct error *err) MUST_USE;
 
 /* Sets only the base batch. The batch settings that are auto stay so. */
 enum status shape_set_base(struct settings *s, size_t base, struct error *err) MUST_USE;

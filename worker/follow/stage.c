@@ -37,8 +37,8 @@ static const char *assign(struct arena *arena, const char *key, const char *valu
     return set;
 }
 
-/* Parses a configuration that the journal or a checkpoint has recorded, but takes follow.publish and
- * checkpoint.mirror from `wanted`, the user's present settings. The run's config.yaml is written from the result,
+/* Parses a configuration that the journal or a checkpoint has recorded, but takes follow.publish, checkpoint.mirror
+ * and train.device from `wanted`, the user's present settings. The run's config.yaml is written from the result,
  * and `mtps passes` starts the job from that file. With the recorded values, that job would publish and mirror to
  * the old places. */
 static enum status parse_config(const char *config, const struct settings *wanted, struct settings **out,
@@ -47,7 +47,8 @@ static enum status parse_config(const char *config, const struct settings *wante
     const char *name = "the journal's configuration";
     struct arena arena = {0};
     const char *sets[] = {assign(&arena, "follow.publish", wanted->follow.publish),
-                          assign(&arena, "checkpoint.mirror", wanted->checkpoint.mirror)};
+                          assign(&arena, "checkpoint.mirror", wanted->checkpoint.mirror),
+                          assign(&arena, "train.device", wanted->train.device == DEVICE_CUDA ? "cuda" : NULL)};
     enum status st = arena_status(&arena, name, err);
     if (st == ST_OK) st = settings_parse(config, name, sets, sizeof sets / sizeof *sets, out, err);
     arena_close(&arena);

@@ -1,5 +1,5 @@
 /* The kernels on which the bits of a training depend. Products in f32 give the same bits
- * on every processor. With bf16 or BLAS they do not, so the workers of a job compare their
+ * on every processor. With bf16, BLAS or a card they do not, so the workers of a job compare their
  * kernels, and a checkpoint records those of the leader. */
 #ifndef MTPS_WORKER_SESSION_KERNELS_H
 #define MTPS_WORKER_SESSION_KERNELS_H
@@ -7,7 +7,7 @@
 #include "common/config/settings.h"
 
 struct kernels {
-    char text[160]; /* such as "bf16 by amx"; empty if the processor does not matter */
+    char text[160]; /* such as "bf16 by amx"; empty if the processor does not matter, or if no card is open */
 };
 
 /* Describes the kernels that this process trains with. */

@@ -19,6 +19,7 @@
 #include "common/base/text/shell_quote.h"
 #include "common/config/check/hot_words.h"
 #include "common/config/config.h"
+#include "common/config/device.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
@@ -44,16 +45,20 @@ static bool was_chosen(const char *run, const struct settings *stored, const cha
 }
 
 /* Lanes that only suited the old job's workers would leave some of the new job's idle. The settings of a raised batch
- * follow from that batch, which is inherited. */
-static void reopen_chosen(const char *run, const struct settings *stored, struct key_changes *keys)
+ * follow from that batch, which is inherited, unless one of the two jobs runs on a card. */
+static void reopen_chosen(const char *run, const struct settings *stored, const struct common_args *later,
+                          struct key_changes *keys)
 {
-    if (stored->train.batch_size > stored->train.base_batch_size) return;
+    const char *device = key_changes_typed_scalar(keys->arena, later, DEVICE_KEY);
+    const bool has_card = stored->train.device == DEVICE_CUDA || (device && !strcmp(device, "cuda"));
+    if (stored->train.batch_size > stored->train.base_batch_size && !has_card) return;
     for (size_t i = 0; i < N_OF_WORKERS; i++)
         if (was_chosen(run, stored, of_workers[i].key)) key_changes_add(keys, &of_workers[i].open, 1);
 }
 
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
-                             struct key_changes *keys, bool *is_guess, struct error *err)
+                             const struct common_args *later, struct key_changes *keys, bool *is_guess,
+                             struct error *err)
 {
     /* The keys that say where and how the old job ran, and are not inherited. With its mirror, the new run would
      * overwrite the old one's copy. */
@@ -69,7 +74,9 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
      * them, so they go back to their defaults. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
-    reopen_chosen(run, stored, keys);
+    /* The device comes from the checkpoint instead, so that the new run keeps its own when it resumes. */
+    if (config_given(stored, DEVICE_KEY)) key_changes_put(keys, DEVICE_KEY, "null");
+    reopen_chosen(run, stored, later, keys);
     stored_keys_unresolve(stored, keys);
     if (!file_is_same(home.path, ".")) stored_keys_anchor_sources(stored, home.path, keys);
     return ST_OK;
@@ -227,13 +234,14 @@ void next_run_fit_epochs(const struct new_labels_spec *spec, struct key_changes 
 
 /* ---- the folder ---- */
 
-/* Whether a KEY=VALUE setting enters the hash in the new run's name. hot_start.from does not, nor do the sections
- * log, cluster and checkpoint, which only say how a job runs, nor the settings that it leaves open. */
+/* Whether a KEY=VALUE setting enters the hash in the new run's name. hot_start.from does not, nor do train.device
+ * and the sections log, cluster and checkpoint, which say how a job runs, nor the settings that it leaves open. */
 static bool tells_runs_apart(const char *set)
 {
     for (size_t i = 0; i < N_OF_WORKERS; i++)
         if (!strcmp(set, of_workers[i].open)) return false;
     return !is_in_section(set, "log") && !is_in_section(set, "cluster") && !is_in_section(set, "checkpoint") &&
+           strncmp(set, DEVICE_KEY "=", strlen(DEVICE_KEY "=")) != 0 &&
            strncmp(set, "hot_start.from=", strlen("hot_start.from=")) != 0;
 }
 
@@ -358,7 +366,7 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     if (!o->config) return refuse_source(run, err);
     if (!o->next.load) o->next.load = "all";
     TRY(settings_load(o->config, NULL, 0, &o->old, err));
-    TRY(next_run_inherit(run, o->old, NULL, &o->keys, &is_guess, err));
+    TRY(next_run_inherit(run, o->old, NULL, o->typed, &o->keys, &is_guess, err));
     const struct data_cfg *data = &o->old->data;
     if (data->n_counters && data->eval_counters == EVAL_COUNTERS_SEPARATE && stored_config_has_old_counters(run))
         key_changes_put_text(&o->keys, "data.eval_counters", "auto");

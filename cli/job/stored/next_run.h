@@ -37,9 +37,10 @@ size_t next_run_stem(const char *name);
 
 /* Appends the configuration changes that make an old run's configuration usable for a new run in the current folder.
  * `likely_home` is the folder that the old run was probably started in (run_home.h). *is_guess is set if that folder
- * is uncertain, so that the old relative paths may now lead to the wrong files. */
+ * is uncertain, so that the old relative paths may now lead to the wrong files. `later` is the command line. */
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
-                             struct key_changes *keys, bool *is_guess, struct error *err) MUST_USE;
+                             const struct common_args *later, struct key_changes *keys, bool *is_guess,
+                             struct error *err) MUST_USE;
 
 /* Appends the configuration keys that name the old model (hot_start.from), what is loaded of it (hot_start.mode),
  * and the new data files. A data source keeps its files if the command line `later` sets them itself. `old`, the old

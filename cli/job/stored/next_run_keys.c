@@ -59,7 +59,8 @@ struct answer {
 static enum status derive(const struct args *a, const struct settings *old, struct answer *out, struct error *err)
 {
     bool is_guess;
-    if (a->part == PART_INHERITED) return next_run_inherit(a->next.source, old, a->home, &out->keys, &is_guess, err);
+    if (a->part == PART_INHERITED)
+        return next_run_inherit(a->next.source, old, a->home, &a->common, &out->keys, &is_guess, err);
     const struct common_args known = {.sets = (const char **)a->known, .n_sets = a->n_known};
     next_run_start(&a->next, old, &known, &out->keys);
     if (a->unpublished) out->unpublished = key_changes_unpublish(old, &a->common, &out->keys);

@@ -6,6 +6,7 @@
 #include "cli/job/decide_record.h"
 #include "cli/job/holdout.h"
 #include "cli/job/inherit.h"
+#include "cli/job/job_device.h"
 #include "cli/job/layout.h"
 #include "cli/job/place.h"
 #include "cli/plan/peak_memory.h"
@@ -60,6 +61,7 @@ static enum status find_origin(struct trial *t, enum status found, struct error 
     if (found == ST_OK && j->leader) open_keys_tell_losses(j->settings, true);
     TRY(job_agree(j, found, "run directory", err));
     TRY(inherit_share(j, NULL, err));
+    TRY(job_device_check(j, t->start.then.is_finished, !t->options->dry_run, err));
     return job_tell(j, &t->start.resume, err);
 }
 

@@ -3,6 +3,7 @@
 #include "build_id.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
+#include "cli/job/job_device.h"
 #include "cli/job/training/dry_run.h"
 #include "cli/job/training/follow_job.h"
 #include "cli/job/fresh.h"
@@ -82,10 +83,20 @@ static enum status enter(void *training, struct error *err)
     return ST_OK;
 }
 
+/* A run whose folder has no stored work will take steps, so it need not make that folder to find out. */
+static enum status open_cards_if_new(struct job *j, const struct place *p, struct error *err)
+{
+    bool has_state = false;
+    const bool is_new =
+        j->leader && earlier_run_has_state(j->settings->run_dir, &has_state, &(struct error){0}) == ST_OK && !has_state;
+    return job_device_open_early(j, (struct device_origin){.previous = p->start.previous}, is_new, err);
+}
+
 static enum status take_place(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
     struct training_options own = *a;
     bool displaces = false;
+    if (!a->dry_run && !a->is_earlier) TRY(open_cards_if_new(j, p, err));
     TRY(job_agree(j, j->leader ? lock(&own, j->settings, p, &displaces, err) : ST_OK, "run directory", err));
     TRY(job_tell_flag(j, &displaces, err));
     if (displaces && !a->dry_run) TRY(dry_run_check(&own, j, err));
@@ -348,6 +359,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
     TRY(take_place(a, j, p, err));
     if (a->dry_run) return dry_run_print(a, j, err);
     TRY(inherit_share(j, p->mirror, err));
+    TRY(job_device_check(j, start->then.is_finished, true, err));
     TRY(place_check_hosts(j, err));
     if (!j->leader) place_open_log(j);
     TRY(job_tell(j, &start->resume, err));
@@ -433,8 +445,10 @@ static enum status follow(const struct training_options *a, struct job *j, struc
     const char *run_dir = j->settings->run_dir;
     json_t *result = NULL;
     log_show_times();
+    TRY(job_device_open_early(j, (struct device_origin){!a->fresh, a->replay}, true, err));
     TRY(job_agree(j, j->leader ? take_followed_place(a, j, p, err) : ST_OK, "run directory", err));
     TRY(inherit_share(j, p->mirror, err));
+    TRY(job_device_check(j, false, true, err)); /* the mirror may have brought the device */
     TRY(place_check_hosts(j, err));
     if (!j->leader) place_open_log(j);
     const struct follow_job spec = {.job = j,
@@ -462,6 +476,7 @@ static enum status follow(const struct training_options *a, struct job *j, struc
 
 enum status training_run(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
+    job_device_choose_card(j, a->first_card);
     if (j->settings->follow.enabled && !a->dry_run) return follow(a, j, p, err);
     if (j->settings->follow.publish && !a->dry_run) return train_and_publish(a, j, p, err);
     return (a->sequel.replaces_source ? train_or_give_way : train)(a, j, p, err);

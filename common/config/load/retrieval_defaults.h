@@ -20,7 +20,7 @@ enum inheritance {
 /* Reloads the settings, taking some keys that the user's file omits from `config`, a checkpoint's stored
  * configuration. These are the keys of retrieval_defaults[], those that would be inferred from the data
  * (open_keys.h), and those whose default has changed between releases (common/upgrade/config.h). With a NULL
- * `config` they get their defaults again.
+ * `config` they get their defaults again. An omitted train.device comes from `config` too, but stays if that is NULL.
  *
  * Changes that the caller has made to `s` are lost, except for s->log. Pointers into the earlier settings stay
  * valid. Nothing is reloaded after a failure, if the file omits no such key, or if `s` was not loaded from a file.

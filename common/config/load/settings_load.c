@@ -4,6 +4,7 @@
 #include "common/base/os/file.h"
 #include "common/config/config.h"
 #include "common/config/decisions.h"
+#include "common/config/device.h"
 #include "common/config/load/dims.h"
 #include "common/config/load/hot_mode.h"
 #include "common/config/load/hot_stop.h"
@@ -339,6 +340,7 @@ enum status settings_inherit_apart(struct settings *s, struct inherited from, en
 {
     struct settings *then = NULL;
     struct error unused; /* the other readers of the text report that it is invalid */
+    const enum device device = s->train.device;
     if (s->tree->written) TRY(inherit_keys(s, from, how, err));
     TRY(hot_stop_inherit(s, from.open_keys, how, err));
     if (from.former_defaults && settings_parse(from.former_defaults, "checkpoint", NULL, 0, &then, &unused) == ST_NOMEM)
@@ -346,6 +348,7 @@ enum status settings_inherit_apart(struct settings *s, struct inherited from, en
     enum status st = upgrade_keep_cell_rules(s, then, err);
     if (st == ST_OK && how == INHERIT_RUN) st = own_dim_keep(s, from.open_keys ? then : NULL, err);
     if (st == ST_OK && how == INHERIT_RUN) st = hot_mode_keep(s, from.open_keys ? then : NULL, err);
+    if (st == ST_OK) st = device_inherit(s, from.open_keys && then ? then->train.device : device, err);
     settings_destroy(then);
     return st;
 }

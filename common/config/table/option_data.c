@@ -405,7 +405,7 @@ static const struct option data_rows[] = {
              "with its share of each task's positive labels. With shuffle: "
              "false, it is the number of rows that are read at once. Each lane has a buffer. Only at the "
              "default size, and with a batch other than the base batch, do more than 8 lanes "
-             "share the rows of 8 buffers."},
+             "share the rows of 8 buffers. So do fewer lanes of a raised batch that began on a card."},
     {"one_pass", OPTION_BOOL, .def = "false", AT(data_cfg, one_pass), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "Trains on each row once while the files are parsed. Training starts at "
              "once and nothing is cached, but the statistics come from a sample "

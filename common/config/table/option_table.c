@@ -87,7 +87,7 @@ static const struct option train_rows[] = {
              "of a worker share its lanes, and workers beyond the number of lanes are "
              "idle. With the same lanes, any number of workers and threads gives a "
              "bit-identical model. auto: 8 to 128 if batch_size: auto raises the "
-             "batch, and otherwise chosen from the workers that the run starts with."},
+             "batch on the CPU, and otherwise chosen from the workers that the run starts with."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
      AT(train_cfg, epochs), .word = "auto",
      .flags = OPTION_RESUMABLE,
@@ -110,7 +110,8 @@ static const struct option train_rows[] = {
              "overlaps with computation, and the model is still the same on every "
              "cluster layout. 0: fully synchronous. On several hosts, 1 hides most of "
              "the network time. auto: 1 for the embeddings alone in a run that begins with several lanes "
-             "(docs/spec/cluster-rules.md has the exceptions), or whose batch auto raises; otherwise 0."},
+             "(docs/spec/cluster-rules.md has the exceptions), or whose batch auto raises; otherwise 0, "
+             "and always on a card."},
     {"network_staleness", OPTION_COUNT, .min = 0, .max = 64, .unit = "updates",
      .def_text = "train.staleness; 0 if that is auto", AT(train_cfg, network_staleness),
      FLAG(train_cfg, has_network_staleness), .flags = OPTION_RESUMABLE,
@@ -146,25 +147,27 @@ static const struct option train_rows[] = {
              "Above it the least recently used rows of any table are evicted. 0: no limit "
              "(docs/train/tables.md)."},
     {"form", OPTION_ENUM, .def = "auto", .names = forms, AT(train_cfg, form),
+     .needs = {NEED_CPU},
      .help = "How training computes the first layer for id features; only speed and rounding "
              "differ. gather: concatenates each example's embeddings, then multiplies. project: "
              "multiplies each distinct embedding once, which is faster when ids repeat in a "
              "batch. auto: chosen for each feature from data statistics, and stored in the "
              "checkpoint."},
-    {"device", OPTION_ENUM, .def = "cpu", .names = devices, AT(train_cfg, device),
+    {"device", OPTION_ENUM, .def_text = "the last one used, or else cpu", .names = devices, AT(train_cfg, device),
      .flags = OPTION_RESUMABLE,
      .help = "What computes the steps of a training. cuda: an NVIDIA card for each worker. Resumes and hot starts "
-             "keep the last device used. Checkpoints and bundles do not depend on it, and evaluation and scoring "
-             "always run on the CPU."},
+             "inherit it from their checkpoint. Evaluation and scoring always run on the CPU, and "
+             "a run can move between devices (docs/train/gpu.md)."},
     {"precision", OPTION_ENUM, .def = "f32", .names = precisions, AT(train_cfg, precision),
      .flags = OPTION_RESUMABLE,
      .needs = {NEED_MATRICES},
      .help = "Precision of the matrix products of dense layers, cross layers and other blocks. "
              "bf16 rounds the operands to 8 significant bits and accumulates in f32. It can be "
-             "faster only with AMX or AVX-512 BF16; other processors emulate it. "
+             "faster only with AMX or AVX-512 BF16; other processors emulate it. On a card, f32 multiplies in TF32. "
              "Weights, losses, output layers, optimisers, evaluation and scoring stay f32."},
     {"products", OPTION_ENUM, .def = "own", .names = product_kinds, AT(train_cfg, products),
      .flags = OPTION_RESUMABLE,
+     .needs = {NEED_CPU},
      .help = "Library for the f32 matrix products of training. own: the kernels of mtps, which "
              "give the same bits on every processor. blas: OpenBLAS, whose bits depend on the "
              "processor. It is usually slower, and serves as a cross-check."},
@@ -283,7 +286,8 @@ static const struct option cluster_rows[] = {
              "exchange. bf16 halves most messages; sums, stored parameters and optimiser state "
              "stay f32. A single process rounds in the same way, so the model is the same on "
              "every cluster layout. auto: bf16 in a run that begins with several lanes "
-             "(docs/spec/cluster-rules.md has the exceptions), or whose batch auto raises; otherwise f32."},
+             "(docs/spec/cluster-rules.md has the exceptions), or whose batch auto raises; otherwise f32, "
+             "and always on a card."},
     {"deadline", OPTION_SECONDS, .def = "120 s", .min = 0.1, .max = 604800, .unit = "s",
      AT(cluster_cfg, deadline_s),
      OPERATIONAL,

@@ -6,6 +6,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/config/check/command.h"
 #include "common/config/config.h"
+#include "common/config/device.h"
 #include "common/config/tree/flow.h"
 #include "common/upgrade/config.h"
 
@@ -56,6 +57,7 @@ enum status settings_print_flow(const struct settings *s, char **out, struct err
     struct buffer b = {0};
     struct node *root = node_copy(&a, s->tree->root);
     const enum status st = root ? drop_all_arguments(&a, &option_root, root, err) : config_no_memory(err);
+    if (st == ST_OK) device_remove(root); /* a bundle does not depend on it */
     if (st == ST_OK) flow_put(&b, root);
     arena_close(&a);
     return st == ST_OK ? buffer_take(&b, out, err) : st;

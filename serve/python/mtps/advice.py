@@ -67,8 +67,12 @@ def _as_set(found: re.Match[str]) -> str:
     return f"{'--fresh,' if found[1] == '--fresh' else 'pass'} set={{{keys}}}"
 
 
+def _with_device(text: str) -> str:
+    return re.sub(r"--device (cpu|cuda)", r'device="\1"', text.replace("add --device", "pass --device"))
+
+
 def for_train(text: str) -> str:
-    text = _SETS.sub(_as_set, _with_remedies(text, _OF_TRAIN))
+    text = _SETS.sub(_as_set, _with_device(_with_remedies(text, _OF_TRAIN)))
     text = re.sub(r"\S*mtps/vectors/\w+/\S+\.frame(?=: the model has no table)", "embeddings", text)
     text = re.sub(r" Rename the file, or add table/\S+ to hot_start\.exclude", "", text)
     text = re.sub(r"name each file after its table, as in (\S+)\.parquet", r"name a table, such as '\1'", text)
@@ -78,6 +82,7 @@ def for_train(text: str) -> str:
 def for_fitting(text: str) -> str:
     text = re.sub(r"add (\S+) to (hot_start\.exclude)", r"pass set={'\2': ['\1']}", _with_remedies(text, _OF_FITTING))
     text = re.sub(r"\bset (\w+(?:\.\w+)+): (true|continued|both|always)\b", r"add --set \1=\2", text)
+    text = _with_device(text)
     return _SETS.sub(_as_set, text).replace("add --fresh", "pass another run_dir").replace("--fresh", "another run_dir")
 
 

@@ -60,7 +60,7 @@ class Estimator(Routing, Shorthands):
     model, epochs: the keys model.type and train.epochs, such as "ple" and 3; by default those of the configuration
     set: overrides of other keys, such as {"train.batch_size": 256}
     random_state: the `seed` of fit(), or a generator of numpy that draws it; by default that of the configuration
-    workers: as for train()
+    workers, device: as for train()
     progress: False shows only warnings
 
     fit() sets tasks_ (the names of the predicted columns), classes_, feature_names_in_, n_features_in_,
@@ -86,12 +86,13 @@ class Estimator(Routing, Shorthands):
         set: Optional[Keys] = None,
         random_state: Any = None,
         workers: Optional[int] = None,
+        device: Optional[str] = None,
         progress: Optional[bool] = False,
     ) -> None:
         self.config, self.label, self.set, self.progress = config, label, set, progress
         self.user, self.item, self.group, self.time = user, item, group, time
         self.ids, self.join, self.quick, self.random_state = ids, join, quick, random_state
-        self._take_shorthands({"model": model, "epochs": epochs, "workers": workers})
+        self._take_shorthands({"model": model, "epochs": epochs, "workers": workers, "device": device})
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(upgrade.estimator_state(state))
@@ -299,17 +300,18 @@ class Estimator(Routing, Shorthands):
         notices.name(["data.train"], "X")
         setup, own_weights = _weighted_setup(config, changes, rows, weight_column)
         split, workers = splits.for_estimator(setup, keeps_run=bool(run_dir)), self._shorthand("workers")
+        device = self._shorthand("device")
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
             is_scratch = not run_dir and workers is None  # with workers, mpirun starts the program anew
             try:
-                run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch)
+                run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch, device)
             except Error:
                 if not (repeats and notices.heard(hot.NO_NEW_ROW)):
                     raise
             if repeats and notices.heard(hot.NO_NEW_ROW):
                 setup, _ = _weighted_setup(config, {**changes, **hot.keys_to_repeat()}, rows, weight_column)
-                run = train_in(folder, setup, self.progress, advice.for_fitting, True, split, workers, is_scratch)
+                run = train_in(folder, setup, self.progress, advice.for_fitting, True, split, workers, is_scratch, device)
             model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
             whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole
             settings = settings_of(whole)

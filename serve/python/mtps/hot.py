@@ -65,10 +65,12 @@ def _ask(
     return dict(json.loads(call(words, reword=advice.for_train)))
 
 
-def config_of(run: str, home: str) -> Config:
-    """The configuration of a run that has probably begun in the folder `home`, for a new run in the current one."""
-    stored = os.path.join(run, "config.yaml")
-    return with_changes(stored, _ask(stored, run, "--part=inherited", f"--home={home}")["keys"])
+def config_of(run: str, home: str, device: Optional[str] = None) -> Config:
+    """The configuration of a run that has probably begun in the folder `home`, for a new run in the current one.
+
+    device: that of the new run, if the caller has chosen one"""
+    stored, own = os.path.join(run, "config.yaml"), {"train.device": device} if device else None
+    return with_changes(stored, _ask(stored, run, "--part=inherited", f"--home={home}", own=own)["keys"])
 
 
 def start_keys(config: Config, start: str, train: Data) -> dict[str, Any]:

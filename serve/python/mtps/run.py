@@ -56,6 +56,7 @@ def train(
     run_dir: Union[str, os.PathLike[str], None] = None,
     fresh: bool = False,
     workers: Optional[int] = None,
+    device: Optional[str] = None,
     progress: Optional[bool] = None,
 ) -> Run:
     """Trains and evaluates a model.
@@ -68,6 +69,7 @@ def train(
         or has a run with the same settings. Such a run is resumed, or returned if it has finished.
     fresh: start a new run, and move the run that is in that directory to RUN.1, RUN.2, ...
     workers: train on so many worker processes and a parameter server of this host, which needs MPI
+    device: "cpu", or "cuda" for an NVIDIA card. By default a resume or hot start keeps the last one used.
     progress: False shows only warnings"""
     if isinstance(config, (str, os.PathLike)) and os.path.exists(os.path.join(config, "status.json")):
         run = os.fspath(config)
@@ -75,7 +77,7 @@ def train(
         raise Error(f"{run}: is a run directory, not a configuration", f"{hint}; mtps.Run({run!r}) opens it", _MISSING)
     setup = Setup(config, vectors.start_keys(embeddings, set), train=train, eval=eval, valid=valid)
     if run_dir is not None:
-        return train_in(run_dir, setup, progress, advice.for_train, fresh, workers=workers)
+        return train_in(run_dir, setup, progress, advice.for_train, fresh, workers=workers, device=device)
     folders = calls.folders(setup)
     while True:
         folder = next(folders)
@@ -83,7 +85,7 @@ def train(
         os.makedirs(folder, exist_ok=True)
         calls.write_id(folder, setup)
         try:
-            return train_in(folder, setup, progress, advice.for_train, fresh, workers=workers)
+            return train_in(folder, setup, progress, advice.for_train, fresh, workers=workers, device=device)
         except Error as error:
             if os.listdir(folder) == [calls.ID]:  # it failed before writing anything
                 shutil.rmtree(folder)
@@ -97,9 +99,11 @@ def train(
 def train_in(
     folder: Union[str, os.PathLike[str]], setup: Setup, progress: Optional[bool], reword: Reword, fresh: bool = False,
     split: Optional[Mapping[str, Any]] = None, workers: Optional[int] = None, is_scratch: bool = False,
+    device: Optional[str] = None,
 ) -> Run:
     words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh, *["--scratch"] * is_scratch]
     words += [] if workers is None else [f"--workers={workers}"]
+    words += [] if device is None else [f"--device={device}"]
     words += splits.for_run(setup, os.fspath(folder), fresh, split)
     call([*words, f"--run-dir={os.fspath(folder)}"], progress, reword=reword)
     return Run(folder)
@@ -314,7 +318,8 @@ class Run:
     def add_task(
         self, label: Label, data: Optional[Data] = None, eval: Optional[Data] = None, *, valid: Optional[Data] = None,
         set: Optional[Mapping[str, Any]] = None, run_dir: Union[str, os.PathLike[str], None] = None,
-        load: Optional[str] = None, workers: Optional[int] = None, progress: Optional[bool] = None,
+        load: Optional[str] = None, workers: Optional[int] = None, device: Optional[str] = None,
+        progress: Optional[bool] = None,
     ) -> Run:
         """Trains a new run that starts from the weights of this one, and has further tasks (a hot start).
 
@@ -322,7 +327,7 @@ class Run:
         data: the training rows; by default this run's. The old tasks learn only the labels that are new to them.
         load: "none", "embeddings", "embeddings+experts", "network" or "all", which is the default
         The other arguments are those of train(). The new run is published only if `set` has follow.publish."""
-        config = hot.config_of(self._path, self._home)
+        config = hot.config_of(self._path, self._home, device or (set or {}).get("train.device"))
         settings = settings_of(config)
         splits.expect_no_header()
         data, eval, valid = map(self._rows, (data, eval, valid))
@@ -331,7 +336,7 @@ class Run:
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings["name"])
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
-        return train(config, set=overridden(changes, set), run_dir=run_dir, workers=workers, progress=progress)
+        return train(config, set=overridden(changes, set), run_dir=run_dir, workers=workers, device=device, progress=progress)
 
     @notices.once()
     def export(

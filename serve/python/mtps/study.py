@@ -35,6 +35,7 @@ def compare(
     on: Texts = (),
     jobs: Optional[int] = None,
     workers: Optional[int] = None,
+    device: Optional[str] = None,
     set: Optional[Mapping[str, Any]] = None,
     out: Union[str, os.PathLike[str], None] = None,
     progress: Optional[bool] = None,
@@ -49,6 +50,7 @@ def compare(
     random: the number of combinations to sample, instead of trying all
     halving: stop the worst combinations early, based on their validation metrics
     on: the splits to evaluate on ("eval", "valid", "train"); the first picks the best combination
+    workers, device: as for train()
     out: the output folder. Finished runs in it are reused, even if you add values or seeds"""
     vary = vary or {}
     if "model.type" in vary:  # Setup reads the configuration with a type that may be none of the variants.
@@ -66,6 +68,7 @@ def compare(
         out = out or os.path.join("runs", f"{setup.name}-compare")
         words += [*setup.words, *splits.for_comparison(setup, os.fspath(out))]
     options = {"output": out and os.fspath(out), "metric": metric, "random": random, "jobs": jobs, "workers": workers}
+    options["device"] = device
     words += [f"--{name}={value}" for name, value in options.items() if value]
     for key, values in vary.items():
         listed = values if isinstance(values, str) else ",".join(map(_yaml, values))

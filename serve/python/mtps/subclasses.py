@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Generic, Optional, TypeVar
 
 SHORTHANDS = {"model": "model.type", "epochs": "train.epochs"}  # the parameters that stand for a key
-SHARED_NAMES = (*SHORTHANDS, "workers")  # the parameters whose names a subclass may use for its own attributes
+SHARED_NAMES = (*SHORTHANDS, "workers", "device")  # the parameters whose names a subclass may use for its own attributes
 _Value = TypeVar("_Value")
 
 
@@ -22,11 +22,12 @@ class Assignable(Generic[_Value]):
 
 
 class Shorthands:
-    """In a subclass, `model`, `epochs` and `workers` are parameters only if Estimator.__init__() gets values for them."""
+    """In a subclass, `model`, `epochs`, `workers` and `device` are parameters only if Estimator.__init__() gets values for them."""
 
     model: Optional[str] = None
     epochs: Optional[float] = None
     workers: Optional[int] = None
+    device: Optional[str] = None
     _passed: tuple[str, ...] = ()
 
     def _is_shorthand(self, name: str) -> bool:

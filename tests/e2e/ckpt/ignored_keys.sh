@@ -45,6 +45,7 @@ train.continued_epochs 1
 train.table_memory 1MiB
 train.precision bf16
 train.products blas
+train.device cuda
 train.eval_every 3 steps
 data.optional_columns [like]
 KEYS

@@ -74,6 +74,7 @@ NOT_TRAINED = {
     "follow.publish": "trial.py names the folders",
     "follow.complete=done_file": "the log has no such files; e2e.follow_files has",
     "checkpoint.mirror": "it needs rclone; the tests in e2e/mirror train with it",
+    "train.device*": "it needs a card; e2e.device_runs has an emulated one",
     "cluster.servers_on": "it needs the names of hosts",
 }
 

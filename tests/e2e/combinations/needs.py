@@ -112,6 +112,7 @@ LEFT_OUT = {
                      "model.wide.optimizer.[!f]*"), "the default optimiser stands for the others, whose keys e2e.keys tries"),
     **dict.fromkeys(("data.trim", "data.encoding", "data.command", "data.optional_columns", "data.bad_rows.max"),
                     "it always applies, but shows only on other files"),
+    "train.device": "it needs a card; e2e.device_runs tries it",
     "hot_start.freeze.*": "--set cannot add an entry to this list; e2e.changes freezes parts",
     **dict.fromkeys(("data.join_memory", "data.dictionary_limit", "train.table_memory"), "it is a limit that these rows do not reach"),
 }

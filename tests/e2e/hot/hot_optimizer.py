@@ -102,7 +102,7 @@ HARMLESS = {
     "train.rescale_beta2 train.average_weights",
     "they decide when training stops": "train.*epochs train.max_steps train.eval_every train.early_stop.*",
     "they change only rounding, or the age of the weights that a step sees": "train.lanes train.*staleness "
-    "train.fresh_steps train.form train.precision train.products cluster.wire",
+    "train.fresh_steps train.form train.device train.precision train.products cluster.wire",
     "they choose the rows that are learnt or kept": "follow.* guard.* train.table_memory data.optional_columns",
     "they say what a hot start loads": "hot_start.* pretrain.*",
     "they shape the graph, whose blocks are matched as hot_blocks.py tries": "model.blocks* model.output "

@@ -244,6 +244,7 @@ key train.clip_norm 0.01
 elsewhere train.average_weights # after 100 steps: e2e.averaged
 key train.table_memory '220 KiB'
 key train.precision bf16
+elsewhere train.device # it needs a card: e2e.device_runs
 elsewhere train.products # only the last bits differ: e2e.instructions
 on train.base_batch_size=16
 key train.rescale_beta2 false

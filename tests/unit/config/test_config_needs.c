@@ -113,6 +113,7 @@ static const struct example examples[] = {
     {NEED_DENSE_WEIGHTS, .sets = {RETRIEVAL, "train.optimizer.adam.lr=0.1"},
      "tasks.click.retrieve.user_side.layers=[16]"},
     {NEED_MATRICES, .sets = {"train.precision=bf16"}, MMOE},
+    {NEED_CPU, .sets = {"train.device=cuda", "train.products=blas"}, "train.device=cpu"},
     {NEED_STALENESS, .sets = {"train.fresh_steps=5", "train.lanes=1"}, "train.staleness=1"},
     {NEED_ADAM, .sets = {"train.optimizer=adagrad", "train.rescale_beta2=true"}, "train.optimizer=adam"},
     {NEED_VALID, .sets = {"train.eval_every=5 steps"}, "data.valid.fraction=0.1"},

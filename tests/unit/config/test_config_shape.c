@@ -175,9 +175,9 @@ static void expect_resumed(const char *lines, struct run_shape then, const char 
 static void test_a_resume_keeps_what_is_open(void **state)
 {
     (void)state;
-    const struct run_shape raised = {65536, 1024, 64, 1, 0, WIRE_FORMAT_BF16, true};
-    const struct run_shape stale = {65536, 1024, 64, 1, 1, WIRE_FORMAT_BF16, false};
-    const struct run_shape named = {256, 256, 1, 2, 0, WIRE_FORMAT_F32, false};
+    const struct run_shape raised = {65536, 1024, 64, 1, 0, WIRE_FORMAT_BF16, true, false};
+    const struct run_shape stale = {65536, 1024, 64, 1, 1, WIRE_FORMAT_BF16, false, false};
+    const struct run_shape named = {256, 256, 1, 2, 0, WIRE_FORMAT_F32, false, false};
     expect_resumed("train: {epochs: 1000}\n", raised, LONG);
     expect_resumed("", stale, "65536/1024 lanes 64 stale 1,1 bf16, beta2 as it is");
     expect_resumed("train: {rescale_beta2: true, network_staleness: 0}\n", stale, LONG);
@@ -187,6 +187,47 @@ static void test_a_resume_keeps_what_is_open(void **state)
     expect_resumed("train: {batch_size: 1002}\n", raised, "1002/1024 lanes 2 stale 1,0 bf16");
     expect_resumed("train: {batch_size: auto}\n", named, "256/256 lanes 1 stale 2,0 f32");
     expect_resumed("train: {batch_size: 8192}\n", named, "8192/256 lanes 8 stale 2,0 f32");
+}
+
+static void test_a_card_gets_few_exact_lanes(void **state)
+{
+    (void)state;
+    const struct run_shape raised = {65536, 1024, 64, 1, 0, WIRE_FORMAT_BF16, true, false};
+    const struct run_shape plain = {1024, 1024, 1, 0, 0, WIRE_FORMAT_F32, false, false};
+    expect_new("train: {device: cuda}\n", large, "65536/1024 lanes 2 stale 0,0 f32");
+    expect_new("train: {device: cuda, lanes: 16, staleness: 1}\ncluster: {wire: bf16}\n", large,
+               "65536/1024 lanes 16 stale 1,1 bf16");
+    struct settings *s = config_more("train: {device: cuda}\n");
+    expect_shape(s, shape_for_lanes(s, shape_for(s, rows(1000000), 4)), "1024/1024 lanes 4 stale 0,0 f32");
+    expect_resumed("train: {device: cuda}\n", raised, LONG);
+    expect_resumed("train: {device: cuda, batch_size: 8192}\n", plain, "8192/1024 lanes 1 stale 0,0 f32");
+}
+
+/* Returns the rows that all lanes shuffle together, in a new run or in one that resumes with `then`. */
+static size_t shuffled_rows(const char *lines, const struct run_shape *then, struct shape_facts facts, size_t workers)
+{
+    struct settings *s = config_more(lines);
+    struct error err;
+    assert_int_equal(shape_set(s, then ? shape_resumed(s, *then) : shape_for(s, facts, workers), &err), ST_OK);
+    const size_t n = s->train.lanes * s->train.window_rows;
+    settings_destroy(s);
+    return n;
+}
+
+static void test_a_card_shuffles_as_many_rows(void **state)
+{
+    (void)state;
+    const char *cuda = "train: {device: cuda}\n";
+    const size_t one = 65536;
+    assert_int_equal(shuffled_rows("", NULL, large, 1), 8 * one);
+    for (size_t workers = 1; workers <= 32; workers++)
+        assert_int_equal(shuffled_rows(cuda, NULL, large, workers), 8 * one);
+    assert_int_equal(shuffled_rows(cuda, NULL, rows(1000000), 1), one);
+    assert_int_equal(shuffled_rows("train: {lanes: 1}\n", NULL, large, 1), one);
+    const struct run_shape of_card = {65536, 1024, 1, .rescales_beta2 = true, .widens_windows = true};
+    const struct run_shape of_cpu = {65536, 1024, 1, .rescales_beta2 = true};
+    assert_int_equal(shuffled_rows("", &of_card, large, 1), 8 * one);
+    assert_int_equal(shuffled_rows(cuda, &of_cpu, large, 1), one);
 }
 
 static void test_steps_keep_their_rows(void **state)
@@ -263,6 +304,8 @@ int main(void)
         cmocka_unit_test(test_the_model_limits_batch_and_lanes),
         cmocka_unit_test(test_the_file_decides_what_it_names),
         cmocka_unit_test(test_a_resume_keeps_what_is_open),
+        cmocka_unit_test(test_a_card_gets_few_exact_lanes),
+        cmocka_unit_test(test_a_card_shuffles_as_many_rows),
         cmocka_unit_test(test_steps_keep_their_rows),
         cmocka_unit_test(test_the_advised_values_give_the_large_batch),
     };

@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Without a card, a job for one is refused and changes nothing, and all that takes no step still works.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+export CUDA_VISIBLE_DEVICES='' # a machine with a card must refuse too
+small_data
+cuda=(train small.yaml --device cuda)
+no_card='NVIDIA|driver|card'
+listing() { find "$@" -type f ! -iname lock ! -path '*/logs/*' -exec cksum {} + | sort; }
+
+# ---- no card
+expect_error 64 "$no_card" "a new run is refused" "$MTPS" "${cuda[@]}" --run-dir new
+check "  with the way out" grep -q -e '^hint: .*--device cpu' "$err"
+expect_error 64 "$no_card" "also on ranks" ranks 3 "$MTPS" "${cuda[@]}" --run-dir new --servers 1
+expect_error 64 "$no_card" "also if it follows a log" "$MTPS" "${cuda[@]}" --run-dir new --follow
+check "  and none has left a run or prepared data" test ! -e new -a ! -e runs
+expect_error 64 'train.device' "an unknown device is refused" "$MTPS" train small.yaml --device tpu
+
+expect_exit 75 "a run on the CPU stops" "$MTPS" train small.yaml --run-dir run --until 5
+same "  and its configuration names no device" 0 "$(grep -c device run/config.yaml)"
+before=$(listing run)
+expect_error 64 "$no_card" "its resume on a card is refused" "$MTPS" train run --device cuda
+expect_error 64 "$no_card" "and so is a fresh start" "$MTPS" "${cuda[@]}" --run-dir run --fresh
+expect_error 64 "$no_card" "and a hot start" "$MTPS" train --from run --device cuda --run-dir new
+same "  the run is as it was" "$before" "$(listing run)"
+check "  and nothing is beside it" test ! -e run.1 -a ! -e new
+expect_exit 0 "it finishes on the CPU" "$MTPS" train run
+
+retrain=(retrain small.yaml --test eval.csv --publish served --runs nights --keep 1)
+expect_exit 0 "a retraining on the CPU" "$MTPS" "${retrain[@]}"
+before=$(listing nights/)
+expect_error 64 "$no_card" "the next one is refused on a card" "$MTPS" "${retrain[@]}" --seed 8 --device cuda
+same "  and begins no run" "$before" "$(listing nights/)"
+expect_exit 0 "a night without news needs no card" "$MTPS" "${retrain[@]}" --device cuda
+check "  and trains nothing" grep -q 'Nothing is new' "$out"
+
+# ---- no step
+expect_exit 0 "a finished run needs no card" "$MTPS" train run --device cuda
+expect_exit 0 "nor does a check" "$MTPS" config check small.yaml --set train.device=cuda
+expect_exit 0 "nor a plan" "$MTPS" plan small.yaml --set train.device=cuda
+expect_exit 0 "nor scoring" "$MTPS" eval -c small.yaml --ckpt run --set train.device=cuda
+expect_exit 0 "nor a comparison's dry run" "$MTPS" compare small.yaml --device cuda --dry-run
+expect_exit 0 "nor that of a training" "$MTPS" "${cuda[@]}" --run-dir dry --dry-run
+check "  which has several lanes in f32" grep -Eq 'cluster.wire.* f32' "$out"
+expect_exit 0 "the same one for the CPU" "$MTPS" train small.yaml --run-dir dry --dry-run
+check "  has them in bf16" grep -Eq 'cluster.wire.* bf16' "$out"
+
+# ---- a model that only the CPU trains. e2e.rules tries each rule.
+members=(--set model.members=2)
+rule='model.members above 1 cannot be combined with train.device: cuda'
+expect_error 64 "$rule" "the model is refused before the card is missed" "$MTPS" "${cuda[@]}" "${members[@]}" --run-dir new
+expect_error 64 "$rule" "also in a dry run" "$MTPS" "${cuda[@]}" "${members[@]}" --run-dir dry --dry-run
+expect_error 64 "$rule" "and in a comparison" "$MTPS" compare small.yaml --device cuda --vary model.members=1,2
+expect_exit 0 "the CPU trains it" "$MTPS" train small.yaml "${members[@]}" --run-dir two
+expect_exit 0 "  and the finished run is not refused" "$MTPS" train two --device cuda
+expect_exit 0 "  nor is its scoring" "$MTPS" eval -c small.yaml "${members[@]}" --ckpt two --set train.device=cuda
+
+# ---- a comparison keeps the runs of the two devices apart
+expect_exit 0 "a comparison on the CPU" "$MTPS" compare small.yaml -o both
+expect_error 64 "$no_card" "  does not stand in for one on a card" "$MTPS" compare small.yaml -o both --device cuda
+finish
