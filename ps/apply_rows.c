@@ -2,7 +2,6 @@
  * some dozens, so that their cache misses overlap and the optimiser runs one loop for all. */
 #include <string.h>
 
-#include "common/math/tiny.h"
 #include "ps/server_impl.h"
 
 enum { ROWS_AHEAD = 3 };   /* rows between the prefetch of a wide row and its update */
@@ -187,7 +186,7 @@ static void learn_row(const struct update *u, struct row *r, const float *grad, 
     if (u->rate.kind == RATE_SCALED) memcpy(h->before, w, info->dim * sizeof *w);
     if (u->rate.kind != RATE_FROZEN) optim_row(&step, info->dim, grad, w, state);
     if (u->rate.kind == RATE_SCALED)
-        for (size_t j = 0; j < info->dim; j++) w[j] = tiny_flush(h->before[j] + u->rate.x * (w[j] - h->before[j]));
+        for (size_t j = 0; j < info->dim; j++) w[j] = rate_applied(u->rate, h->before[j], w[j]);
     table_changed(u->table, r, w);
 }
 

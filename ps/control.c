@@ -2,6 +2,7 @@
  * answered here; a request that fails is answered with its status and text, and
  * the server goes on. Pulls change nothing and may run in several threads at once;
  * everything else comes when no step is at work. */
+#include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
 
@@ -203,6 +204,7 @@ static enum status handle_stats(struct server *s, struct wire_reader *r,
     stats.file_bytes = server_file_bytes(s);
     for (size_t i = 0; i < s->spec.n_shards; i++) stats.changed_bytes += s->shards[i].changed_bytes;
     for (size_t t = 0; t < s->spec.n_tables; t++) stats.rows += server_rows(s, t);
+    stats.rows += s->loan.new_rows;
     wire_begin_reply(reply, ST_OK, NULL);
     wire_put_stats(reply, &stats);
     return ST_OK;
@@ -236,6 +238,7 @@ enum status server_control(struct server *s, const struct message *request,
     TRY(wire_open(request, &r, err));
     if (!handlers[r.kind])
         return error_set(err, ST_PEER, "received a message of kind %d, expected a request", r.kind);
+    assert(!s->loan.has_changes || r.kind == WIRE_STATS || r.kind == WIRE_SAVED || r.kind == WIRE_BYE);
     struct error failure = {.text = "", .hint = ""};
     enum status st = handlers[r.kind](s, &r, reply, &failure);
     if (st != ST_OK) wire_begin_reply(reply, st, &failure);

@@ -19,25 +19,35 @@ bool each_epoch_restores(const struct server *s, size_t table)
     return s->tables[table].copies && epoch_start_of(s, table) != EPOCH_EMPTIES;
 }
 
-/* Sets a row's last step to the current one, by which an incremental checkpoint finds changed rows. */
+/* Sets a row's last step, by which an incremental checkpoint finds changed rows. */
 static enum status stamp(const struct server *s, struct shard *h, size_t table, struct table *store, struct row *row,
-                         struct error *err)
+                         uint64_t last_step, struct error *err)
 {
     struct row_usage usage = table_usage(store, row);
     if (usage.last_step < s->marked) h->changed_bytes += server_row_bytes(&s->tables[table], table_dim(store));
-    usage.last_step = s->past.steps + s->step;
+    usage.last_step = last_step;
     return table_set_usage(store, row, usage, err);
 }
 
-static enum status copy_row(const struct server *s, struct shard *h, size_t table, struct row *row, struct row **copy,
+static enum status copy_row(const struct server *s, struct shard *h, size_t table, struct row *row, uint64_t last_step,
                             struct error *err)
 {
     const float *state, *weights = table_read(h->tables[table], row, h->before, &state);
     float *copied_state;
-    TRY(table_insert(h->copies[table], row->key, weights, copy, err));
-    table_change(h->copies[table], *copy, h->weights, &copied_state);
+    struct row *copy;
+    TRY(table_insert(h->copies[table], row->key, weights, &copy, err));
+    table_change(h->copies[table], copy, h->weights, &copied_state);
     memcpy(copied_state, state, s->tables[table].layout.floats * sizeof *state);
-    return ST_OK;
+    return stamp(s, h, table, h->copies[table], copy, last_step, err);
+}
+
+enum status each_epoch_copy_once(const struct server *s, struct shard *h, size_t table, struct row *row,
+                                 uint64_t last_step, struct error *err)
+{
+    const uint64_t key = row->key;
+    struct row *copy;
+    table_find(h->copies[table], 1, &key, &copy);
+    return copy ? ST_OK : copy_row(s, h, table, row, last_step, err);
 }
 
 enum status each_epoch_copy(const struct server *s, struct shard *h, size_t table, const struct join_rows *in,
@@ -46,11 +56,8 @@ enum status each_epoch_copy(const struct server *s, struct shard *h, size_t tabl
     struct row *copies[JOIN_KEYS];
     assert(each_epoch_restores(s, table) && in->n <= JOIN_KEYS);
     table_find(h->copies[table], in->n, in->keys, copies);
-    for (size_t i = 0; i < in->n; i++) {
-        if (!rows[i] || copies[i]) continue;
-        TRY(copy_row(s, h, table, rows[i], &copies[i], err));
-        TRY(stamp(s, h, table, h->copies[table], copies[i], err));
-    }
+    for (size_t i = 0; i < in->n; i++)
+        if (rows[i] && !copies[i]) TRY(copy_row(s, h, table, rows[i], s->past.steps + s->step, err));
     return ST_OK;
 }
 
@@ -63,7 +70,7 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     const float *old_state;
     const float *old = table_read(h->copies[table], copy, h->before, &old_state);
     float *state, *weights = table_change(rows, row, h->weights, &state);
-    TRY(stamp(s, h, table, rows, row, err));
+    TRY(stamp(s, h, table, rows, row, s->past.steps + s->step, err));
     memcpy(weights, old, info->dim * sizeof *weights);
     memcpy(state, old_state, info->layout.floats * sizeof *state);
     table_changed(rows, row, weights);
@@ -104,16 +111,31 @@ static enum status empty(struct shard *h, size_t table, struct error *err)
     return table_evict_all(h->tables[table], err);
 }
 
+/* The first step from this one on that begins an epoch of the table, or UINT64_MAX. */
+static uint64_t next_epoch(const struct server *s, size_t table, uint64_t step)
+{
+    const uint64_t every = s->tables[table].empty_every;
+    if (every == 0) return UINT64_MAX;
+    if (step < s->spec.first_epoch) step = s->spec.first_epoch;
+    if (step == 0) step = 1;
+    return step + (every - step_shifted(step, s->spec.step_shift) % every) % every;
+}
+
+uint64_t each_epoch_next(const struct server *s, uint64_t step)
+{
+    uint64_t first = UINT64_MAX;
+    for (size_t t = 0; t < s->spec.n_tables; t++) first = smaller(first, next_epoch(s, t, step));
+    return first;
+}
+
 /* Resets the shard's tables that have evict.each_epoch, if this step begins an epoch. That is done with the new
  * epoch's first step, even a skipped one, and not at the old epoch's end. So evaluations and checkpoints between two
  * epochs still see the learnt rows. */
 enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err)
 {
-    if (s->step == 0 || s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;
-    if (s->step < s->spec.first_epoch) return ST_OK;
+    if (s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;
     for (size_t t = 0; t < s->spec.n_tables; t++) {
-        uint64_t every = s->tables[t].empty_every;
-        if (every == 0 || step_shifted(s->step, s->spec.step_shift) % every != 0) continue;
+        if (next_epoch(s, t, s->step) != s->step) continue;
         if (rates_of_table(s, t).kind == RATE_FROZEN) continue;
         TRY(each_epoch_restores(s, t) ? restore(s, h, t, err) : empty(h, t, err));
     }

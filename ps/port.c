@@ -35,5 +35,6 @@ struct server_port server_port(struct server *s)
                                 .update = port_update,
                                 .answer = port_answer,
                                 .control = port_control,
-                                .pull = port_pull};
+                                .pull = port_pull,
+                                .lender = &server_lender};
 }

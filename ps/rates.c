@@ -5,7 +5,6 @@
 #include "common/base/mem.h"
 #include "common/kinds/optimizer.h"
 #include "common/math/fmath.h"
-#include "common/math/tiny.h"
 #include "ps/server_impl.h"
 
 enum status rates_set(struct server *s, const struct wire_rates *r, struct error *err)
@@ -40,9 +39,14 @@ static struct rate_now now(const struct wire_rate *r, uint64_t step)
     return (struct rate_now){RATE_PLAIN, 0};
 }
 
+void rates_at(const struct server *s, uint64_t step, struct rate_now *out)
+{
+    for (size_t i = 0; i < s->n_rates; i++) out[i] = now(&s->rates[i], step);
+}
+
 void rates_step(struct server *s)
 {
-    for (size_t i = 0; i < s->n_rates; i++) s->rates_now[i] = now(&s->rates[i], s->step);
+    rates_at(s, s->step, s->rates_now);
 }
 
 struct rate_now rates_of_table(const struct server *s, size_t table)
@@ -66,9 +70,7 @@ void rates_before(const struct server *s, size_t first, size_t n, struct rates_b
         if (s->slots[k]) memcpy(b->slots[k], s->slots[k] + first, n * sizeof *b->params);
 }
 
-/* Adam's count of updates goes on while a weight is frozen, so its moments must go on too. Empty
- * moments with a high count would give steps of several times the learning rate. */
-static bool tracks_while_frozen(const struct server *s, size_t at)
+static bool counts_updates(const struct server *s, size_t at)
 {
     size_t stop;
     const struct optimizer_cfg *o = server_is_part(s, at, &stop) ? &s->spec.dense_part.optimizer
@@ -82,12 +84,8 @@ void rates_after(struct server *s, size_t first, size_t n, const struct rates_bl
         struct rate_now rate = s->rates_now[s->rate_of[first + i]];
         float *w = &s->params[first + i];
         if (rate.kind == RATE_PLAIN) continue;
-        if (rate.kind == RATE_SCALED) {
-            *w = tiny_flush(b->params[i] + rate.x * (*w - b->params[i]));
-            continue;
-        }
-        *w = rate.kind == RATE_SET ? rate.x : b->params[i];
-        if (rate.kind == RATE_FROZEN && tracks_while_frozen(s, first + i)) continue;
+        *w = rate_applied(rate, b->params[i], *w);
+        if (rate_keeps_state(rate, rate.kind == RATE_FROZEN && counts_updates(s, first + i))) continue;
         for (size_t k = 0; k < OPTIM_MAX_SLOTS; k++)
             if (s->slots[k]) s->slots[k][first + i] = b->slots[k][i];
     }

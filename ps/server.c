@@ -169,8 +169,7 @@ static void make_own_shards(void *arg, size_t thread)
     }
 }
 
-/* The failure of the first shard that has one. */
-static enum status status_of_shards(const struct server *s, struct error *err)
+enum status server_status_of_shards(const struct server *s, struct error *err)
 {
     for (const struct shard *h = s->shards; h < s->shards + s->spec.n_shards; h++) {
         if (h->status == ST_OK) continue;
@@ -187,7 +186,7 @@ static enum status make_shards(struct server *s, const struct server_spec *spec,
         threads_run(spec->threads, "make shards", make_own_shards, &m);
     else
         make_own_shards(&m, 0);
-    return status_of_shards(s, err);
+    return server_status_of_shards(s, err);
 }
 
 static void make_slot(struct server *s, struct worker_slot *slot)
@@ -325,14 +324,31 @@ static void find_senders(struct server *s)
 }
 
 /* A step decay counts base batches. In whole steps, the error of its interval would add up. */
-static double scheduled_lr(struct schedule_cfg schedule, const struct optimizer_cfg *o,
-                           uint64_t done, uint64_t total)
+static double scheduled_lr(const struct server_spec *spec, const struct optimizer_cfg *o, uint64_t updates)
 {
+    struct schedule_cfg schedule = spec->schedule;
+    uint64_t done = step_shifted(updates, spec->step_shift);
     if (schedule.decay == DECAY_STEP && done >= schedule.warmup_steps && o->batches > 0) {
         schedule.warmup_steps = 0;
         done = (uint64_t)((double)done * o->batches);
     }
-    return optim_lr(&schedule, o->lr, done, total);
+    return optim_lr(&schedule, o->lr, done, step_shifted(spec->total_steps, spec->step_shift));
+}
+
+struct optim server_dense_step(const struct server *s, bool is_part, uint64_t updates)
+{
+    const struct server_spec *spec = &s->spec;
+    const struct optimizer_cfg *o = is_part ? &spec->dense_part.optimizer : &spec->dense_optimizer;
+    double lr = scheduled_lr(spec, o, updates);
+    if (!is_part && spec->later_rate > 0 && updates >= spec->later_step) lr *= spec->later_rate;
+    return optim_make(o, lr, s->past.dense_updates + updates + 1);
+}
+
+struct optim server_table_step(const struct server *s, size_t table, uint64_t updates)
+{
+    const struct optimizer_cfg *o = &s->tables[table].optimizer;
+    const double lr = s->tables[table].empty_every ? o->lr : scheduled_lr(&s->spec, o, updates);
+    return optim_make(o, lr, s->past.sparse_updates + updates + 1);
 }
 
 /* All messages are here: the order of additions and the numbers of this update. */
@@ -352,23 +368,10 @@ static enum status plan_step(struct server *s, struct error *err)
     TRY(join_plan_finish(&s->plan, err));
     join_plan_chains(&s->plan, s->spec.n_tables, s->chains);
     find_senders(s);
-    const struct server_spec *spec = &s->spec;
-    uint64_t t = s->updates + 1;
-    uint64_t done = step_shifted(s->updates, spec->step_shift);
-    uint64_t total = step_shifted(spec->total_steps, spec->step_shift);
-    const struct optimizer_cfg *o = &spec->dense_optimizer;
-    double lr = scheduled_lr(spec->schedule, o, done, total);
-    if (spec->later_rate > 0 && s->updates >= spec->later_step) lr *= spec->later_rate;
-    uint64_t dense_t = s->past.dense_updates + t;
-    s->dense_step = optim_make(o, lr, dense_t);
-    o = &spec->dense_part.optimizer;
-    lr = scheduled_lr(spec->schedule, o, done, total);
-    s->part_step = optim_make(o, lr, dense_t);
-    for (size_t i = 0; i < spec->n_tables; i++) {
-        o = &s->tables[i].optimizer;
-        lr = scheduled_lr(spec->schedule, o, done, total);
-        if (s->tables[i].empty_every) lr = o->lr;
-        const struct optim step = optim_make(o, lr, s->past.sparse_updates + t);
+    s->dense_step = server_dense_step(s, false, s->updates);
+    s->part_step = server_dense_step(s, true, s->updates);
+    for (size_t i = 0; i < s->spec.n_tables; i++) {
+        const struct optim step = server_table_step(s, i, s->updates);
         /* Mostly it is the same, and a write would take its line from every thread's cache. */
         if (!optim_equal(&step, &s->tables[i].step)) s->tables[i].step = step;
     }
@@ -378,7 +381,7 @@ static enum status plan_step(struct server *s, struct error *err)
 enum status server_accept(struct server *s, size_t worker, const struct wire_step *m,
                           struct error *err)
 {
-    assert(!s->spec.only_scores);
+    assert(!s->spec.only_scores && !s->loan.has_changes);
     TRY(step_sync_check(s, worker, m, err));
     struct worker_slot *slot = &s->workers[worker];
     slot->view = *m;
@@ -393,7 +396,7 @@ enum status server_accept(struct server *s, size_t worker, const struct wire_ste
 static enum status finish_step(struct server *s, struct error *err)
 {
     assert(server_step_ready(s));
-    TRY(status_of_shards(s, err));
+    TRY(server_status_of_shards(s, err));
     if (server_saves(s)) s->flags |= WIRE_SAVING;
     s->finished = true;
     if (s->half == WIRE_DENSE_HALF) return ST_OK;

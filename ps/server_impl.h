@@ -2,6 +2,7 @@
 #ifndef MTPS_PS_SERVER_IMPL_H
 #define MTPS_PS_SERVER_IMPL_H
 
+#include "common/loan/loan.h"
 #include "common/math/optim.h"
 #include "common/net/step_halves.h"
 #include "ps/join.h"
@@ -23,12 +24,6 @@ struct server_table {
     char *copies;  /* name of the copies of its rows; NULL without evict.each_epoch */
     bool has_max_rows, is_given;
     uint8_t rate;      /* place in the server's rates */
-};
-
-/* What a rate is in the step at work. */
-struct rate_now {
-    enum { RATE_PLAIN, RATE_FROZEN, RATE_SCALED, RATE_SET } kind;
-    float x; /* factor; value */
 };
 
 /* A shard's `tables`, `waiting` and `copies` follow each other in one list of stores. */
@@ -130,6 +125,7 @@ struct server {
     struct bucket_move move;
     struct listed_keys *listed; /* [n_tables], or NULL */
     struct save *save; /* at work (save.c), or NULL */
+    struct loan_progress loan; /* of the card that has borrowed the tables (loan.c) */
 
     /* Called while saving and loading; NULL in one process. */
     void (*progress)(void *arg, uint64_t counter);
@@ -137,6 +133,15 @@ struct server {
     /* They share a large read-only pull. NULL in one process, where each thread pulls for itself. */
     struct threads *pull_threads;
 };
+
+extern const struct lender server_lender;
+
+/* The failure of the first shard that has one. */
+enum status server_status_of_shards(const struct server *s, struct error *err) MUST_USE;
+/* The coefficients of the update that follows so many: for the dense floats outside or inside spec.dense_part, and for
+ * a table. */
+struct optim server_dense_step(const struct server *s, bool is_part, uint64_t updates);
+struct optim server_table_step(const struct server *s, size_t table, uint64_t updates);
 
 /* Keeping workers in step (step_sync.c): check that a message may come now, record its
  * arrival, ask whether a worker's message is still awaited, and record that it has been
@@ -153,17 +158,23 @@ enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
                               struct error *err) MUST_USE;
 /* Empties or restores the tables with evict.each_epoch, if this step begins an epoch (each_epoch.c). */
 enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err) MUST_USE;
+/* The first step from this one on that does so, or UINT64_MAX. */
+uint64_t each_epoch_next(const struct server *s, uint64_t step);
 bool each_epoch_restores(const struct server *s, size_t table);
 /* Copies those of rows[in->n] that have no copy yet. A row may be NULL. */
 enum status each_epoch_copy(const struct server *s, struct shard *h, size_t table,
                             const struct join_rows *in, struct row *const *rows,
                             struct error *err) MUST_USE;
+/* The same for one row, whose first update has this last_step. */
+enum status each_epoch_copy_once(const struct server *s, struct shard *h, size_t table, struct row *row,
+                                 uint64_t last_step, struct error *err) MUST_USE;
 /* Says that a joined gradient is not finite, and gives ST_INTERNAL. */
 enum status server_not_finite(const struct server *s, const char *what, struct error *err);
 
 /* What the rates are in this step; dense floats that do not learn plainly are put right after
  * the optimiser (rates.c). */
 void rates_step(struct server *s);
+void rates_at(const struct server *s, uint64_t step, struct rate_now *out);
 /* A block before and after the optimiser's work on it. */
 struct rates_block {
     float params[DENSE_BLOCK], slots[OPTIM_MAX_SLOTS][DENSE_BLOCK];

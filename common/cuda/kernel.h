@@ -17,6 +17,7 @@
 #endif
 #define CARD_SHARED __shared__
 #define CARD_UNROLL _Pragma("unroll")
+#define CARD_UNROLL_4 _Pragma("unroll 4")
 
 ALWAYS_INLINE uint32_t card_block(void)
 {
@@ -79,7 +80,12 @@ ALWAYS_INLINE uint64_t card_swap_64(uint64_t *to, uint64_t expected, uint64_t x)
     return atomicCAS((unsigned long long *)to, (unsigned long long)expected, (unsigned long long)x);
 }
 
-/* Reads a word that other threads of the kernel may change atomically. */
+/* These read a word that other threads of the kernel may change atomically. */
+ALWAYS_INLINE uint32_t card_peek_32(const uint32_t *at)
+{
+    return __ldcg(at);
+}
+
 ALWAYS_INLINE uint64_t card_peek_64(const uint64_t *at)
 {
     return __ldcg((const unsigned long long *)at);

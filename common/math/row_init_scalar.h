@@ -4,6 +4,7 @@
 #define MTPS_MATH_ROW_INIT_SCALAR_H
 
 #include "common/base/compiler.h"
+#include "common/base/hash.h"
 #include "common/math/fmath_scalar.h"
 #include "common/math/tiny.h"
 
@@ -26,6 +27,12 @@ ALWAYS_INLINE double row_init_probability(double u)
 ALWAYS_INLINE float row_init_normal(double scale, double u)
 {
     return row_init_scaled(scale, scalar_normal_quantile(row_init_probability(u)));
+}
+
+/* The seed by which a row of bf16 weights is rounded after its update in this step. */
+ALWAYS_INLINE uint64_t row_rounding_seed(uint64_t key, uint64_t of_table, uint64_t last_step)
+{
+    return hash_mix(hash_mix(key ^ of_table) + last_step);
 }
 
 #endif

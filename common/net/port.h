@@ -20,6 +20,7 @@ struct server_port {
                            struct buffer *reply, struct error *err);
     /* Between steps, several threads may call this at the same time. */
     void (*pull)(const void *server, size_t table, size_t n, const uint64_t *keys, float *out);
+    const struct lender *lender; /* common/loan/loan.h */
 };
 
 #endif

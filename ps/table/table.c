@@ -15,6 +15,7 @@
 #include "common/base/row_bytes.h"
 #include "common/base/short_copy.h"
 #include "common/math/row_init.h"
+#include "common/math/row_init_scalar.h"
 #include "ps/table/table_impl.h"
 
 enum {
@@ -744,8 +745,13 @@ float *table_values(const struct table *t, struct row *r, float *room, float **s
 void table_changed(const struct table *t, struct row *r, const float *weights)
 {
     if (!t->bf16) return;
-    uint64_t seed = hash_mix(hash_mix(r->key ^ t->rounding) + table_usage(t, r).last_step);
+    uint64_t seed = row_rounding_seed(r->key, t->rounding, table_usage(t, r).last_step);
     bfloat16_stochastic(t->dim, weights, seed, (uint16_t *)(void *)r->values);
+}
+
+struct table_start table_start(const struct table *t)
+{
+    return (struct table_start){t->init, t->rng, t->rounding};
 }
 
 bool table_starts_at_random(const struct table *t)

@@ -27,6 +27,7 @@
 
 #include "common/base/compiler.h"
 #include "common/base/partition.h"
+#include "common/base/rng.h"
 #include "common/base/status.h"
 #include "common/config/settings.h"
 #include "ps/table/heap.h"
@@ -205,6 +206,13 @@ enum status table_check_memory(const struct table *t, uint64_t max_bytes,
 enum status table_evict_bytes(struct table *const *tables, size_t n, uint64_t max_bytes,
                               uint64_t *evicted, struct error *err) MUST_USE;
 
+/* All that decides the initial weights, and how bf16 weights are rounded. */
+struct table_start {
+    struct init_cfg init;
+    struct rng rng;
+    uint64_t rounding;
+};
+struct table_start table_start(const struct table *t);
 /* Whether the initial weights differ from key to key, and so take time to draw. */
 bool table_starts_at_random(const struct table *t);
 /* The weights that the row of this key has when it is born: w[dim]. */

@@ -190,7 +190,7 @@ CARD_KERNEL(take_changes, struct gpu_transfer)
     struct loan_usage u;
     u.key = key_of_slot(a.index, slot);
     u.count = usage->count & ~GPU_HAS_ROW;
-    u.first_step = a.first_step + usage->first - 1;
+    u.first_step = usage->first ? a.first_step + usage->first - 1 : LOAN_UNCHANGED;
     u.last_step = a.first_step + usage->last - 1;
     u.has_row = (usage->count & GPU_HAS_ROW) != 0;
     a.usage[i] = u;

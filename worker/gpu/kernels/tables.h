@@ -15,7 +15,7 @@
 
 struct gpu_usage {
     uint64_t count;       /* with GPU_HAS_ROW */
-    uint32_t first, last; /* its updates since the host has had it, as steps since the loan began, plus 1; 0: none */
+    uint32_t first, last; /* as in struct loan_usage, but as steps since the loan began, plus 1; 0: none */
 };
 #define GPU_HAS_ROW (UINT64_C(1) << 63)
 enum { CLAIM_BYTES = 16, ENTRY_ALIGNMENT = 32 };
@@ -158,7 +158,7 @@ struct gpu_update_dense {
     const uint8_t *rate_of; /* or NULL */
     const float *clip;      /* the factor on the gradient, or NULL */
     uint32_t part_first, part_end;
-    uint32_t tracks_while_frozen[2]; /* outside the part, and inside */
+    uint32_t counts_updates[2]; /* of the optimisers outside the part, and inside */
 };
 
 /* For square_blocks and find_clip, which follow the order of vec_sum_squares() and server_norm(). */

@@ -88,7 +88,7 @@ CARD_KERNEL(update_dense, struct gpu_update_dense)
     optimise(&o, 1, &g, &w, &first, &second);
     a.params[i] = w = rate_applied(rate, before, w);
     copy_param(&a.copies, i, w);
-    if (!rate_keeps_state(rate, a.tracks_while_frozen[is_part])) return;
+    if (!rate_keeps_state(rate, a.counts_updates[is_part])) return;
     if (a.slots[0]) a.slots[0][i] = first;
     if (a.slots[1]) a.slots[1][i] = second;
 }
@@ -156,7 +156,7 @@ ALWAYS_INLINE struct learning learning_of(const struct claimed *c, const struct 
     if (t->is_bf16) {
         const unsigned char *block = a->ids.blocks + c->claim / a->ids.n_ids * a->ids.block_bytes;
         const uint64_t key = IN_BLOCK(uint64_t, block, a->ids.keys)[c->claim % a->ids.n_ids];
-        l.rounding = loan_rounding_seed(key, t->rounding, a->past_steps + step);
+        l.rounding = row_rounding_seed(key, t->rounding, a->past_steps + step);
     }
     return l;
 }
@@ -201,8 +201,9 @@ ALWAYS_INLINE void learn_row(const struct claimed *c, const struct gpu_table *t,
     for (uint32_t j = 0; j < t->dim; j++) w[j] = settled(l, t, j, before[j], w[j]);
 }
 
-/* Counts the key's occurrences, and tells whether it has a row now. `first` is the first update of that row. */
-ALWAYS_INLINE bool touch(const struct claimed *c, const struct gpu_table *t, uint64_t step, uint32_t *new_rows)
+/* Counts the key's occurrences, and tells whether it has a row now. */
+ALWAYS_INLINE bool touch(const struct claimed *c, const struct gpu_table *t, uint64_t step, bool learns,
+                         uint32_t *new_rows)
 {
     struct gpu_usage *at = usage_of(c->entry, t), u = *at;
     u.count += c->count;
@@ -211,7 +212,7 @@ ALWAYS_INLINE bool touch(const struct claimed *c, const struct gpu_table *t, uin
         u.count |= GPU_HAS_ROW;
         ++*new_rows;
     }
-    if (u.count & GPU_HAS_ROW && !u.first) u.first = u.last;
+    if (learns && u.count & GPU_HAS_ROW && !u.first) u.first = u.last;
     *at = u;
     return (u.count & GPU_HAS_ROW) != 0;
 }
@@ -226,13 +227,13 @@ ALWAYS_INLINE void update_table(const struct claimed *c, const struct gpu_table 
     const struct learning l = learning_of(c, t, step);
     const bool counts = !a->update.verdicts[a->update.step].is_skipped;
     bool learns = counts && l.rate.kind != RATE_FROZEN;
-    if (counts && is_whole) learns &= touch(c, t, step, new_rows);
+    if (counts && is_whole) learns &= touch(c, t, step, learns, new_rows);
     if (t->is_rowwise)
         learn_row(c, t, &l, learns);
     else
         for (uint32_t column = own * QUAD; column < t->dim; column += is_whole ? QUAD : ROW_THREADS * QUAD)
             learn_quad(c, t, &l, column, learns);
-    if (counts && !is_whole && own == 0) touch(c, t, step, new_rows);
+    if (counts && !is_whole && own == 0) touch(c, t, step, learns, new_rows);
 }
 
 /* ROW_THREADS for each occurrence of the step. Those of a key's last claim update it, and clear its sums. */
