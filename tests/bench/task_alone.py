@@ -10,7 +10,7 @@ The default MMoE trains on the first 80 % of a log (tests/bench/task_logs.py), a
     amount     the same for a numeric label, in the logs that have one; it is judged by its XAUC and its mean absolute error
 
 The error of a difference counts the seeds and the test rows. --other adds the differences from another program, such as
-the last release. MTPS names the program. The script needs pandas and zstandard.
+the last release. MTPS names the program. The script needs pandas and pyarrow.
 """
 
 from __future__ import annotations
@@ -116,9 +116,12 @@ class AmountQuality:
         return f"xauc {difference(self.xaucs - other.xaucs, parts.xauc)}, relative mae {mae}"
 
 
+def standard_error(of_seeds: pd.Series, of_samples: pd.Series) -> float:
+    return float(np.hypot(np.nan_to_num(of_seeds.sem()), np.linalg.norm(of_samples)))
+
+
 def difference(of_seeds: pd.Series, of_samples: pd.Series) -> str:
-    error = np.hypot(np.nan_to_num(of_seeds.sem()), np.linalg.norm(of_samples))
-    return f"{of_seeds.mean():+.4f} ± {error:.4f}"
+    return f"{of_seeds.mean():+.4f} ± {standard_error(of_seeds, of_samples):.4f}"
 
 
 def amount_line(test: pd.DataFrame, task: str, scores: Scores, references: dict[str, Scores | None]) -> str:

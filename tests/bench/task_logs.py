@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pandas as pd
+import pyarrow as pa
 
 DATASETS = Path(__file__).resolve().parents[2] / "datasets"
 
@@ -29,7 +30,9 @@ def with_amount(log: Log, name: str, values: pd.Series) -> Log:
 
 
 def read(path: Path, time: str = "", sep: str = ",") -> pd.DataFrame:
-    rows = pd.read_csv(path, sep=sep, low_memory=False).sample(frac=1, random_state=1)
+    with path.open("rb") as file:
+        rows = pd.read_csv(pa.CompressedInputStream(file, "zstd"), sep=sep, low_memory=False)
+    rows = rows.sample(frac=1, random_state=1)
     return rows.sort_values(time, kind="stable") if time else rows
 
 

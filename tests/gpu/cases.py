@@ -1,0 +1,222 @@
+"""The configurations that checks.py trains on both processors, and their rows.
+
+Each case combines several features, since every process takes seconds to start on a card. Widths are mostly odd, and
+the last batch of an epoch is short. The optimisers have a large eps or accumulator: otherwise their first updates
+are as large as the rate for any gradient, and the sign of a rounding error would decide them.
+"""
+
+import random
+from dataclasses import dataclass
+from pathlib import Path
+
+from runs import Config, merged
+
+ROWS = {"old.csv": 650, "new.csv": 394, "large.csv": 40_000}
+
+
+def write_rows(path: Path, n: int) -> None:
+    """One item fills a third of the rows, and many occur once. The histories become long in the last rows."""
+    rng = random.Random(path.name)
+    lines = ["row,user,item,shop,tags,history,city,price,taste,click,like,buy,watch,length,weight"]
+    for row in range(n):
+        user, item = rng.randrange(n // 8), 0 if rng.random() < 0.33 else int(rng.random() ** 2 * n)
+        tags = " ".join(f"t{rng.randrange(23)}:{rng.uniform(0.1, 2):.2f}" for _ in range(rng.randrange(4)))
+        history = " ".join(str(rng.randrange(n // 4)) for _ in range(rng.randrange(40 if row > 0.85 * n else 3)))
+        price = f"{rng.lognormvariate(1, 1):.2f}" if rng.random() < 0.9 else ""
+        taste = " ".join(f"{rng.gauss(user % 3 - 1, 1):.3f}" for _ in range(3))
+        click = int(rng.random() < 0.15 + 0.4 * (user % 2) + 0.2 * (item % 3 == 0))
+        like = int(rng.random() < 0.1 + 0.2 * (user % 3)) if rng.random() < 0.8 else ""
+        buy = int(rng.random() < 0.1 + 0.4 * click)
+        watch = f"{click * rng.expovariate(1 / (2 + item % 5)):.2f}"
+        cells = [row, user, item, f"s{item % 13}", tags, history, f"c{user % 5}", price, taste, click, like, buy, watch]
+        lines.append(",".join(map(str, [*cells, 2 + item % 9, f"{rng.uniform(0, 3):.1f}"])))
+    path.write_text("\n".join(lines) + "\n")
+
+
+def features(tags: str = "sum", history: str = "mean") -> list[Config]:
+    return [
+        {"name": "user"},
+        {"name": "item"},
+        {"name": "shop", "dim": 3},
+        {"name": "tags", "split": " ", "weight_split": ":", "pool": tags},
+        {"name": "history", "split": " ", "table": "item", "pool": history},
+        {"name": "city", "kind": "one_hot"},
+        {"name": "price", "kind": "dense", "transform": ["log1p"]},
+        {"name": "taste", "kind": "dense", "width": 3},
+    ]
+
+
+def watch(loss: str, **keys: object) -> Config:
+    return {"label": "watch", "loss": loss, **keys}
+
+
+ADAGRAD = {"adagrad": {"lr": 0.1, "initial_accumulator": 1e-4}}
+ROWWISE = {"rowwise_adagrad": {"lr": 0.1, "initial_accumulator": 1e-4}}
+ADAM = {"adam": {"lr": 0.01, "eps": 1e-3}}
+FTRL = {"ftrl": {"lr": 0.1, "beta": 0.02, "l1": 2e-3, "l2": 0.1}}
+EXPERTS, TOWERS = {"layers": [9], "activation": "silu"}, {"layers": [6], "activation": "tanh"}
+MMOE = {"type": "mmoe", "experts": EXPERTS | {"count": 3}, "towers": TOWERS}
+BASE = {
+    "data": {"train": "../old.csv"},
+    "features": features(),
+    "tables": {"default": {"dim": 5, "init": {"normal": 0.05}, "optimizer": ADAGRAD}},
+    "tasks": {"click": {"label": "click"}, "like": {"label": "like", "row_weight": "weight"}},
+    "model": MMOE,
+    "train": {"batch_size": 64, "lanes": 1, "optimizer": ADAM},
+    "cluster": {"threads": 1},
+}
+# The run "source" has trained BASE on the CPU.
+HOT = {"data.train": "../new.csv", "hot_start.from": "source"}
+
+
+@dataclass(frozen=True)
+class Case:
+    changes: Config
+    frozen: tuple[str, ...] = ()  # patterns of the arrays that keep the source's bits
+    is_large: bool = False  # too slow for the emulated card
+
+    @property
+    def config(self) -> Config:
+        return merged(BASE, self.changes)
+
+
+CASES = {
+    "lr": Case({
+        "model": {"type": "lr"},
+        "tables.default": {"optimizer": FTRL},
+        "train.optimizer": FTRL,
+        "data.shuffle": False,
+    }),
+    "dnn": Case({
+        "model": {"type": "dnn", "bottom": {"layers": [17, 8], "dropout": 0.2}, "towers": {"layers": []}},
+        "features": features("mean", "sqrtn"),
+        "tables.default.optimizer": {"sgd": {"lr": 1}},
+        "tables.default.init": {"uniform": 0.1},
+        "train.optimizer": {"sgd": {"lr": 0.1, "weight_decay": 0.1}},
+        "train.clip_norm": 0.2,
+        "train.lanes": 2,
+    }),
+    "wide_deep": Case({
+        "model": {"type": "wide_deep", "bottom": {"layers": [11], "activation": "gelu"}, "wide": {"optimizer": FTRL}},
+        "features": [*features("sqrtn", "sum"), {"name": "pair", "cross": ["user", "shop"]}],
+        "tasks": {"click": {"label": "click"}},
+        "tables.default.optimizer": ROWWISE,
+        "tables.default.admit": {"min_count": 3},
+        "tables.item.dim": 11,
+        "train.optimizer": {"adagrad": {"lr": 0.05, "initial_accumulator": 1e-3, "weight_decay": 0.1}},
+        "train.lanes": 4,
+    }),
+    "share_bottom": Case({
+        "model": {"type": "share_bottom", "bottom": {"layers": [13], "activation": "gelu", "norm": "layer"}},
+        "model.towers": {"layers": [3], "activation": "tanh"},
+        "tasks.squared": watch("mse", row_weight="weight"),
+        "tasks.huber": watch("huber", huber_delta=0.5, present="click"),
+        "tasks.odds": watch("weighted_logistic"),
+        "tasks.share": watch("completion", duration="length"),
+        "tasks.logarithm": watch("log_mse", weight=0.5),
+        "tasks.tweedie": watch("tweedie", tweedie_power=1.3),
+        "train.schedule": {"warmup_steps": 3, "decay": {"cosine": {"floor": 0.1}}},
+    }),
+    "omoe": Case({
+        "model.type": "omoe",
+        "model.experts.dropout": 0.3,
+        "model.gates": {"layers": [5], "activation": "tanh"},
+        "model.balance": {"dwa": {"window": 2, "temperature": 0.1}},
+        "tasks.like.own_dim": 1,
+        "tables.default.optimizer": ADAM,
+        "tables.default.l2": 0.01,
+        "train.schedule": {"decay": {"step": {"every": 4}}},
+        "train.lanes": 2,
+    }),
+    "mmoe": Case({
+        "model.experts.layers": [12, 7],
+        "model.towers": TOWERS | {"norm": "layer", "dropout": 0.1},
+        "model.balance": "uncertainty",
+        "tables.default.dtype": "bf16",
+        "tables.default.dim": 8,
+        "train.optimizer.adam.weight_decay": 0.5,
+        "train.clip_norm": 0.3,
+        "train.lanes": 4,
+    }),
+    "cgc": Case({
+        "data.train": "../new.csv",
+        "model": {"type": "cgc", "experts": EXPERTS | {"own": 1, "shared": 2}, "towers": TOWERS},
+        "tasks.like.own": 2,
+        "tasks.like.tower": {"layers": [4, 3], "activation": "silu"},
+        "tables.default.evict": {"each_epoch": True},
+        "tables.default.admit": {"min_count": 2},
+        "train.epochs": 2,
+    }),
+    "ple": Case({
+        "model": {"type": "ple", "experts": EXPERTS | {"own": 1, "shared": 1, "norm": "layer"}, "towers": TOWERS},
+        "data.shuffle": False,
+        "tables.default.optimizer": FTRL,
+        "tables.user.optimizer": ADAM,
+        "train.lanes": 2,
+    }),
+    "raised_batch": Case({
+        "tables.default.l2": 0.01,
+        "tables.item.optimizer": ADAM,
+        "tables.user.optimizer": ROWWISE,
+        "train.optimizer.adam": {"lr": 0.002, "eps": 1e-3, "weight_decay": 0.5},
+        "train.base_batch_size": 16,
+        "train.staleness": 0,
+        "train.lanes": 2,
+        "cluster.wire": "f32",
+    }),
+    "bf16": Case({
+        "model.experts.layers": [16, 9],
+        "model.towers.dropout": 0.1,
+        "train.precision": "bf16",
+        "train.lanes": 2,
+    }),
+    "hot_added_task": Case(HOT | {
+        "tasks.buy": {"label": "buy", "own_dim": 4},
+        "model.experts.count": 4,
+        "hot_start.mode": "all",
+        "hot_start.new_task": {"only_new": 2, "ramp": 3, "open": 4},
+        "hot_start.lr_scale": {"tower/click/*": 0.25, "table/item": 0.5},
+        "train.lanes": 2,
+    }),
+    "hot_frozen": Case(HOT | {
+        "tasks.buy": {"label": "buy"},
+        "hot_start.mode": "all",
+        "hot_start.freeze": [{"names": ["table/user", "expert/*"]}, {"names": ["table/item"], "until": 3}],
+        "tables.default.l2": 0.01,
+        "train.optimizer.adam.weight_decay": 0.5,
+        "train.clip_norm": 0.3,
+    }, frozen=("table/user/weights", "tensor/expert/*")),
+    "hot_source_scores": Case(HOT | {
+        "data.train": "../old.csv",
+        "tasks.buy": {"label": "buy"},
+        "hot_start.mode": "embeddings",
+    }),
+    "hot_each_epoch": Case(HOT | {
+        "hot_start.mode": "all",
+        "tables.default.evict": {"each_epoch": True},
+        "train.epochs": 2,
+        "train.lanes": 2,
+    }),
+    "large": Case({
+        "data.train": "../large.csv",
+        "model.experts": {"count": 8, "layers": [200, 64], "dropout": 0.1},
+        "model.experts.norm": "layer",
+        "model.towers.layers": [32],
+        "train.optimizer.adam.lr": 0.002,
+        "tables.default.dim": 16,
+        "tables.default.optimizer": {"adagrad": {"lr": 0.1, "initial_accumulator": 1e-6}},
+        "train.batch_size": 4096,
+        "train.lanes": 2,
+    }, is_large=True),
+    "large_bf16": Case({
+        "data.train": "../large.csv",
+        "model": {"type": "dnn", "bottom": {"layers": [1100, 400], "activation": "gelu", "norm": "layer"}},
+        "model.towers": TOWERS,
+        "tasks": {"click": {"label": "click"}},
+        "tables.default.dim": 72,
+        "tables.default.optimizer": {"rowwise_adagrad": {"lr": 0.1, "initial_accumulator": 1e-6}},
+        "train.optimizer.adam.lr": 0.0003,
+        "train.batch_size": 8192,
+        "train.precision": "bf16",
+    }, is_large=True),
+}  # fmt: skip
