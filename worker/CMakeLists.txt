@@ -1,3 +1,25 @@
+# The card's kernels travel as one text inside the program, after the header of each loss and optimiser.
+set(kernel_files "")
+foreach(table losses optimizers)
+  file(STRINGS ${CMAKE_SOURCE_DIR}/common/kinds/${table}.def names REGEX "^[A-Z_]+\\(")
+  list(TRANSFORM names REPLACE "^[A-Z_]+\\(([a-z0-9_]+)\\).*" "common/kinds/${table}/\\1.h")
+  list(APPEND kernel_files ${names})
+endforeach()
+list(APPEND kernel_files worker/gpu/kernels/heads.inc worker/gpu/kernels/updates.inc)
+list(JOIN kernel_files "," kernel_files)
+set(kernels ${CMAKE_BINARY_DIR}/generated/gpu_kernels.txt)
+set(kernels_c ${CMAKE_BINARY_DIR}/generated/gpu_kernels_text.c)
+add_custom_command(OUTPUT ${kernels}
+  COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DINPUTS=${kernel_files} -DOUTPUT=${kernels}
+          -P ${CMAKE_SOURCE_DIR}/cmake/Flatten.cmake
+  DEPENDS ${CMAKE_SOURCE_DIR}/cmake/Flatten.cmake DEPFILE ${kernels}.d
+  COMMENT "Joining the card's kernels" VERBATIM)
+add_custom_command(OUTPUT ${kernels_c}
+  COMMAND ${CMAKE_COMMAND} -DINPUT=${kernels} -DOUTPUT=${kernels_c} -DNAME=gpu_kernels_text
+          -DHEADER=worker/gpu/kernels.h -P ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
+  DEPENDS ${kernels} ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
+  COMMENT "Putting the card's kernels into the program" VERBATIM)
+
 mtps_library(worker
   SOURCES
     early_stop.c loop.c loss_warning.c pause.c progress.c resume.c resume_changes.c run.c skew_meter.c skip_cause.c train_run.c
@@ -22,7 +44,8 @@ mtps_library(worker
     follow/log_state.c follow/orders.c
     follow/pass_items.c follow/requests.c follow/retention.c follow/stage.c follow/start.c follow/verdicts.c
     follow/versions.c
-    gpu/gpu.c
+    gpu/gpu.c gpu/layout.c gpu/lent_feed.c gpu/lent_graphs.c gpu/lent_steps.c gpu/lent_tables.c gpu/model.c gpu/net.c
+    gpu/plan.c gpu/record.c gpu/self_check.c ${kernels_c}
     guard/baseline.c guard/demand.c guard/fitness.c guard/guard.c guard/ordinary.c guard/pass_groups.c
     guard/periods.c guard/profile.c guard/retrieval.c guard/review.c guard/rules.c guard/sample.c
     guard/series.c guard/spelling.c
@@ -47,7 +70,7 @@ mtps_library(worker
     state/arrays.c state/parts.c state/train_state.c
     session/label_decisions.c session/table_matches.c
     step/batches.c step/dense_sums.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
-    step/id_dropout.c step/label_shares.c step/stale_gather.c step/trainer.c step/useful_threads.c
+    step/id_dropout.c step/label_shares.c step/lent_trainer.c step/stale_gather.c step/trainer.c step/useful_threads.c
     client/client_dense.c client/client_transfer.c
     client/client_mean.c client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
     upgrade/counters.c upgrade/guard.c upgrade/session.c

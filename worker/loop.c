@@ -58,19 +58,44 @@ static uint32_t due_by_time(const struct train_run *r)
 
 /* ---- a step ---- */
 
-static void count_skipped(struct train_run *r)
+static void count_step(struct train_run *r, struct step_outcome step)
 {
-    uint64_t skipped = r->skipped_earlier + trainer_skipped(r->trainer);
-    r->skipped_in_row = skipped > r->state.skipped ? r->skipped_in_row + 1 : 0;
-    r->state.skipped = skipped;
+    r->skipped_in_row = step.is_skipped ? r->skipped_in_row + 1 : 0;
     if (!r->skipped_in_row || r->skipped_in_row > LOOP_DIVERGED) return;
+    r->last_skipped = step.steps;
     const struct skip_cause now = skip_cause_find(r->trainer, r->spec->session->model);
     /* If this worker finds no cause for skipping this step, it keeps the cause that it found earlier in this series
      * of skipped steps. The faulty examples may have gone to other workers this time. */
     if (now.task || r->skipped_in_row == 1) r->skip_cause = now;
     if (leads(r))
-        notice(NOTICE_STEP_SKIPPED, "step %llu skipped: %s", (unsigned long long)r->state.step,
+        notice(NOTICE_STEP_SKIPPED, "step %llu skipped: %s", (unsigned long long)step.steps,
                now.task ? now.text : "a loss or gradient is NaN, infinite or larger than 2^50");
+}
+
+/* Takes the counts of the steps that are done. It stops at a divergence, which later steps of a card must not hide. */
+static void count_steps(struct train_run *r)
+{
+    r->state.updates = trainer_updates(r->trainer);
+    r->state.skipped = r->skipped_earlier + trainer_skipped(r->trainer);
+    for (struct step_outcome step; trainer_take_outcome(r->trainer, &step);) {
+        count_step(r, step);
+        if (r->skipped_in_row == LOOP_DIVERGED) return;
+    }
+}
+
+/* Lets a card catch up before its steps are reported or saved. The feed then sees their outcome. */
+static enum status await_steps(struct train_run *r, struct error *err)
+{
+    const double start = clock_seconds();
+    TRY(trainer_await(r->trainer, err));
+    r->train_s += clock_seconds() - start;
+    return ST_OK;
+}
+
+static bool is_report_due(const struct train_run *r, uint32_t flags)
+{
+    const struct every_cfg *reports = &r->settings->log.every;
+    return run_is_due(r, reports) || is_early_report(reports, r->state.step) || flags & WIRE_REPORT;
 }
 
 /* Takes one step. *flags gets the requests of all workers, such as to stop or to save. */
@@ -87,9 +112,9 @@ static enum status take_step(struct train_run *r, uint32_t *flags, struct error 
     r->asked &= ~*flags;
     r->train_s += clock_seconds() - start;
     r->state.step = trainer_next_step(r->trainer);
-    r->state.updates = trainer_updates(r->trainer);
+    if (*flags & WIRE_REQUESTS || is_report_due(r, *flags) || dwa_ends(r->dwa, r->state.step)) TRY(await_steps(r, err));
     report_at(r->spec->report, r->state.step);
-    count_skipped(r);
+    count_steps(r);
     return ST_OK;
 }
 
@@ -113,16 +138,14 @@ static enum status rebalance_servers(struct train_run *r, struct error *err)
 /* Does the work that follows every step, whatever the source of the batches. */
 static enum status maintain(struct train_run *r, uint32_t flags, struct error *err)
 {
-    const struct every_cfg *reports = &r->settings->log.every;
     uint64_t step = r->state.step;
     bool is_last = step == r->total_steps;
     TRY(mirror_check(r->spec->mirror, err));
     if (r->saving && saver_is_over(r->saving, flags & WIRE_SAVING)) TRY(run_settle(r, err));
-    if (dwa_ends(r->dwa, step)) TRY(trainer_settle(r->trainer, err));
+    if (dwa_ends(r->dwa, step) && !client_is_local(r->spec->client)) TRY(trainer_settle(r->trainer, err));
     TRY(dwa_edge(r->dwa, step, err));
     if (!is_last && !(flags & WIRE_STOP)) TRY(rebalance_servers(r, err));
-    bool report_due = run_is_due(r, reports) || is_early_report(reports, step) || flags & WIRE_REPORT;
-    return is_last || report_due ? progress_report(r, err) : ST_OK;
+    return is_last || is_report_due(r, flags) ? progress_report(r, err) : ST_OK;
 }
 
 /* ---- the loop ---- */
@@ -165,7 +188,8 @@ enum status loop_open(struct train_run *r, const struct loop_feed *feed, struct 
                                       .end_step = feed->end_step,
                                       .position = feed->position,
                                       .dwa = r->dwa,
-                                      .restored = feed->restored};
+                                      .restored = feed->restored,
+                                      .card = r->settings->train.device == DEVICE_CUDA ? &r->card : NULL};
     return trainer_create(&spec, &r->trainer, err);
 }
 

@@ -75,14 +75,14 @@ static enum status check_diverged(const struct train_run *r, struct error *err)
     if (r->skipped_in_row < LOOP_DIVERGED) return ST_OK;
     if (r->skip_cause.task) {
         error_set(err, ST_INTERNAL, "training ended at step %llu after %d skipped steps in a row: %s",
-                  (unsigned long long)r->state.step, LOOP_DIVERGED, r->skip_cause.text);
+                  (unsigned long long)r->last_skipped, LOOP_DIVERGED, r->skip_cause.text);
         return error_hint(err, ST_INTERNAL, "keep the expression away from that case, as in x / max(label, 1), or "
                                             "leave such rows out with tasks.%s.present", r->skip_cause.task);
     }
     error_set(err, ST_INTERNAL,
               "training diverged at step %llu: %d steps in a row had a NaN or infinite loss or "
               "gradient",
-              (unsigned long long)r->state.step, LOOP_DIVERGED);
+              (unsigned long long)r->last_skipped, LOOP_DIVERGED);
     return error_hint(err, ST_INTERNAL, "lower the learning rates, set train.clip_norm, or look "
                                         "for huge values with `mtps data stats`; if the newest checkpoint "
                                         "has diverged too, add --fresh");

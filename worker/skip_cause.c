@@ -31,7 +31,9 @@ static bool blame_example(const struct model_task *task, const struct batch *b, 
 struct skip_cause skip_cause_find(const struct trainer *t, const struct model *model)
 {
     struct skip_cause cause = {0};
-    for (size_t lane = 0; lane < trainer_n_lanes(t); lane++) {
+    bool has_formula = false;
+    for (size_t k = 0; k < model_n_tasks(model); k++) has_formula |= model_task(model, k)->formula != NULL;
+    for (size_t lane = 0; has_formula && lane < trainer_n_lanes(t); lane++) {
         const struct batch *b;
         const float *logits = trainer_logits(t, lane, &b);
         for (size_t at = 0; at < b->n_rows * b->n_tasks; at++) {

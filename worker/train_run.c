@@ -229,6 +229,7 @@ void run_close(struct train_run *r, enum status st)
     leave_saving(r, st);
     spares_destroy(r->spares);
     trainer_destroy(r->trainer);
+    trainer_card_close(&r->card);
     stale_state_destroy(r->parts.stale);
     wait_times_destroy(r->waits);
     dwa_destroy(r->dwa);

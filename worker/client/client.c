@@ -212,6 +212,11 @@ enum status client_send_rows(struct client *c, const struct wire_step *m, struct
     return link_pack_all(c->route, c->n_route, c->first_sent, &half, err);
 }
 
+const struct server_port *client_port(const struct client *c)
+{
+    return c->port;
+}
+
 bool client_is_local(const struct client *c)
 {
     return c->port != NULL;

@@ -59,6 +59,7 @@ enum status client_step_begin(struct client *c, const struct wire_step *m,
 
 /* Whether the server is in this process. Then client_update comes between begin and end. */
 bool client_is_local(const struct client *c);
+const struct server_port *client_port(const struct client *c); /* NULL unless it is */
 enum status client_update(struct client *c, struct threads *threads, struct error *err) MUST_USE;
 
 /* The answer of the step begun first: flags and dense[P], rows per table in the order asked. Valid

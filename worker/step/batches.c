@@ -77,7 +77,7 @@ const struct batch *const *batches_of(const struct batches *b, uint64_t step)
     return b->built + step % b->n_slots * b->n_lanes;
 }
 
-const struct stream *batches_stream(const struct batches *b)
+struct stream *batches_stream(const struct batches *b)
 {
     return b->stream;
 }

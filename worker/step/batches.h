@@ -22,7 +22,7 @@ enum status batches_build(struct batches *b, struct error *err) MUST_USE;
 /* Returns a step's batches, one for each of the worker's lanes. */
 const struct batch *const *batches_of(const struct batches *b, uint64_t step);
 
-/* Returns the underlying stream, for stream_position() and stream_wait_s(). */
-const struct stream *batches_stream(const struct batches *b);
+/* Returns the underlying stream, for its position, its waits and its stored rows. */
+struct stream *batches_stream(const struct batches *b);
 
 #endif

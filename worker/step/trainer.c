@@ -24,54 +24,8 @@
 #include "worker/step/reply_queue.h"
 #include "worker/step/lanes.h"
 #include "worker/hot/plan/rates.h"
+#include "worker/step/trainer_impl.h"
 #include "worker/step/useful_threads.h"
-
-/* A step from its message until the answer to it: whether it counts is known then. */
-struct in_flight_step {
-    double *loss; /* [n_local, n_tasks] */
-    double *labelled; /* [n_local, n_tasks] as loss_sum.rows */
-    size_t *rows; /* [n_local] */
-};
-
-struct trainer {
-    struct trainer_spec spec;
-    struct threads *threads; /* those of spec.threads that its lanes have work for */
-    struct arena arena; /* owns the arrays */
-    size_t n_local, first_lane, n_tables, n_tasks;
-    bool bf16, has_halves;
-    struct session_caps caps;
-    struct lanes *lanes;
-    struct lanes **outgrown; /* [n_outgrown] earlier ones, to which messages may still point */
-    size_t n_outgrown, max_outgrown;
-    struct batches *batches;
-    struct model_work *work, *rest_work; /* of each size of wave; NULL: there is no such wave */
-    struct model_lane *lane;             /* [n_local] */
-    struct waves waves;
-    struct dense_sums *dense;
-    struct id_dropout *id_dropout;
-    float ***row_grads;                  /* [n_local] = lane[i].row_grad */
-    size_t n_slots;                      /* steps whose batches are held */
-    uint64_t built;                      /* next step whose batches are to be built */
-    double *label_shares;                /* [n_tasks] */
-    double *scale;                       /* [n_tasks] of a loss, without what rises */
-    double *scale_now;                   /* [n_tasks] of this step */
-    double *weight;                      /* [n_tasks] this step's boosts, times the weights of dwa */
-    uint64_t phase_ends[BOOST_ENDED];    /* the first step after each phase of the boosts */
-    uint64_t step;                       /* next one to compute */
-    struct reply_queue *replies;
-    struct in_flight_step *in_flight; /* [n_in_flight] by step */
-    size_t n_in_flight;
-    uint32_t flags; /* of the answers since the last edge; WIRE_SAVING when none came */
-    uint64_t rows, skipped, updates, rows_lag, network_lag;
-    struct loss_sum *loss; /* [n_tasks] of the rows since they were taken */
-    uint64_t loss_rows;
-    struct stage_times times;
-    struct step_profile *profile;
-    double startup_wait_s; /* for the first rows; it is in none of the times */
-    /* What spec.restored and spec.position point to after trainer_move(). */
-    struct stale_state *moved_state;
-    struct pass_position moved_position;
-};
 
 /* ---- making ---- */
 
@@ -88,7 +42,8 @@ static enum status make_lane(struct trainer *t, size_t i, struct error *err)
 static enum status make_dense_sums(struct trainer *t, struct error *err)
 {
     const struct model *m = t->spec.session->model;
-    t->waves = waves_choose(m, &t->caps.caps, t->n_local, threads_size(t->threads));
+    t->waves = t->spec.card ? (struct waves){.full = 1}
+                            : waves_choose(m, &t->caps.caps, t->n_local, threads_size(t->threads));
     const struct dense_sums_spec spec = {.lanes = {t->first_lane, t->first_lane + t->n_local},
                                          .wave = t->waves.full,
                                          .n_params = model_n_params(m),
@@ -101,7 +56,8 @@ static enum status make_work(struct trainer *t, size_t wave, struct model_work *
 {
     model_work_destroy(*work);
     *work = NULL;
-    return wave ? model_work_create(t->spec.session->model, &t->caps.caps, wave, t->threads, work, err) : ST_OK;
+    if (!wave || t->spec.card) return ST_OK;
+    return model_work_create(t->spec.session->model, &t->caps.caps, wave, t->threads, work, err);
 }
 
 /* Makes, or makes again, everything whose size follows from t->caps. */
@@ -143,7 +99,7 @@ static enum status reach(struct trainer *t, struct error *err)
     if (t->built < reply_queue_prefetch_end(t->replies, t->spec.end_step))
         TRY(batches_reach(t->batches, t->built, &ended, err));
     if (ended && t->built < t->spec.end_step) {
-        t->spec.end_step = t->built;
+        t->run_end = t->spec.end_step = t->built;
         reply_queue_end_at(t->replies, t->built);
     }
     return ST_OK;
@@ -228,6 +184,7 @@ static enum status fill(struct trainer *t, struct error *err)
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
     t->has_halves = has_halves(t);
     t->step = t->built = t->spec.start_step;
+    t->spec.end_step = lent_trainer_stretch_end(t);
     const size_t epochs = task_boost_phase_epochs(shape_history_epoch_end(s, 0));
     for (size_t i = 0; i < BOOST_ENDED; i++) t->phase_ends[i] = shape_history_epoch_end(s, (i + 1) * epochs - 1);
     TRY(make_replies(t, err));
@@ -252,6 +209,7 @@ enum status trainer_create(const struct trainer_spec *spec, struct trainer **out
     struct trainer *t = mem_zeroed(1, sizeof *t);
     if (!t) return mem_error(err, "trainer", sizeof *t);
     t->spec = *spec;
+    t->run_end = spec->end_step;
     t->loss = mem_zeroed(spec->session->spec.settings->n_tasks, sizeof *t->loss);
     enum status st = t->loss ? fill(t, err) : mem_error(err, "trainer", sizeof *t->loss);
     if (st != ST_OK) {
@@ -265,6 +223,7 @@ enum status trainer_create(const struct trainer_spec *spec, struct trainer **out
 /* Frees all that depends on the lanes. */
 static void release(struct trainer *t)
 {
+    lent_steps_destroy(t->lent);
     step_profile_close(t->profile);
     batches_close(t->batches);
     dense_sums_destroy(t->dense);
@@ -302,8 +261,8 @@ static enum status reserve_negatives(struct trainer *t, struct error *err)
     return t->work ? model_work_reserve(t->work, most, err) : ST_OK;
 }
 
-/* The lanes from `first` on. Returns whether all their losses and gradients are finite. */
-static bool compute_wave(struct trainer *t, size_t first)
+/* Computes the lanes from `first` on. Clears *finite unless all their losses and gradients are finite. */
+static enum status compute_wave(struct trainer *t, size_t first, bool *finite, struct error *err)
 {
     const struct model_step step = {.params = reply_queue_dense(t->replies, t->step),
                                     .scale = t->scale_now,
@@ -316,21 +275,29 @@ static bool compute_wave(struct trainer *t, size_t first)
         t->lane[i].rows = (struct model_rows){.rows = id_dropout_rows(t->id_dropout),
                                               .place = lanes_place(t->lanes, t->step % t->n_slots, i)};
     }
-    if (is_rest) return model_step(t->spec.session->model, &step, t->rest_work);
-    return (first ? model_step_more : model_step)(t->spec.session->model, &step, t->work);
+    bool is_finite;
+    if (t->spec.card) {
+        if (!first) gpu_model_set_params(t->spec.card->model, step.params);
+        TRY(gpu_model_step(t->spec.card->model, &step, t->threads, &is_finite, err));
+    } else if (is_rest) {
+        is_finite = model_step(t->spec.session->model, &step, t->rest_work);
+    } else {
+        is_finite = (first ? model_step_more : model_step)(t->spec.session->model, &step, t->work);
+    }
+    *finite &= is_finite;
+    return ST_OK;
 }
 
-static bool compute_lanes(struct trainer *t)
+static enum status compute_lanes(struct trainer *t, bool *finite, struct error *err)
 {
-    bool finite = true;
     dense_sums_begin(t->dense);
     for (size_t first = 0; first < t->n_local; first += t->waves.full) {
-        if (t->spec.sleep_s <= 0) finite &= compute_wave(t, first);
+        if (t->spec.sleep_s <= 0) TRY(compute_wave(t, first, finite, err));
         dense_sums_add(t->dense, batches_of(t->batches, t->step) + first);
     }
     for (size_t i = 0; t->spec.sleep_s <= 0 && i < t->n_local; i++)
         id_dropout_clear_gradients(t->id_dropout, &t->lane[i]);
-    return finite;
+    return ST_OK;
 }
 
 /* A single lane has nothing to sum. Its rows are rounded when the message is packed, but the
@@ -346,8 +313,7 @@ static void sum_row_gradients(struct trainer *t, const struct wire_step *m)
 
 /* ---- steps ---- */
 
-/* Seconds since start, without waits for the reader: these go to times.read. */
-static double busy_since(struct trainer *t, double start)
+double trainer_busy_since(struct trainer *t, double start)
 {
     double before = t->times.read;
     t->times.read = stream_wait_s(batches_stream(t->batches)) - t->startup_wait_s;
@@ -376,7 +342,7 @@ static enum status build_until(struct trainer *t, uint64_t updates, struct error
         if (t->n_local) TRY(build(t, err));
         t->built++;
         TRY(reach(t, err));
-        t->times.keys += busy_since(t, start);
+        t->times.keys += trainer_busy_since(t, start);
     }
     return ST_OK;
 }
@@ -388,8 +354,7 @@ static struct wire_step empty_message(const struct trainer *t, uint64_t step)
                               .n_dense = model_n_params(t->spec.session->model)};
 }
 
-/* The step counted: its losses do. */
-static void collect_losses(struct trainer *t, uint64_t step)
+void trainer_collect_losses(struct trainer *t, uint64_t step)
 {
     const struct in_flight_step *s = &t->in_flight[step % t->n_in_flight];
     for (size_t i = 0; i < t->n_local; i++) {
@@ -416,12 +381,18 @@ static enum status receive(struct trainer *t, struct error *err)
     if (flags & WIRE_NONFINITE)
         t->skipped++;
     else
-        collect_losses(t, k->updates - 1);
+        trainer_collect_losses(t, k->updates - 1);
     return ST_OK;
+}
+
+enum status trainer_await(struct trainer *t, struct error *err)
+{
+    return t->lent ? lent_trainer_await(t, err) : ST_OK;
 }
 
 enum status trainer_settle(struct trainer *t, struct error *err)
 {
+    if (t->lent) return lent_trainer_settle(t, err);
     while (reply_queue_pending(t->replies)) TRY(receive(t, err));
     const double start = clock_seconds();
     TRY(client_await_rows(t->spec.client, err));
@@ -499,6 +470,8 @@ static const struct wire_keys *keys_of(void *arg, uint64_t step)
 
 enum status trainer_begin(struct trainer *t, struct error *err)
 {
+    if (t->spec.card && t->n_local) TRY(lent_trainer_begin(t, err));
+    if (t->lent) return ST_OK;
     TRY(build_until(t, t->step, err));
     for (uint64_t step = t->step; step < reply_queue_restored_end(t->replies); step++)
         TRY(reply_queue_restore(t->replies, step, keys_of(t, step), err));
@@ -526,27 +499,21 @@ static double labelled_rows(const struct trainer *t, const struct batch *b, size
     return weight / presence;
 }
 
-/* A lane's loss is divided by the rows of a full batch. Gives the rows of the step. */
-static uint64_t note_losses(struct trainer *t)
+/* A lane's loss is divided by the rows of a full batch. */
+void trainer_note_losses(struct trainer *t, uint64_t step, size_t lane, const struct batch *b, const double *losses)
 {
-    const struct rates *rates = t->spec.session->rates;
-    const struct in_flight_step *s = &t->in_flight[t->step % t->n_in_flight];
-    double full = (double)t->spec.session->spec.settings->train.batch_size;
-    uint64_t rows = 0;
-    for (size_t i = 0; i < t->n_local; i++) {
-        const struct batch *b = batches_of(t->batches, t->step)[i];
-        for (size_t k = 0; k < t->n_tasks; k++) {
-            const double factor = rates_loss(rates, k, t->step);
-            s->loss[i * t->n_tasks + k] = factor > 0 ? t->lane[i].loss[k] / factor * full : 0;
-            s->labelled[i * t->n_tasks + k] = factor > 0 ? labelled_rows(t, b, k) : 0;
-        }
-        s->rows[i] = b->n_rows;
-        rows += s->rows[i];
+    const struct in_flight_step *s = &t->in_flight[step % t->n_in_flight];
+    const double full = (double)t->spec.session->spec.settings->train.batch_size;
+    for (size_t k = 0; k < t->n_tasks; k++) {
+        const double factor = rates_loss(t->spec.session->rates, k, step);
+        s->loss[lane * t->n_tasks + k] = factor > 0 ? losses[k] / factor * full : 0;
+        s->labelled[lane * t->n_tasks + k] = factor > 0 ? labelled_rows(t, b, k) : 0;
     }
-    return rows;
+    s->rows[lane] = b->n_rows;
+    t->rows += b->n_rows;
 }
 
-static void weigh_tasks(struct trainer *t)
+void trainer_weigh_tasks(struct trainer *t)
 {
     const struct session *s = t->spec.session;
     const double *dwa = dwa_weight(t->spec.dwa);
@@ -565,23 +532,26 @@ static void sleep_instead(struct trainer *t)
     nanosleep(&time, NULL);
 }
 
-enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
+enum status trainer_step_with_servers(struct trainer *t, uint32_t *flags, struct error *err)
 {
     size_t slot = t->step % t->n_slots;
+    const uint64_t skipped = t->skipped;
     struct wire_step message = empty_message(t, t->step + 1);
     message.flags = *flags;
     t->flags = (t->flags & WIRE_REQUESTS) | WIRE_SAVING;
     t->rows_lag = reply_queue_lag(t->replies, t->step, &t->network_lag);
     double start = clock_seconds();
-    weigh_tasks(t);
+    trainer_weigh_tasks(t);
     TRY(reserve_negatives(t, err));
     if (t->n_local)
         TRY(id_dropout_begin(t->id_dropout, t->step, keys_of(t, t->step),
                              reply_queue_rows(t->replies, t->step), err));
     if (t->spec.sleep_s > 0) sleep_instead(t);
-    const bool finite = t->n_local == 0 || compute_lanes(t);
-    t->times.model += busy_since(t, start);
-    t->rows += note_losses(t);
+    bool finite = true;
+    if (t->n_local) TRY(compute_lanes(t, &finite, err));
+    t->times.model += trainer_busy_since(t, start);
+    for (size_t i = 0; i < t->n_local; i++)
+        trainer_note_losses(t, t->step, i, batches_of(t->batches, t->step)[i], t->lane[i].loss);
     if (!finite) {
         message.flags |= WIRE_NONFINITE;
     } else if (t->n_local) {
@@ -592,8 +562,33 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     *flags = t->flags;
     t->flags = 0;
     t->step++;
+    trainer_add_outcome(t, (struct step_outcome){t->step, t->skipped > skipped});
     step_profile_write(t->profile, t->step);
     return ST_OK;
+}
+
+enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
+{
+    if (t->step == t->spec.end_step && t->step < t->run_end) {
+        TRY(trainer_settle(t, err));
+        TRY(trainer_restart(t, t->step, err));
+    }
+    return (t->lent ? lent_trainer_step : trainer_step_with_servers)(t, flags, err);
+}
+
+void trainer_add_outcome(struct trainer *t, struct step_outcome outcome)
+{
+    struct trainer_outcomes *o = &t->outcomes;
+    o->v[o->n_known++ % (sizeof o->v / sizeof *o->v)] = outcome;
+}
+
+bool trainer_take_outcome(struct trainer *t, struct step_outcome *out)
+{
+    struct trainer_outcomes *o = &t->outcomes;
+    assert(o->n_known - o->n_taken <= sizeof o->v / sizeof *o->v);
+    if (o->n_taken == o->n_known) return false;
+    *out = o->v[o->n_taken++ % (sizeof o->v / sizeof *o->v)];
+    return true;
 }
 
 /* ---- checkpoints ---- */
@@ -601,6 +596,8 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
 enum status trainer_snapshot(struct trainer *t, const struct crew *crew, struct stale_state **out, struct error *err)
 {
     TRY(trainer_settle(t, err));
+    *out = NULL;
+    if (t->lent) return ST_OK;
     TRY(reply_queue_snapshot(t->replies, t->step, keys_of, t, out, err));
     if (!*out) return ST_OK;
     enum status st = stale_state_gather(*out, crew, err);
@@ -631,15 +628,14 @@ static enum status share_stale(struct trainer *t, const struct crew *crew, struc
     return st;
 }
 
-enum status trainer_move(struct trainer *t, const struct crew *crew, struct error *err)
+/* Takes the stale state, which may be NULL. */
+static enum status reopen(struct trainer *t, uint64_t step, struct stale_state *stale, struct error *err)
 {
-    assert(trainer_can_move(t));
-    TRY(trainer_settle(t, err));
     struct trainer next = {.spec = t->spec, .flags = t->flags, .rows = t->rows, .skipped = t->skipped,
-                           .loss = t->loss, .loss_rows = t->loss_rows, .times = t->times};
-    TRY(share_stale(t, crew, &next.moved_state, err));
-    next.spec.start_step = t->step;
-    next.spec.restored = next.moved_state;
+                           .updates = t->updates, .loss = t->loss, .loss_rows = t->loss_rows, .times = t->times,
+                           .moved_state = stale, .outcomes = t->outcomes, .run_end = t->run_end};
+    next.spec.start_step = step;
+    next.spec.restored = stale;
     if (t->spec.position) {
         trainer_position(t, &next.moved_position);
         next.spec.position = &t->moved_position;
@@ -648,6 +644,20 @@ enum status trainer_move(struct trainer *t, const struct crew *crew, struct erro
     *t = next;
     TRY(fill(t, err));
     return trainer_begin(t, err);
+}
+
+enum status trainer_move(struct trainer *t, const struct crew *crew, struct error *err)
+{
+    assert(trainer_can_move(t));
+    struct stale_state *stale;
+    TRY(trainer_settle(t, err));
+    TRY(share_stale(t, crew, &stale, err));
+    return reopen(t, t->step, stale, err);
+}
+
+enum status trainer_restart(struct trainer *t, uint64_t step, struct error *err)
+{
+    return reopen(t, step, NULL, err);
 }
 
 /* ---- what a trainer knows ---- */
@@ -680,7 +690,7 @@ uint64_t trainer_next_step(const struct trainer *t)
 
 uint64_t trainer_end_step(const struct trainer *t)
 {
-    return t->spec.end_step;
+    return t->run_end;
 }
 
 void trainer_position(const struct trainer *t, struct pass_position *out)

@@ -9,6 +9,10 @@
  * Where updates come late (staleness.h) the rows are those of a later step, and the answer is received
  * when its step comes. Three batches are in flight, and one for each update that comes late. After
  * the first steps nothing is allocated, unless a batch has far more distinct ids than all before.
+ *
+ * A card may compute the lanes. In one process it may also hold the tables, and take whole steps by itself. Their
+ * outcomes are then known some steps late.
+ *
  * Only the thread that made the trainer calls it. */
 #ifndef MTPS_WORKER_STEP_TRAINER_H
 #define MTPS_WORKER_STEP_TRAINER_H
@@ -21,6 +25,13 @@
 #include "worker/step/stage_times.h"
 #include "worker/session/session.h"
 
+/* What the trainers of a run on a card share. It begins as zeros. */
+struct trainer_card {
+    struct gpu_model *model; /* from the first trainer_begin() of a worker with lanes */
+    bool is_full;            /* the tables have outgrown the card */
+};
+void trainer_card_close(struct trainer_card *c);
+
 struct trainer_spec {
     const struct session *session; /* with train data and model; borrowed, as all here */
     struct client *client;
@@ -31,6 +42,7 @@ struct trainer_spec {
     const struct pass_position *position; /* of data.one_pass at start_step; or NULL (stream.h) */
     struct dwa *dwa;               /* gets the lanes' losses, gives weights; NULL: none */
     struct stale_state *restored;  /* of the checkpoint that start_step is from, or NULL */
+    struct trainer_card *card;     /* NULL: the CPU computes */
     double sleep_s; /* benchmarks: a step sleeps so long in place of the model; gradients are 0 */
 };
 
@@ -46,6 +58,15 @@ enum status trainer_begin(struct trainer *t, struct error *err) MUST_USE;
 /* One step; flags: requests of this worker (wire_flags) in; out those of all, which may come some
  * steps later when updates do (train.staleness), and WIRE_SAVING. */
 enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err) MUST_USE;
+/* Waits until the card has done all steps so far, if it holds the tables, so that their counts and losses are known. */
+enum status trainer_await(struct trainer *t, struct error *err) MUST_USE;
+/* Gives the next step whose outcome has become known, if there is one. A caller that wants them takes all after each
+ * step. With staleness, a skip is reported with the step in which the worker hears of it. */
+struct step_outcome {
+    uint64_t steps; /* done with this one */
+    bool is_skipped;
+};
+bool trainer_take_outcome(struct trainer *t, struct step_outcome *out);
 /* Waits until the servers have done all steps so far: before they are asked for the state at this
  * edge. All workers do it at the same edges. */
 enum status trainer_settle(struct trainer *t, struct error *err) MUST_USE;
@@ -59,7 +80,8 @@ bool trainer_can_move(const struct trainer *t);
 enum status trainer_move(struct trainer *t, const struct crew *crew, struct error *err) MUST_USE;
 
 /* The lanes of this worker, and what one of them saw in the last step: its batch, and the logits
- * [B, K] of the forward pass before the update. Both are valid until the next step. */
+ * [B, K] of the forward pass before the update. Both are valid until the next step. Steps whose tables
+ * are on the card have neither. */
 size_t trainer_n_lanes(const struct trainer *t);
 const float *trainer_logits(const struct trainer *t, size_t lane, const struct batch **batch);
 

@@ -95,13 +95,30 @@ static enum status rows_of(void *arg, size_t lane, struct batch_rows *rows, stru
     return ST_OK;
 }
 
+const struct record *stream_record(const struct stream *s)
+{
+    return &s->record;
+}
+
+enum status stream_rows(struct stream *s, size_t lane, struct batch_rows *out, struct error *err)
+{
+    *out = (struct batch_rows){.step = s->step, .trains = true, .seed = s->spec.seed};
+    return rows_of(s, lane - s->spec.lane_first, out, err);
+}
+
+uint64_t stream_rows_end(const struct stream *s)
+{
+    const uint64_t end = s->windows ? windows_end(s->windows, s->step) : passes_end(s->passes);
+    return s->first_step + (end > s->step ? end : s->step + 1);
+}
+
 enum status stream_next(struct stream *s, size_t lane, const struct batch **out, struct error *err)
 {
     assert(lane >= s->spec.lane_first && lane < s->spec.lane_end);
     if (!ahead_has(s->ahead, s->step)) {
         /* Builds the batches of the steps [s->step, end) in one go. That covers the steps whose rows are in memory
          * already, up to the run's last step, and always at least the current one. */
-        uint64_t end = s->windows ? windows_end(s->windows, s->step) : passes_end(s->passes);
+        uint64_t end = stream_rows_end(s) - s->first_step;
         if (end > s->spec.end_step) end = s->spec.end_step;
         if (end <= s->step) end = s->step + 1;
         TRY(ahead_build(s->ahead, s->step, end, rows_of, s, err));

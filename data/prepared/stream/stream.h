@@ -48,6 +48,13 @@ enum status stream_reach(struct stream *s, uint64_t step, bool *ended, struct er
  * steps. Batches are built for several steps at a time (ahead.h), so most calls return at once. */
 enum status stream_next(struct stream *s, size_t lane, const struct batch **out, struct error *err) MUST_USE;
 
+/* For a caller that builds its batches by itself: the layout of the stored rows, and a lane's rows for the step of the
+ * last stream_reach(). They stay valid until the stream reaches stream_rows_end(). */
+struct batch_rows;
+const struct record *stream_record(const struct stream *s);
+enum status stream_rows(struct stream *s, size_t lane, struct batch_rows *out, struct error *err) MUST_USE;
+uint64_t stream_rows_end(const struct stream *s);
+
 /* With data.one_pass, gives the position in the files from which training can resume at this step. The step is at
  * most spec.n_slots behind that of the last stream_reach(), or one ahead. */
 void stream_position(const struct stream *s, uint64_t step, struct pass_position *out);

@@ -48,8 +48,7 @@ ALWAYS_INLINE struct example_loss loss_of_example(const struct gpu_heads *a, con
     if (a->logits) a->logits[at] = (float)z;
     const float label = IN_BLOCK(float, a->block, a->labels)[at];
     if (label != label) return e;
-    const float row_weight = a->weights == GPU_NONE ? 1 : IN_BLOCK(float, a->block, a->weights)[at];
-    const double weight = (double)row_weight * IN_BLOCK(double, a->block, a->scales)[k];
+    const double weight = (double)IN_BLOCK(float, a->block, a->weights)[at] * IN_BLOCK(double, a->block, a->scales)[k];
     const double duration = t->has_duration ? (double)IN_BLOCK(float, a->block, a->durations)[at] : 0;
     double dz, factor = IN_BLOCK(double, a->block, a->factors)[k];
     if (t->log_variance != GPU_NONE) factor *= t->balance * scalar_exp(-(double)a->params[t->log_variance]);

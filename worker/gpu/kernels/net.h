@@ -200,17 +200,17 @@ struct gpu_heads {
     uint32_t dot_threads; /* that share a dot product */
     const float *params;
     const unsigned char *block;
-    uint32_t scales, factors, labels, weights, durations; /* `weights` may be GPU_NONE, and then all are 1 */
+    uint32_t scales, factors, labels, weights, durations;
     float *losses;                                        /* [K, tiles] */
     float *logits;                                        /* [rows, K], or NULL */
     struct gpu_verdict *verdict;
 };
 
-/* totals[i] = the sum of losses[i, 0..tiles), for i below n. */
+/* totals[i] = the sum of losses[i, 0..tiles) */
 struct gpu_total_losses {
     const float *losses;
     double *totals;
-    uint32_t n, tiles;
+    uint32_t tiles;
 };
 
 /* ---- the dense parameters ---- */
