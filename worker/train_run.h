@@ -13,6 +13,7 @@ struct train_run {
     const struct run_spec *spec;
     const struct settings *settings;
     struct trainer *trainer;
+    struct trainer_card card; /* what outlives the trainer of one pass, if the steps are taken on a card */
     struct dwa *dwa;          /* NULL unless the losses are balanced by DWA */
     struct wait_times *waits; /* where the workers' time goes; only at the leader of several ranks, else NULL */
     struct lane_table lane_table;
@@ -37,6 +38,7 @@ struct train_run {
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
+    uint64_t last_skipped;         /* the latest step that was skipped */
     struct skip_cause skip_cause;  /* why the latest consecutive steps were skipped */
     struct metric_result *results; /* the metrics of the last evaluation (evaluator.h) */
     struct metric_result *valid;   /* [n_scores] the metrics on data.valid, measured at valid_step */
