@@ -62,6 +62,7 @@ mtps_test_folder(mpi common/net)
 mtps_test_folder(golden model)
 mtps_test_folder(e2e)
 mtps_test_folder(sim data/prepared worker)
+mtps_test_folder(gpu common/cuda)
 mtps_test_folder(bench)
 mtps_test_folder(fuzz)
 if(MTPS_MPI) # tests/machines compiles it itself; this target tells the linters how.
