@@ -115,8 +115,9 @@ def check_signal(t: Trial) -> str:
 
 def spoilt(rows: str) -> Config:
     """Returns a configuration in which these rows have a number so large that their step is not finite."""
+    huge = {"name": "huge", "kind": "dense", "expr": f"if({rows}, 1e37, 0)", "transform": []}
     return merged(BASE, {
-        "features": [*BASE["features"], {"name": "huge", "kind": "dense", "expr": f"if({rows}, 1e37, 0)", "transform": []}],
+        "features": [*BASE["features"], huge],
         "model": {"type": "share_bottom", "bottom": {"layers": []}, "towers": {"layers": []}},
         "tasks.watch": {"label": "watch", "loss": "mse"},
         "data.shuffle": False,

@@ -1,4 +1,4 @@
-"""Times `mtps train` on prepared rows beside tests/bench/peers/gpu_step.py. Each timing runs alone, and none can fail."""
+"""Times `mtps train` on prepared rows beside tests/bench/peers/gpu_step.py. Each timing runs alone."""
 
 import contextlib
 import functools
@@ -131,7 +131,7 @@ class Timings:
             raise Skip("there is no mpirun")
         config, layout = self.config(work, RANKS_ROWS), ("--workers=2", "--servers=1")
         card, cpu = self.rate(config, *layout)[0], self.rate(config, *layout, CPU)[0]
-        return f"two workers and a server train {card:,.0f} rows/s, {card / cpu:.2f} times those without a card (goal: 1)"
+        return f"2 workers and a server train {card:,.0f} rows/s, {card / cpu:.2f} times those without a card (goal: 1)"
 
     def seconds_to_step(self, work: str, *words: str) -> float:
         run, began = Run(self.fresh("started")), time.monotonic()
@@ -178,7 +178,8 @@ def print_table(rates: Rates) -> None:
     for row in itertools.product(WORKS, BATCHES, PRECISIONS):
         own, graph, xla, eager = each = [rates.get((*row, system), 0) for system in ("mtps", *SYSTEMS)]
         if any(each):
-            print("{:8}{:5} {:5}".format(*row) + "".join(map(cell, each)) + cell(own, max(graph, xla)) + cell(own, eager))
+            cells = [*map(cell, each), cell(own, max(graph, xla)), cell(own, eager)]
+            print("{:8}{:5} {:5}".format(*row) + "".join(cells))
 
 
 def run(program: Program, folder: Path, works: list[str], peers: Peers, tally: Tally) -> None:
