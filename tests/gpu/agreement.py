@@ -51,7 +51,7 @@ def movements(now: Arrays, before: Arrays) -> dict[str, float]:
     moves = {name: now[name] - aligned(name, before, now) for name in now if now[name].dtype.kind == "f"}
     layers: dict[str, list[str]] = {}
     for name in (name for name in moves if moves[name].size):
-        layers.setdefault(re.sub(r"(/layer\d+)/.*", r"\1", name), []).append(name)
+        layers.setdefault(re.sub(r"/(b|w|w/.*)$", "", name), []).append(name)
     moved = {}
     for names in layers.values():
         least = size(np.concatenate([moves[name].ravel() for name in names])) / 2

@@ -11,7 +11,8 @@ from pathlib import Path
 
 from runs import Config, merged
 
-ROWS = {"old.csv": 650, "new.csv": 394, "large.csv": 40_000}
+LARGE = "large.csv"  # is too slow for the emulated card
+ROWS = {"old.csv": 650, "new.csv": 394, LARGE: 40_000}
 
 
 def write_rows(path: Path, n: int) -> None:
@@ -73,21 +74,25 @@ HOT = {"data.train": "../new.csv", "hot_start.from": "source"}
 class Case:
     changes: Config
     frozen: tuple[str, ...] = ()  # patterns of the arrays that keep the source's bits
-    is_large: bool = False  # too slow for the emulated card
+    is_rough: bool = False  # it rounds to bf16, or has ReLUs, which rounding may open or close
 
     @property
     def config(self) -> Config:
         return merged(BASE, self.changes)
 
+    @property
+    def is_large(self) -> bool:
+        return self.config["data"]["train"].endswith(LARGE)
+
 
 CASES = {
-    "lr": Case({
+    "type_lr": Case({
         "model": {"type": "lr"},
         "tables.default": {"optimizer": FTRL},
         "train.optimizer": FTRL,
         "data.shuffle": False,
     }),
-    "dnn": Case({
+    "type_dnn": Case({
         "model": {"type": "dnn", "bottom": {"layers": [17, 8], "dropout": 0.2}, "towers": {"layers": []}},
         "features": features("mean", "sqrtn"),
         "tables.default.optimizer": {"sgd": {"lr": 1}},
@@ -95,9 +100,10 @@ CASES = {
         "train.optimizer": {"sgd": {"lr": 0.1, "weight_decay": 0.1}},
         "train.clip_norm": 0.2,
         "train.lanes": 2,
-    }),
-    "wide_deep": Case({
-        "model": {"type": "wide_deep", "bottom": {"layers": [11], "activation": "gelu"}, "wide": {"optimizer": FTRL}},
+    }, is_rough=True),
+    "type_wide_deep": Case({
+        "model": {"type": "wide_deep", "bottom": {"layers": [11], "activation": "gelu"}, "towers": TOWERS},
+        "model.wide.optimizer": FTRL,
         "features": [*features("sqrtn", "sum"), {"name": "pair", "cross": ["user", "shop"]}],
         "tasks": {"click": {"label": "click"}},
         "tables.default.optimizer": ROWWISE,
@@ -106,7 +112,7 @@ CASES = {
         "train.optimizer": {"adagrad": {"lr": 0.05, "initial_accumulator": 1e-3, "weight_decay": 0.1}},
         "train.lanes": 4,
     }),
-    "share_bottom": Case({
+    "type_share_bottom": Case({
         "model": {"type": "share_bottom", "bottom": {"layers": [13], "activation": "gelu", "norm": "layer"}},
         "model.towers": {"layers": [3], "activation": "tanh"},
         "tasks.squared": watch("mse", row_weight="weight"),
@@ -117,28 +123,28 @@ CASES = {
         "tasks.tweedie": watch("tweedie", tweedie_power=1.3),
         "train.schedule": {"warmup_steps": 3, "decay": {"cosine": {"floor": 0.1}}},
     }),
-    "omoe": Case({
+    "type_omoe": Case({
         "model.type": "omoe",
         "model.experts.dropout": 0.3,
         "model.gates": {"layers": [5], "activation": "tanh"},
-        "model.balance": {"dwa": {"window": 2, "temperature": 0.1}},
+        "model.balance": {"dwa": {"window": 2, "temperature": 0.3}},
         "tasks.like.own_dim": 1,
         "tables.default.optimizer": ADAM,
         "tables.default.l2": 0.01,
         "train.schedule": {"decay": {"step": {"every": 4}}},
         "train.lanes": 2,
     }),
-    "mmoe": Case({
+    "type_mmoe": Case({
         "model.experts.layers": [12, 7],
-        "model.towers": TOWERS | {"norm": "layer", "dropout": 0.1},
+        "model.towers": {"layers": [16], "activation": "tanh", "norm": "layer", "dropout": 0.1},
         "model.balance": "uncertainty",
         "tables.default.dtype": "bf16",
         "tables.default.dim": 8,
-        "train.optimizer.adam.weight_decay": 0.5,
+        "train.optimizer.adam": {"lr": 0.003, "eps": 1e-3, "weight_decay": 0.5},
         "train.clip_norm": 0.3,
         "train.lanes": 4,
-    }),
-    "cgc": Case({
+    }, is_rough=True),
+    "type_cgc": Case({
         "data.train": "../new.csv",
         "model": {"type": "cgc", "experts": EXPERTS | {"own": 1, "shared": 2}, "towers": TOWERS},
         "tasks.like.own": 2,
@@ -147,14 +153,14 @@ CASES = {
         "tables.default.admit": {"min_count": 2},
         "train.epochs": 2,
     }),
-    "ple": Case({
+    "type_ple": Case({
         "model": {"type": "ple", "experts": EXPERTS | {"own": 1, "shared": 1, "norm": "layer"}, "towers": TOWERS},
         "data.shuffle": False,
         "tables.default.optimizer": FTRL,
         "tables.user.optimizer": ADAM,
         "train.lanes": 2,
     }),
-    "raised_batch": Case({
+    "step_raised_batch": Case({
         "tables.default.l2": 0.01,
         "tables.item.optimizer": ADAM,
         "tables.user.optimizer": ROWWISE,
@@ -164,12 +170,12 @@ CASES = {
         "train.lanes": 2,
         "cluster.wire": "f32",
     }),
-    "bf16": Case({
+    "step_bf16": Case({
         "model.experts.layers": [16, 9],
         "model.towers.dropout": 0.1,
         "train.precision": "bf16",
         "train.lanes": 2,
-    }),
+    }, is_rough=True),
     "hot_added_task": Case(HOT | {
         "tasks.buy": {"label": "buy", "own_dim": 4},
         "model.experts.count": 4,
@@ -197,8 +203,8 @@ CASES = {
         "train.epochs": 2,
         "train.lanes": 2,
     }),
-    "large": Case({
-        "data.train": "../large.csv",
+    "large_f32": Case({
+        "data.train": f"../{LARGE}",
         "model.experts": {"count": 8, "layers": [200, 64], "dropout": 0.1},
         "model.experts.norm": "layer",
         "model.towers.layers": [32],
@@ -207,9 +213,9 @@ CASES = {
         "tables.default.optimizer": {"adagrad": {"lr": 0.1, "initial_accumulator": 1e-6}},
         "train.batch_size": 4096,
         "train.lanes": 2,
-    }, is_large=True),
+    }, is_rough=True),
     "large_bf16": Case({
-        "data.train": "../large.csv",
+        "data.train": f"../{LARGE}",
         "model": {"type": "dnn", "bottom": {"layers": [1100, 400], "activation": "gelu", "norm": "layer"}},
         "model.towers": TOWERS,
         "tasks": {"click": {"label": "click"}},
@@ -218,5 +224,5 @@ CASES = {
         "train.optimizer.adam.lr": 0.0003,
         "train.batch_size": 8192,
         "train.precision": "bf16",
-    }, is_large=True),
+    }, is_rough=True),
 }  # fmt: skip

@@ -1,5 +1,6 @@
 """The checks of training on a card: one for each case of cases.py, and some of stops and faults."""
 
+import bisect
 import functools
 import math
 import re
@@ -8,15 +9,17 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import agreement
-from cases import BASE, CASES, ROWS, Case, write_rows
-from runs import CPU, STOPPED, Config, Program, Run, Skip, Tally, expect, merged
+from cases import ADAM, BASE, CASES, LARGE, ROWS, Case, write_rows
+from runs import CPU, STOPPED, Config, Program, Run, Tally, expect, merged
 
 # The largest difference of an array from the CPU's, as a share of what it has learnt (agreement.py).
-TOLERANCE = {"f32": 0.1, "bf16": 0.3}
+TOLERANCE, ROUGH_TOLERANCE = 0.1, 0.3
 LOSS_TOLERANCE = 0.01
 ON_HOST = {"tables.default.evict.max_rows": 10**8}  # a limit keeps the tables on the host, even if it is never reached
+IS_LENT, IS_ON_HOST, IS_ON_SERVERS = "which holds the tables", "the tables on the host", "the tables on the servers"
+OUTGROWN = "host's memory"
 RANKS = ("--workers=2", "--servers=1")
-DIVERGED, FULL, FAILED = 70, 71, 74
+INTERNAL, FULL, FAILED = 70, 71, 74  # exit codes
 
 
 @dataclass(frozen=True)
@@ -34,9 +37,8 @@ class Trial:
         self.train("cpu", config, CPU, "--until=1", code=STOPPED)
         return self.train("cpu", config, CPU)
 
-    def expect_close(self, run: Run, cpu: Run, config: Config) -> str:
+    def expect_close(self, run: Run, cpu: Run, limit: float = TOLERANCE) -> str:
         error, name = agreement.largest_error(run.checkpoints[-1], cpu.checkpoints[-1], cpu.checkpoints[0])
-        limit = TOLERANCE[config["train"].get("precision", "f32")]
         expect(error <= limit, f"{run.folder.name}: {name} differs from the CPU's by {error:.3g}, above {limit}")
         for key in ("step", "updates", "skipped", "rows"):
             got, want = run.progress[-1][key], cpu.progress[-1][key]
@@ -49,9 +51,11 @@ class Trial:
             details = agreement.unequal(run.checkpoints[-1], first.checkpoints[-1])
             expect(False, f"{run.folder.name} has other bits than {first.folder.name}; {details}")
 
-    def need_emulator(self) -> None:
-        if not self.program.emulator:
-            raise Skip("only the emulated card can be made to do this")
+    def expect_tables(self, run: Run, where: str) -> Run:
+        """Makes sure by its log that a run has had its tables where the check means them to be."""
+        if self.program.device != "cpu":
+            run.expect(where in run.log and OUTGROWN not in run.log, f"its log should say '{where}'")
+        return run
 
 
 def expect_same_losses(run: Run, cpu: Run) -> None:
@@ -65,12 +69,10 @@ def expect_same_losses(run: Run, cpu: Run) -> None:
 
 
 def check_case(t: Trial, case: Case, has_mpirun: bool) -> str:
-    if case.is_large and t.program.emulator:
-        raise Skip("it is too large for the emulated card")
     config = merged(case.config, {"log.every": "1 steps"})
     source = t.train("source", BASE, CPU) if "hot_start" in config else None
-    cpu, card = t.reference(config), t.train("card", config)
-    closeness = t.expect_close(card, cpu, config)
+    cpu, card = t.reference(config), t.expect_tables(t.train("card", config), IS_LENT)
+    closeness = t.expect_close(card, cpu, ROUGH_TOLERANCE if case.is_rough else TOLERANCE)
     expect_same_losses(card, cpu)
     if source:
         agreement.expect_frozen(case.frozen, card.checkpoints[-1], source.checkpoints[-1])
@@ -81,16 +83,16 @@ def check_case(t: Trial, case: Case, has_mpirun: bool) -> str:
     stopped.expect(stopped.checkpoints[-1].name.endswith("0004"), "it has not stopped at step 4")
     t.expect_equal(t.train("resumed", config), card)
     if has_mpirun and config["train"]["lanes"] > 1:
-        t.expect_equal(t.train("ranks", config, *RANKS), card)
+        t.expect_equal(t.expect_tables(t.train("ranks", config, *RANKS), IS_ON_SERVERS), card)
         return f"{closeness}; equal bits again, resumed and on ranks"
-    t.expect_equal(t.train("host", merged(config, ON_HOST)), card)
+    t.expect_equal(t.expect_tables(t.train("host", merged(config, ON_HOST)), IS_ON_HOST), card)
     return f"{closeness}; equal bits again, resumed and with tables on the host"
 
 
 def check_moves(t: Trial) -> str:
     t.train("moved", BASE, "--until=3", code=STOPPED)
     t.train("moved", BASE, CPU, "--until=7", code=STOPPED)
-    return "a run goes to the CPU and back, and ends " + t.expect_close(t.train("moved", BASE), t.reference(BASE), BASE)
+    return "a run goes to the CPU and back, and ends " + t.expect_close(t.train("moved", BASE), t.reference(BASE))
 
 
 def check_saving(t: Trial) -> str:
@@ -136,29 +138,103 @@ def check_skipped_steps(t: Trial) -> str:
     cpu, card = t.reference(config), t.train("card", config)
     card.expect(card.result["skipped"] == 3, f"it has skipped {card.result['skipped']} steps instead of 3")
     card.expect(skipped_steps(card) == skipped_steps(cpu) != [], f"the CPU says {skipped_steps(cpu)}")
-    t.expect_equal(t.train("host", merged(config, ON_HOST)), card)
-    return "three steps are skipped, and the run ends " + t.expect_close(card, cpu, config)
+    t.expect_equal(t.expect_tables(t.train("host", merged(config, ON_HOST)), IS_ON_HOST), card)
+    return "three steps are skipped, and the run ends " + t.expect_close(card, cpu)
 
 
 def check_divergence(t: Trial) -> str:
     config = spoilt("row >= 100")
-    cpu, card = t.train("cpu", config, CPU, code=DIVERGED), t.train("card", config, code=DIVERGED)
+    cpu, card = t.train("cpu", config, CPU, code=INTERNAL), t.train("card", config, code=INTERNAL)
     card.expect(skipped_steps(card) == skipped_steps(cpu) != [], f"the CPU says {skipped_steps(cpu)}")
     return skipped_steps(card)[-1]
 
 
+def least_memory(t: Trial, config: Config) -> int:
+    """Returns the bytes, in steps of 8 MiB, with which a card can hold the tables during the first step."""
+
+    def is_enough(limit: int) -> bool:
+        run, card = Run(t.folder / f"with{limit}"), {"MTPS_EMULATOR_MEMORY": str(limit), "MTPS_EMULATOR_RACES": "0"}
+        with t.program.training(run, config, "--until=1", **card) as process:
+            return process.wait(t.program.seconds_left()) == STOPPED and OUTGROWN not in run.log
+
+    limits = range(0, 512 << 20, 8 << 20)
+    return limits[bisect.bisect_left(limits, True, key=is_enough)]
+
+
+def check_outgrown(t: Trial) -> str:
+    """The tables grow to 32 MB, which is more than the card's first page for them."""
+    config = merged(BASE, {
+        "features": ["user", {"name": "row", "dim": 4096}],
+        "tables.default": {"init": {"uniform": 0.01}, "optimizer": ADAM},
+        "tasks": {"click": {"label": "click"}},
+        "model": {"type": "dnn", "bottom": {"layers": []}, "towers": {"layers": []}},
+        "train.batch_size": 32,
+    })  # fmt: skip
+    small = t.train("small", config, MTPS_EMULATOR_MEMORY=str(least_memory(t, config)))
+    step = re.search(rf"{OUTGROWN} from step (\d+)", small.log)
+    small.expect(step and int(step[1]) > 1, "the tables should leave the card in the middle of the run")
+    t.expect_equal(small, t.expect_tables(t.train("roomy", config), IS_LENT))
+    return f"the tables leave the card at step {step[1]}, and no bit changes"
+
+
+def expect_resumable(t: Trial, failed: Run, config: Config) -> str:
+    message = re.search("error: .*card.*", failed.log)
+    failed.expect(message, "no error names the card")
+    failed.expect(failed.checkpoints, "it has no checkpoint")
+    t.program.output("ckpt", "verify", failed.folder)
+    t.expect_equal(t.train(failed.folder.name, config), t.train("healthy", config))
+    return f"the run resumes with the same bits after '{message[0]}'"
+
+
+def check_full(t: Trial) -> str:
+    t.train("full", BASE, "--until=4", code=STOPPED)
+    return expect_resumable(t, t.train("full", BASE, code=FULL, MTPS_EMULATOR_MEMORY="20000"), BASE)
+
+
+def check_failing(t: Trial, changes: Config) -> str:
+    config = merged(BASE, changes | {"checkpoint.every": "2 steps", "train.batch_size": 16})
+    return expect_resumable(t, t.train("failed", config, code=FAILED, MTPS_EMULATOR_FAIL_AFTER="20"), config)
+
+
+def check_wrong(t: Trial) -> str:
+    for precision in ("f32", "bf16"):
+        config = merged(BASE, {"train.precision": precision})
+        run = t.train(precision, config, code=INTERNAL, MTPS_EMULATOR_WRONG="1")
+        run.expect("disagrees with the CPU" in run.log, "the self-check should end it")
+        run.expect(not run.progress and not run.checkpoints, "it has taken a step")
+    return "wrong products end a job before its first step"
+
+
+RUNS = {
+    "run_moves": check_moves,
+    "run_saving": check_saving,
+    "run_signal": check_signal,
+    "run_skipped_steps": check_skipped_steps,
+    "run_divergence": check_divergence,
+}
+FAULTS = {
+    "fault_outgrown": check_outgrown,
+    "fault_full": check_full,
+    "fault_failing": functools.partial(check_failing, changes={}),
+    "fault_failing_host": functools.partial(check_failing, changes=ON_HOST),
+    "fault_wrong": check_wrong,
+}
+
+
 def run(program: Program, folder: Path, tally: Tally) -> None:
-    folder.mkdir()
-    for name, n in ROWS.items():
-        write_rows(folder / name, n)
     if not (has_mpirun := program.has_mpirun()):
         tally.skip("ranks", "there is no mpirun, so a limit on the rows keeps the tables on the host")
-    checks = {name: functools.partial(check_case, case=case, has_mpirun=has_mpirun) for name, case in CASES.items()}
-    checks |= {
-        "run_moves": check_moves,
-        "run_saving": check_saving,
-        "run_signal": check_signal,
-        "run_skipped_steps": check_skipped_steps,
-        "run_divergence": check_divergence,
-    }
+    cases = {name: functools.partial(check_case, case=case, has_mpirun=has_mpirun) for name, case in CASES.items()}
+    checks = cases | RUNS | FAULTS
+    if program.emulator:
+        impossible, why = [name for name in CASES if CASES[name].is_large], "it is too large for the emulated card"
+    else:
+        impossible, why = list(FAULTS), "only the emulated card can be given this fault"
+    for name in filter(tally.wants, impossible):
+        tally.skip(name, why)
+        del checks[name]
+    folder.mkdir()
+    for name, n in ROWS.items():
+        if name != LARGE or not program.emulator:
+            write_rows(folder / name, n)
     tally.check_all({name: functools.partial(check, Trial(program, folder / name)) for name, check in checks.items()})
