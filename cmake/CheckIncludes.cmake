@@ -5,7 +5,7 @@
 # An include points to a folder of a lower level or stays in its own folder, is
 # written from the top of the tree, and a library that we wrap is named in one
 # file or folder only. A struct tag is defined in one header only, only clock.h reads the time of day,
-# and only background.c creates threads.
+# only background.c creates threads, and only common/cuda names CUDA's functions.
 cmake_minimum_required(VERSION 3.25)
 if(NOT ROOT)
   get_filename_component(ROOT "${CMAKE_CURRENT_LIST_DIR}/.." ABSOLUTE)
@@ -149,6 +149,12 @@ foreach(top common data model ps worker serve cli tests)
       file(STRINGS "${ROOT}/${path}" creations REGEX "(pthread|thrd)_create\\([^)]")
       if(creations)
         complain("${path}: threads are started by background_start() alone, which blocks signals in them")
+      endif()
+    endif()
+    if(NOT top STREQUAL "tests" AND NOT from STREQUAL "common/cuda")
+      file(STRINGS "${ROOT}/${path}" calls REGEX "(^|[^A-Za-z_])(cu|cuda|cublas|nvrtc)[A-Z][a-z][A-Za-z]|threadIdx|blockIdx")
+      if(calls)
+        complain("${path}: CUDA's functions are named in common/cuda alone")
       endif()
     endif()
     file(STRINGS "${ROOT}/${path}" lines REGEX "^[ \t]*#[ \t]*include")

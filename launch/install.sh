@@ -3,7 +3,7 @@
 #
 #   launch/install.sh            what it takes to build and run mtps
 #   launch/install.sh test       also the tools of tests/run.sh
-#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, linters
+#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, NVRTC, linters
 #   launch/install.sh thorough   also those of tests/thorough.sh: debootstrap, and PyTorch and the other oracles from conda-forge
 #   launch/install.sh ccache     only the compiler cache, and only as root on Debian
 #   launch/install.sh lint       only the tools of `tests/lint.sh --quick`, and only as root on Debian
@@ -64,6 +64,7 @@ onnxruntime=1.32.0 # scores exported ONNX models
 tensorboard=2.22.0 # reads event files
 openapi=0.9.0      # validates docs/openapi.yaml
 kubernetes=1.37.0  # kubernetes-validate, for the manifests
+nvrtc=12.9.86      # compiles the kernels of the card
 mkdocs=1.6.1       # builds the manual as a site
 mkdocs_theme=9.8.3 # Material for MkDocs
 # What Python users combine mtps with. They have an environment of their own, build/python-ml, so that their many
@@ -256,6 +257,7 @@ provide_tools() {
         pypi_module "tensorboard==$tensorboard"
         pypi_module "openapi_spec_validator==$openapi"
         pypi_module "kubernetes_validate==$kubernetes"
+        pypi_module "nvidia_cuda_nvrtc_cu12==$nvrtc"
         pypi_modules build/python-ml "${python_ml[@]}"
     fi
     if [ "$group" = thorough ]; then

@@ -7,3 +7,10 @@ foreach(group type step hot run fault)
   set_tests_properties(gpu.${group}_checks PROPERTIES
     ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR}")
 endforeach()
+
+add_executable(compile_kernels compile_kernels.c)
+target_link_libraries(compile_kernels PRIVATE mtps_options mtps::worker)
+mtps_add_test(gpu.nvrtc bash ${CMAKE_CURRENT_SOURCE_DIR}/nvrtc.sh $<TARGET_FILE:compile_kernels>)
+mtps_test_properties(gpu.nvrtc COST 20 EXTENDED "needs NVIDIA's NVRTC" LABELS gpu worker/gpu)
+set_tests_properties(gpu.nvrtc PROPERTIES
+  ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR}")

@@ -62,7 +62,8 @@ static size_t place_ids(struct gpu_layout *l, size_t rows, const struct gpu_feat
         family->first_sum = l->n_sums;
         for (size_t id = 0; family->floats && id < s->schema->n_ids; id++)
             if (id_feature(s->schema, id)->table == number)
-                place_feature(l, id, rows, capacity_of(s, id, rows, before ? before[id].capacity : 0, needed ? needed[id] : 0));
+                place_feature(l, id, rows,
+                              capacity_of(s, id, rows, before ? before[id].capacity : 0, needed ? needed[id] : 0));
         if (l->n_ids - family->first > most) most = l->n_ids - family->first;
     }
     return most;
@@ -106,7 +107,8 @@ static void add_pieces(struct gpu_layout *l, const struct gpu_net *n, bool learn
     for (const struct gpu_gathered *g = n->plan.gathered; g < n->plan.gathered + n->plan.n_gathered; g++)
         for (size_t col = 0; g->learns == learning && col < g->to.width; col += QUAD) {
             struct gpu_piece p = piece_of(l, g->input, col);
-            p.to = gpu_net_columns(n, (struct gpu_place){g->to.value, g->to.col + col, smaller(QUAD, g->to.width - col)});
+            p.to =
+                gpu_net_columns(n, (struct gpu_place){g->to.value, g->to.col + col, smaller(QUAD, g->to.width - col)});
             if (l->n_pieces > 0 && continues(&pieces[l->n_pieces - 1], &p))
                 pieces[l->n_pieces - 1].to.width += p.to.width;
             else
@@ -142,8 +144,8 @@ static void place_examples(struct gpu_layout *l, size_t rows)
     for (size_t i = 0; i < s->n_one_hot; i++) l->levels[i] = add_array(l, rows, sizeof(uint32_t));
 }
 
-static enum status fill(struct gpu_layout *l, const struct gpu_net *n, size_t id_bytes, const struct gpu_feature *before,
-                        const size_t *needed, struct error *err)
+static enum status fill(struct gpu_layout *l, const struct gpu_net *n, size_t id_bytes,
+                        const struct gpu_feature *before, const size_t *needed, struct error *err)
 {
     const struct session *s = l->session;
     ARENA_ARRAY(&l->arena, l->levels, s->schema->n_one_hot);

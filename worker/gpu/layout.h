@@ -25,7 +25,7 @@ struct gpu_layout {
     struct card_arena memory;
     size_t bytes; /* of a block */
     uint32_t scales, factors, numbers, labels, weights, durations, row_numbers, *levels;
-    uint32_t ids; /* an array with an element for each occurrence */
+    uint32_t ids;                       /* an array with an element for each occurrence */
     struct gpu_feature *features;       /* [schema->n_ids] */
     struct gpu_family_layout *families; /* [schema->n_tables] */
     size_t *column;                     /* [tables->n] of a table's weights among its family's */

@@ -79,7 +79,8 @@ static void feed_list(const struct lent_feed *f, struct gathering *g, const stru
 {
     const struct gpu_layout *l = f->blocks->layout;
     const struct gpu_feature *list = &l->features[id];
-    uint32_t *offsets = GPU_IN_BLOCK(uint32_t, block, list->offsets), *count = GPU_IN_BLOCK(uint32_t, block, list->count);
+    uint32_t *offsets = GPU_IN_BLOCK(uint32_t, block, list->offsets),
+             *count = GPU_IN_BLOCK(uint32_t, block, list->count);
     gathering_begin(g, rows);
     if (f->counts)
         *count = (uint32_t)gathering_count(g, id, offsets);

@@ -76,7 +76,8 @@ static void record_keys(struct recording *r, size_t steps)
 
 static void record_claims(const struct recording *r, size_t step)
 {
-    struct gpu_claim a = {ids_of(r, step), r->find.slots + step * step_ids(r), claims_of(r, step), 0, r->spec->first_step};
+    struct gpu_claim a = {ids_of(r, step), r->find.slots + step * step_ids(r), claims_of(r, step), 0,
+                          r->spec->first_step};
     for (; a.lane < r->spec->n_lanes; a.lane++) {
         card_graph_reads(r->g, r->find.slots);
         card_graph_writes(r->g, r->claims.count);

@@ -12,7 +12,7 @@
 enum { RING = 3 }; /* groups: one runs, one is uploaded, and one is written */
 /* More than these save no time, and the tables keep room for all the ids that are on their way. */
 enum { GROUP_ROWS = 32768, GROUP_IDS = 3 << 19 };
-_Static_assert(RING * LENT_MOST_STEPS <= GPU_UPDATE_RING, "each possible count of updates has its coefficients");
+_Static_assert(RING *LENT_MOST_STEPS <= GPU_UPDATE_RING, "each possible count of updates has its coefficients");
 _Static_assert((RING + 1) * LENT_MOST_STEPS <= LENT_MOST_LAG, "that many steps may be on their way");
 
 struct group {
@@ -214,7 +214,8 @@ static unsigned char *block_of(const struct lent_steps *l, const struct group *g
 
 static void tell_server(const struct lent_steps *l)
 {
-    const struct loan_progress progress = {l->done, l->updates, lent_tables_new_rows(&l->tables), l->done > l->returned};
+    const struct loan_progress progress = {l->done, l->updates, lent_tables_new_rows(&l->tables),
+                                           l->done > l->returned};
     lender_of(l)->advance(l->spec.port->server, progress);
 }
 
@@ -306,7 +307,8 @@ static void write_numbers(struct lent_steps *l, const struct group *g)
     const size_t n = l->graphs.n_coefficients;
     void *server = l->spec.port->server;
     for (; l->coefficients_end < l->updates + (g->first + g->steps - l->done); l->coefficients_end++)
-        lender_of(l)->coefficients(server, l->coefficients_end, l->coefficients + l->coefficients_end % GPU_UPDATE_RING * n);
+        lender_of(l)->coefficients(server, l->coefficients_end,
+                                   l->coefficients + l->coefficients_end % GPU_UPDATE_RING * n);
     memcpy(g->message, l->coefficients, GPU_UPDATE_RING * n * sizeof *l->coefficients);
     for (size_t i = 0; i < g->steps; i++) {
         const size_t at = (g->first + i) % LENT_MOST_STEPS * l->n_tasks;

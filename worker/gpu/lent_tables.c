@@ -84,8 +84,8 @@ static struct lent_transfer make_transfer(struct card_arena *a, void *(*allocate
                                   allocate(a, TRANSFER_ROWS / CARD_WARP, sizeof(struct gpu_warp_of_ids))};
 }
 
-enum status lent_tables_make(struct lent_tables *t, const struct gpu_layout *l, const struct server_port *port, bool bf16,
-                             struct error *err)
+enum status lent_tables_make(struct lent_tables *t, const struct gpu_layout *l, const struct server_port *port,
+                             bool bf16, struct error *err)
 {
     *t = (struct lent_tables){.session = l->session, .port = port, .bf16 = bf16};
     const size_t n = n_families(t), n_tables = t->session->tables->n;
@@ -134,7 +134,8 @@ static bool reserve_slots(struct lent_tables *t, size_t family, size_t entries)
     if (f->n_tables == 0 || (f->index.slots && entries <= (size_t)f->index.n_slots / 4 * 3)) return true;
     const size_t n_slots = 2 * entries + LEAST_SLOTS, bytes = (n_slots + 1) * sizeof(struct gpu_slot);
     struct card_arena memory = {0};
-    const struct gpu_rehash move = {f->index, {n_slots <= INT32_MAX ? card_spare(&memory, bytes) : NULL, (uint32_t)n_slots}};
+    const struct gpu_rehash move = {f->index,
+                                    {n_slots <= INT32_MAX ? card_spare(&memory, bytes) : NULL, (uint32_t)n_slots}};
     if (!move.to.slots) {
         card_arena_close(&memory);
         return false;
@@ -275,7 +276,8 @@ static enum status return_table(struct lent_tables *t, size_t table, uint64_t fi
 
 enum status lent_tables_return(struct lent_tables *t, uint64_t first_step, struct threads *threads, struct error *err)
 {
-    for (size_t table = 0; table < t->session->tables->n; table++) TRY(return_table(t, table, first_step, threads, err));
+    for (size_t table = 0; table < t->session->tables->n; table++)
+        TRY(return_table(t, table, first_step, threads, err));
     card_clear(t->store.new_rows, sizeof t->known->new_rows);
     memset(t->known->new_rows, 0, sizeof t->known->new_rows);
     return card_status(err);

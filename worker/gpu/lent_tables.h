@@ -43,8 +43,8 @@ struct lent_tables {
 };
 
 /* Makes empty tables. The arguments are borrowed, but the layout only during the call. Close them also after a failure. */
-enum status lent_tables_make(struct lent_tables *t, const struct gpu_layout *l, const struct server_port *port, bool bf16,
-                             struct error *err) MUST_USE;
+enum status lent_tables_make(struct lent_tables *t, const struct gpu_layout *l, const struct server_port *port,
+                             bool bf16, struct error *err) MUST_USE;
 void lent_tables_close(struct lent_tables *t);
 
 /* Copies the server's rows to the card. *fits tells whether it had room for them. */

@@ -206,7 +206,8 @@ static void take(const struct copying *c, size_t i)
     size_t step;
     const float *from = m->results.of_rows + place_of_table(m, i, &step);
     const size_t dim = m->session->tables->dim[i];
-    for (size_t u = 0; u < b->tables[i].n; u++) memcpy(c->lane->row_grad[i] + u * dim, from + u * step, dim * sizeof *from);
+    for (size_t u = 0; u < b->tables[i].n; u++)
+        memcpy(c->lane->row_grad[i] + u * dim, from + u * step, dim * sizeof *from);
 }
 
 /* Returns the floats of all keys. */
@@ -229,7 +230,8 @@ enum status gpu_model_step(struct gpu_model *m, const struct model_step *step, s
     for (size_t id = 0; id < b->n_ids; id++) m->needed[id] = b->ids[id].n;
     if (!gpu_layout_holds(&m->layout, m->needed)) TRY(lay_out(m, m->needed, err));
     const size_t floats = place_keys(m, b);
-    gpu_layout_put_head(&m->layout, &(struct gpu_step){b->step, b->step, step->scale, step->weight}, b->n_rows, m->block);
+    gpu_layout_put_head(&m->layout, &(struct gpu_step){b->step, b->step, step->scale, step->weight}, b->n_rows,
+                        m->block);
     GPU_IN_BLOCK(struct gpu_lane_head, m->block, 0)->n_floats = (uint32_t)floats;
     threads_run(threads, "to card", take_copies, &(struct copying){m, lane, put, b->n_tables + b->n_ids + 1, 0});
     card_upload(CARD_WORK, m->block_on_card, m->block, m->layout.bytes + floats * sizeof(float));

@@ -96,7 +96,8 @@ static struct gpu_layer describe_layer(const struct making *k, enum layer_pass p
         [ACT_RELU] = GPU_RELU, [ACT_GELU] = GPU_GELU, [ACT_SILU] = GPU_SILU, [ACT_TANH] = GPU_TANH};
     const struct net_layer *l = k->p->values[value].layer;
     const struct layer_places *at = &k->places[value];
-    struct gpu_layer out = {.y = gpu_net_columns(k->n, gpu_net_whole(k->n, value)), .gain = GPU_NONE, .partial = at->bias};
+    struct gpu_layer out = {
+        .y = gpu_net_columns(k->n, gpu_net_whole(k->n, value)), .gain = GPU_NONE, .partial = at->bias};
     if (pass == PASS_BIAS || l->linear) return out;
     out.dropout = l->dropout;
     out.activation = activations[l->act];
@@ -132,7 +133,8 @@ static struct gpu_share describe_share(struct making *k, const struct net_mix *m
 {
     const struct gpu_place gate = gpu_plan_find(k->p, m->gate_buf, m->gate_col + i, 1);
     const bool has_bias = k->p->values[gate.value].is_gate;
-    return (struct gpu_share){.expert = gpu_net_columns(k->n, place_of_expert(k->p, &k->p->m->net.experts[m->expert[i]])),
+    return (struct gpu_share){.expert =
+                                  gpu_net_columns(k->n, place_of_expert(k->p, &k->p->m->net.experts[m->expert[i]])),
                               .mixed = gpu_net_columns(k->n, gpu_plan_find(k->p, m->dst, 0, m->width)),
                               .gate = gpu_net_columns(k->n, gate),
                               .note = (uint32_t)k->n->n_notes++,
@@ -218,7 +220,8 @@ static void describe_strips(struct making *k, const struct gpu_term *terms, stru
     struct gpu_strip *strips = ARENA_ARRAY(&k->scratch, strips, p->row_acts / CARD_WARP + p->n_values);
     if (k->scratch.failed_bytes) return;
     for (uint32_t value = 0, n = 0; value < p->n_values; value++) {
-        struct gpu_strip s = {gpu_net_columns(k->n, gpu_net_whole(k->n, value)), .first = n, .giving = giving_of(k, value)};
+        struct gpu_strip s = {gpu_net_columns(k->n, gpu_net_whole(k->n, value)), .first = n,
+                              .giving = giving_of(k, value)};
         for (size_t i = 0; i < p->n_terms; i++) {
             if (p->terms[i].x.value != value) continue;
             by_value[n + s.n++] = terms[i];
@@ -313,9 +316,11 @@ void gpu_net_expect_lanes(struct gpu_net *n, size_t n_lanes)
 /* Kernels count their threads and the parameters in 32 bits. */
 static enum status check_size(const struct gpu_net *n, struct error *err)
 {
-    if (n->rows * n->plan.row_acts <= INT32_MAX && n->plan.n_copies <= INT32_MAX && model_n_params(n->plan.m) <= INT32_MAX)
+    if (n->rows * n->plan.row_acts <= INT32_MAX && n->plan.n_copies <= INT32_MAX &&
+        model_n_params(n->plan.m) <= INT32_MAX)
         return ST_OK;
-    error_set(err, ST_USAGE, "train.device: cuda: a lane's activations or the dense parameters exceed %d values", INT32_MAX);
+    error_set(err, ST_USAGE, "train.device: cuda: a lane's activations or the dense parameters exceed %d values",
+              INT32_MAX);
     return error_hint(err, ST_USAGE, "raise train.lanes, use smaller layers, or use --device cpu");
 }
 

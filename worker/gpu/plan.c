@@ -87,7 +87,8 @@ static void add_parts(struct gpu_plan *p)
     const struct net *net = &m->net;
     if (net->x_block != NET_NONE) {
         const size_t x = add_buffer(p, NET_X, net->blocks[net->x_block].in);
-        for (size_t i = 0; i < m->n_x_inputs; i++) add_gathered(p, m->x_inputs[i], x, m->x_offset[m->x_inputs[i]], false);
+        for (size_t i = 0; i < m->n_x_inputs; i++)
+            add_gathered(p, m->x_inputs[i], x, m->x_offset[m->x_inputs[i]], false);
     }
     for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++) {
         const size_t value = add_buffer(p, part->buf, net->buffers[part->buf].width);
@@ -239,7 +240,8 @@ static void add_dense(struct gpu_plan *p, size_t first, struct range learns)
                             .w = p->n_weights};
     p->n_weights += d->x.width * p->values[first].ld;
     if (learns.end == 0) return;
-    d->learns = (struct range){(skipped + learns.first) / PLAN_ALIGN * PLAN_ALIGN, net_round(skipped + learns.end, PLAN_ALIGN)};
+    d->learns =
+        (struct range){(skipped + learns.first) / PLAN_ALIGN * PLAN_ALIGN, net_round(skipped + learns.end, PLAN_ALIGN)};
     count_reader(p, (struct gpu_place){x.value, x.col + learns.first, learns.end - learns.first});
 }
 

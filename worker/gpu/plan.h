@@ -15,9 +15,9 @@
 enum { PLAN_ALIGN = 8 }; /* acts; 16 bytes of bf16 */
 
 struct gpu_value {
-    size_t net_buf, net_col; /* where the net has it; NET_X for the input of layer 1 */
-    size_t before;           /* the acts that a row has in all earlier buffers */
-    size_t ld, col, width;   /* in its buffer */
+    size_t net_buf, net_col;       /* where the net has it; NET_X for the input of layer 1 */
+    size_t before;                 /* the acts that a row has in all earlier buffers */
+    size_t ld, col, width;         /* in its buffer */
     const struct net_layer *layer; /* that makes it, or NULL */
     bool is_gate;                  /* only a mixture reads it, and sums the gradient of its bias */
     bool is_derived;               /* its only reader takes the gradient back through its relu */

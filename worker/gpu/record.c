@@ -54,11 +54,13 @@ struct part {
     struct range outputs;
 };
 
-static struct part part_from(const struct recording *r, enum direction direction, const struct gpu_dense *d, size_t first)
+static struct part part_from(const struct recording *r, enum direction direction, const struct gpu_dense *d,
+                             size_t first)
 {
     const bool is_relu = gpu_is_plain_relu(r->p->values[first].layer);
     size_t end = first + 1;
-    while (end < d->outputs.end && (direction != FORWARD || gpu_is_plain_relu(r->p->values[end].layer) == is_relu)) end++;
+    while (end < d->outputs.end && (direction != FORWARD || gpu_is_plain_relu(r->p->values[end].layer) == is_relu))
+        end++;
     return (struct part){d, {first, end}};
 }
 

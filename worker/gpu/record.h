@@ -32,6 +32,7 @@ static inline struct gpu_verdict_uses gpu_verdict_uses(const struct gpu_verdict 
 void gpu_record_lane(struct card_graph *g, const struct gpu_net *n, const struct gpu_layout *l,
                      const struct gpu_lane *lane);
 /* Records totals[count] = the sums of losses[count, tiles]. The caller names the uses. */
-void gpu_record_totals(struct card_graph *g, const struct gpu_net *n, const float *losses, size_t count, double *totals);
+void gpu_record_totals(struct card_graph *g, const struct gpu_net *n, const float *losses, size_t count,
+                       double *totals);
 
 #endif

@@ -131,7 +131,8 @@ static void disturb(const struct check *c, uint64_t seed, double *changes)
         c->disturbed.v[i] = c->inputs.v[i] * (hash_pair(seed, i) & 1 ? 1 + 0x1p-8F : 1 - 0x1p-8F);
     const bool is_finite = step_on_cpu(c, &c->disturbed, &c->of_disturbed);
     for (size_t i = 0; i < N_RESULTS; i++)
-        changes[i] = is_finite ? fmax(changes[i], distance(c->of_disturbed.v[i], c->of_cpu.v[i], c->n[i])) : (double)INFINITY;
+        changes[i] =
+            is_finite ? fmax(changes[i], distance(c->of_disturbed.v[i], c->of_cpu.v[i], c->n[i])) : (double)INFINITY;
 }
 
 static enum status compare(const struct check *c, struct error *err)
@@ -140,7 +141,8 @@ static enum status compare(const struct check *c, struct error *err)
     for (size_t i = 0, disturbances = 0; i < N_RESULTS; i++) {
         const double length = distance(c->of_cpu.v[i], NULL, c->n[i]);
         const double difference = distance(c->of_card.v[i], c->of_cpu.v[i], c->n[i]);
-        while (!(difference <= length * SELF_CHECK_PERCENT / 100 + SELF_CHECK_FACTOR * changes[i]) && !isinf(changes[i])) {
+        while (!(difference <= length * SELF_CHECK_PERCENT / 100 + SELF_CHECK_FACTOR * changes[i]) &&
+               !isinf(changes[i])) {
             if (disturbances < MOST_DISTURBANCES) {
                 disturb(c, disturbances++, changes);
                 continue;

@@ -43,7 +43,8 @@ static void tell_place(const struct trainer *t)
     if (!client_is_local(t->spec.client))
         log_line(level, "train", "training on the card %s, with the tables on the servers", card_name());
     else if (obstacle)
-        log_line(level, "train", "training on the card %s, with the tables on the host, since %s", card_name(), obstacle);
+        log_line(level, "train", "training on the card %s, with the tables on the host, since %s", card_name(),
+                 obstacle);
     else
         log_line(level, "train", "training on the card %s, which holds the tables", card_name());
 }

@@ -10,9 +10,9 @@
 
 /* A step from its message until the answer to it: whether it counts is known then. */
 struct in_flight_step {
-    double *loss; /* [n_local, n_tasks] */
+    double *loss;     /* [n_local, n_tasks] */
     double *labelled; /* [n_local, n_tasks] as loss_sum.rows */
-    size_t *rows; /* [n_local] */
+    size_t *rows;     /* [n_local] */
 };
 
 /* The outcomes that the caller has not taken yet, as a ring. */
@@ -24,7 +24,7 @@ struct trainer_outcomes {
 struct trainer {
     struct trainer_spec spec;
     struct threads *threads; /* those of spec.threads that its lanes have work for */
-    struct arena arena; /* owns the arrays */
+    struct arena arena;      /* owns the arrays */
     size_t n_local, first_lane, n_tables, n_tasks;
     bool bf16, has_halves;
     struct session_caps caps;
@@ -37,15 +37,15 @@ struct trainer {
     struct waves waves;
     struct dense_sums *dense;
     struct id_dropout *id_dropout;
-    float ***row_grads;                  /* [n_local] = lane[i].row_grad */
-    size_t n_slots;                      /* steps whose batches are held */
-    uint64_t built;                      /* next step whose batches are to be built */
-    double *label_shares;                /* [n_tasks] */
-    double *scale;                       /* [n_tasks] of a loss, without what rises */
-    double *scale_now;                   /* [n_tasks] of this step */
-    double *weight;                      /* [n_tasks] this step's boosts, times the weights of dwa */
-    uint64_t phase_ends[BOOST_ENDED];    /* the first step after each phase of the boosts */
-    uint64_t step;                       /* next one to compute */
+    float ***row_grads;               /* [n_local] = lane[i].row_grad */
+    size_t n_slots;                   /* steps whose batches are held */
+    uint64_t built;                   /* next step whose batches are to be built */
+    double *label_shares;             /* [n_tasks] */
+    double *scale;                    /* [n_tasks] of a loss, without what rises */
+    double *scale_now;                /* [n_tasks] of this step */
+    double *weight;                   /* [n_tasks] this step's boosts, times the weights of dwa */
+    uint64_t phase_ends[BOOST_ENDED]; /* the first step after each phase of the boosts */
+    uint64_t step;                    /* next one to compute */
     struct reply_queue *replies;
     struct in_flight_step *in_flight; /* [n_in_flight] by step */
     size_t n_in_flight;

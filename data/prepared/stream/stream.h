@@ -25,7 +25,8 @@ struct stream_spec {
      * to find its position in the data. If they never changed, only their `sweeps` is read: the number of times that
      * an epoch goes through the log to shuffle it (mixing.h). */
     struct step_shapes shapes;
-    size_t n_slots; /* how many steps' batches are kept valid at once; 0: STREAM_SLOTS */
+    bool keeps_rows; /* all rows are read once and stay in memory, which changes no batch */
+    size_t n_slots;  /* how many steps' batches are kept valid at once; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;

@@ -284,7 +284,7 @@ static enum status start_reading(struct windows *s, const struct record *record,
     TRY(loader_open(s->d, s->n_threads, &s->loader, err));
     /* A worker holds two shuffle windows at a time. If those have room for all rows anyway, the rows are read into
      * memory only once, and a window is just a list of indexes into them. */
-    if (n <= 2 * most && n <= UINT32_MAX) {
+    if ((n <= 2 * most || s->spec->keeps_rows) && n <= UINT32_MAX) {
         TRY(make_store(s, record, &s->all, err));
         ARENA_WITH(mem_array, &s->arena, s->indexes, most);
     }

@@ -66,15 +66,15 @@ enum gpu_pool { GPU_POOL_SUM, GPU_POOL_MEAN, GPU_POOL_SQRTN };
 struct gpu_piece {
     struct gpu_columns to;
     uint32_t kind, pool;
-    uint32_t first;  /* ids: the feature's first occurrence; else the offset of the numbers or levels */
-    uint32_t column; /* ids: of the key's weights; numbers: of the example's; levels: the first one */
+    uint32_t first;            /* ids: the feature's first occurrence; else the offset of the numbers or levels */
+    uint32_t column;           /* ids: of the key's weights; numbers: of the example's; levels: the first one */
     uint32_t offsets, factors; /* of a list; it may have no factors, GPU_NONE */
 };
 
 /* Each id of a lane is an *occurrence*. Those with one key share their `sum`. */
 struct gpu_occurrences {
-    const uint32_t *sum;    /* the index of the sum for the first of the key's weights */
-    float *const *weights;  /* their address; if this is NULL, they are at pulled + sum */
+    const uint32_t *sum;   /* the index of the sum for the first of the key's weights */
+    float *const *weights; /* their address; if this is NULL, they are at pulled + sum */
     const float *pulled;
 };
 
@@ -201,8 +201,8 @@ struct gpu_heads {
     const float *params;
     const unsigned char *block;
     uint32_t scales, factors, labels, weights, durations;
-    float *losses;                                        /* [K, tiles] */
-    float *logits;                                        /* [rows, K], or NULL */
+    float *losses; /* [K, tiles] */
+    float *logits; /* [rows, K], or NULL */
     struct gpu_verdict *verdict;
 };
 

@@ -52,8 +52,8 @@ struct gpu_table {
     uint32_t init, is_bf16;
     uint32_t dim, weights, state; /* the last two are offsets from the entry, in floats */
     uint32_t n_slots, is_rowwise, adapts_to_id;
-    uint32_t usage;               /* bytes before the entry */
-    uint32_t coefficients, rate;  /* its place among those of an update, and among the rates of a step */
+    uint32_t usage;              /* bytes before the entry */
+    uint32_t coefficients, rate; /* its place among those of an update, and among the rates of a step */
     float initial_state, l2;
 };
 
@@ -94,8 +94,8 @@ struct gpu_ids {
     const unsigned char *blocks;
     uint64_t block_bytes;
     const struct gpu_warp_of_ids *warps;
-    uint32_t keys;       /* offset in a block */
-    uint32_t n_ids;      /* occurrences that a block has room for */
+    uint32_t keys;  /* offset in a block */
+    uint32_t n_ids; /* occurrences that a block has room for */
     uint32_t n_blocks;
 };
 
