@@ -122,20 +122,24 @@ static enum status renew_notes(const struct run_series *r, struct retrain_config
 }
 
 /* The device is left out, because a run may resume on another one. */
-static enum status print_settings(const struct settings *s, char **out, struct error *err)
+static enum status hash_settings(const struct settings *s, char hash[SHA256_HEX], struct error *err)
 {
     struct config tree = {.root = node_copy(s->arena, s->tree->root)};
     if (!tree.root) return config_no_memory(err);
     device_remove(tree.root);
     struct settings rest = *s;
     rest.tree = &tree;
-    return settings_print(&rest, false, out, err);
+    char *config;
+    TRY(settings_print(&rest, false, &config, err));
+    bytes_sha256(config, strlen(config), hash);
+    mem_free(config);
+    return ST_OK;
 }
 
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err)
 {
     const struct retrain_options *o = r->options = &c->options;
-    char *config, hash[SHA256_HEX];
+    char hash[SHA256_HEX];
     r->config = c;
     r->began = clock_seconds();
     if (strlen(o->runs) > LONGEST_FOLDER)
@@ -146,9 +150,7 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     if (!address_is(o->publish)) TRY(file_mkdirs(o->publish, err));
     TRY(runs_settle_announcement(r, err));
     runs_follow_link(r, "served", r->served);
-    TRY(print_settings(c->written, &config, err));
-    bytes_sha256(config, strlen(config), hash);
-    mem_free(config);
+    TRY(hash_settings(c->written, hash, err));
     snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
     measure_files(r, &c->written->data.train);
     name_test(r, c->written);

@@ -197,10 +197,12 @@ static enum status load(const char *file, const char *text, const char *const *s
     TRY(config_create(&s, err));
     struct node *root = NULL;
     const char *name = arena_strdup(s->arena, file);
-    enum status st = name ? ST_OK : config_no_memory(err);
-    if (st == ST_OK && !text) st = yaml_read(s->arena, name, &root, err);
-    if (st == ST_OK && text)
-        st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
+    if (!name) {
+        settings_destroy(s);
+        return config_no_memory(err);
+    }
+    enum status st = text ? yaml_parse(s->arena, text, strlen(text), name, true, &root, err)
+                          : yaml_read(s->arena, name, &root, err);
     if (st == ST_OK) st = fill(s, &root, name, how, sets, n_sets, err);
     struct node *written = s->tree->written;
     if (st == ST_OK)
