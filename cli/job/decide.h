@@ -29,7 +29,7 @@ struct run_start {
     /* At the leader: a run whose erased ids a new run inherits, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
-    const char *previous; /* at the leader: the run whose device a new run inherits (job_device.h), or NULL */
+    const char *previous;     /* at the leader: the run whose device a new run inherits (job_device.h), or NULL */
     const char *published_in; /* a folder of versions whose erased ids the run inherits too; NULL: follow.publish */
     bool awaits_old_rows;     /* rows from before an id's erasure may still arrive, so do not list such rows yet */
     bool is_pretraining; /* the run is a pretraining: it keeps the erased ids, but not the list of their old rows */
