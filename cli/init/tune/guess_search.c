@@ -728,7 +728,13 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
      * counters, because the model must then train on the newest rows, which validation would take. Without early
      * stopping, a draft that has test files needs no validation rows. */
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
-    if (guard && (g->valid_where || g->valid_fraction > 0)) g->plan.patience = 2 + epochs / 4;
+    if (guard && (g->valid_where || g->valid_fraction > 0)) {
+        g->plan.patience = 2 + epochs / 4;
+    } else if (guard) {
+        /* Nothing would notice when later epochs memorise the few labels. */
+        recipe.most_epochs = 1;
+        apply(g, &recipe, g->rows);
+    }
     if (!guard && g->data.eval.files.n) {
         g->valid_fraction = 0;
         g->valid_where = NULL;

@@ -207,6 +207,10 @@ has "have a piece that ends at their step" steps 'a_part[0-9], column: a, .*, 0\
 lacks "noise has none" steps 'c_part'
 has "rare ids restart in each epoch" steps '^  shop: \{evict: \{each_epoch: true'
 has "early stopping watches the loss" steps 'early_stop: .*metric: logloss'
+awk -F, -v OFS=, 'NR > 1 { $5 = $5 && NR % 9 == 0 } 1' steps.csv >scarce.csv
+drafts "too few positives for validation" scarce --data scarce.csv --label y
+lacks "leave no early stopping" scarce early_stop
+has "and so one epoch" scarce '^  epochs: 1$'
 mkdir trials
 expect_exit 0 "with trials" env TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o tried.yaml
 check "each one is reported" grep -qE '^trial 3, .*AUC 0\.[5-9]' "$err"
