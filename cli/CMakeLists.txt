@@ -1,6 +1,6 @@
 # What the rows say about the keys that a short file leaves open.
 mtps_library(from_rows
-  SOURCES config/from_rows.c config/computed_label.c config/plain_columns.c config/rare_task.c config/repeated_items.c config/varied_columns.c
+  SOURCES config/from_rows.c config/computed_label.c config/plain_columns.c config/rare_task.c config/repeated_items.c config/row_ids.c config/varied_columns.c
   PUBLIC mtps::base mtps::config
   PRIVATE mtps::init mtps::prepared mtps::feature mtps::raw)
 

@@ -1,5 +1,6 @@
 #include "cli/config/from_rows.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "cli/config/computed_label.h"
 #include "cli/config/plain_columns.h"
 #include "cli/config/repeated_items.h"
+#include "cli/config/row_ids.h"
 #include "cli/config/varied_columns.h"
 #include "cli/init/columns/nested_cells.h"
 #include "common/base/containers/buffer.h"
@@ -16,6 +18,7 @@
 #include "common/base/os/launcher.h"
 #include "common/config/config.h"
 #include "common/config/lists.h"
+#include "common/config/load/linear_defaults.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/vector_features.h"
@@ -472,11 +475,21 @@ static enum status settle_decimal(struct settings *s, bool tells, struct error *
     return settings_inherit(s, NULL, INHERIT_RUN, err);
 }
 
+static enum status settle_ids(struct settings *s, struct error *err)
+{
+    double n = 0;
+    if (linear_defaults_need_ids(s) && schema_can_read_header(s, &s->data.train)) TRY(row_ids_count(s, &n, err));
+    if (!(n > 0)) return ST_OK;
+    TRY(open_keys_note_ids(s, (size_t)fmax(1, round(n)), err));
+    return settings_inherit(s, NULL, INHERIT_RUN, err);
+}
+
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
 {
     if (vector_features_are_open(s) && !s->retrieve) TRY(settle_vectors(s, err));
     TRY(settle(&(struct settling){.s = s, .tells = tells}, err));
-    return settle_decimal(s, tells, err);
+    TRY(settle_decimal(s, tells, err));
+    return settle_ids(s, err);
 }
 
 enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err)

@@ -8,6 +8,7 @@
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/config/large_batch.h"
+#include "common/config/load/linear_defaults.h"
 #include "worker/session/session_shape.h"
 #include "worker/session/shape_history.h"
 
@@ -78,18 +79,24 @@ enum status job_shape_tell(struct job *j, struct error *err)
 {
     if (!j->net) return ST_OK;
     const struct run_shape own = shape_of(j->settings);
-    uint64_t v[] = {own.batch, own.base,           own.lanes,         own.staleness, own.network_staleness,
-                    own.wire,  own.rescales_beta2, own.widens_windows};
-    void *data = v;
-    size_t bytes = sizeof v;
+    struct {
+        uint64_t v[8];
+        double damping; /* only the leader knows whether it follows the batch */
+    } all = {{own.batch, own.base, own.lanes, own.staleness, own.network_staleness, own.wire, own.rescales_beta2,
+              own.widens_windows},
+             linear_defaults_damping(j->settings)};
+    const uint64_t *v = all.v;
+    void *data = &all;
+    size_t bytes = sizeof all;
     TRY(transport_bcast(j->net, j->topology.worker_rank[0], &data, &bytes, err));
     enum status st = ST_OK;
     if (!j->leader) {
-        assert(bytes == sizeof v); /* all ranks have one build */
-        memcpy(v, data, sizeof v);
+        assert(bytes == sizeof all); /* all ranks have one build */
+        memcpy(&all, data, sizeof all);
         mem_free(data);
         const struct run_shape told = {v[0], v[1], v[2], v[3], v[4], (enum wire_format)v[5], v[6] != 0, v[7] != 0};
         st = shape_set(j->settings, told, err);
+        if (st == ST_OK) st = linear_defaults_set_damping(j->settings, all.damping, err);
     }
     return job_agree(j, st, "choosing the batch", err);
 }

@@ -7,6 +7,7 @@
 
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
+#include "common/config/load/linear_defaults.h"
 #include "common/kinds/loss.h"
 #include "common/kinds/optimizer.h"
 
@@ -150,6 +151,7 @@ enum status shape_set(struct settings *s, struct run_shape shape, struct error *
     const bool stores_base = shape.base != shape.batch || names_auto(s);
     t->batch_size = shape.batch;
     t->base_batch_size = shape.base;
+    TRY(linear_defaults_follow_batch(s, err));
     t->staleness = shape.staleness;
     t->network_staleness = shape.network_staleness;
     t->has_network_staleness |= shape.network_staleness != shape.staleness;
@@ -171,6 +173,7 @@ enum status shape_set_base(struct settings *s, size_t base, struct error *err)
 {
     if (base == s->train.base_batch_size) return ST_OK;
     s->train.base_batch_size = base;
+    TRY(linear_defaults_follow_batch(s, err));
     if (shape_batch_is_auto(s)) s->train.batch_size = base;
     fill_window(s, shape_of(s).widens_windows);
     return put_count(s, "base_batch_size", base, err);

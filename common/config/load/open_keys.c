@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/log.h"
@@ -243,6 +244,20 @@ enum status open_keys_note_decimal(struct settings *s, enum decimal_sign sign, s
     struct node *data;
     TRY(find_section(s, "data", &data, err));
     return derived_put_text(s->arena, data, "decimal", sign == DECIMAL_COMMA ? "comma" : "point", data->at, err);
+}
+
+enum status open_keys_note_ids(struct settings *s, size_t n, struct error *err)
+{
+    struct node *data;
+    TRY(find_section(s, "data", &data, err));
+    const char *text = arena_printf(s->arena, "%zu", n);
+    return text ? derived_put_text(s->arena, data, "ids", text, data->at, err) : config_no_memory(err);
+}
+
+size_t open_keys_found_ids(const struct settings *s)
+{
+    const char *text = text_of(child(child(s->tree->found, "data"), "ids"));
+    return text ? strtoul(text, NULL, 10) : 0;
 }
 
 enum status open_keys_note_repeats(struct settings *s, struct error *err)

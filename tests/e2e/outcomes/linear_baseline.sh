@@ -31,4 +31,39 @@ awk -F, 'NR <= 200 { row = $4; for (i = 1; i <= 12; i++) row = row "," (NR > 1 ?
 echo '{data: {train: wide.csv}, features: [{names: [c1..12]}], tasks: [like], model: lr}' >job.yaml
 train range
 same "  each id of a range lowers the rate" 0.2 "$(rate range)"
+echo '{data: {train: wide.csv}, features: [{names: ["c1*"]}], tasks: [like], model: lr}' >job.yaml
+train pattern
+same "  a pattern counts as the columns that it finds" 0.4 "$(rate pattern)"
+awk -F, 'NR <= 200 { list = $1; for (i = 2; i <= 8; i++) list = list "|" i $2; print $4 "," (NR > 1 ? list : "tags") }' new.csv >lists.csv
+echo '{data: {train: lists.csv}, features: [{name: tags, split: "|"}], tasks: [like], model: lr}' >job.yaml
+train list
+same "  and a list as its mean length" 0.3 "$(rate list)"
+
+# ---- a small log gets a small batch
+rare() { # SEED ROWS FIRST_ITEM
+    awk -v seed="$1" -v rows="$2" -v first="$3" 'BEGIN { srand(seed); print "user,item,like"
+        for (n = 0; n < rows; n++) printf "u%d,i%d,%d\n", rand() ^ 2 * 1000, first + rand() ^ 2 * 3000, rand() < 0.04 }'
+}
+rare 1 30000 0 >rare.csv && rare 2 20000 3000 >unseen.csv && rare 3 3000 0 >night.csv
+echo '{cluster: {threads: 1}, data: {train: rare.csv, eval: unseen.csv}, features: [user, item], tasks: [like],
+    tables: {item: {admit: {min_count: 1}}}, train: {lanes: 2}}' >job.yaml
+scores() { "$MTPS" predict "$1" night.csv 2>"$err"; }
+for model in lr fm; do
+    train small_$model --set model=$model
+    check "  scores new items near their rate" jq -e '.eval.like.pcoc | . > 0.75 and . < 1.25' small_$model/result.json
+    expect_exit 75 "  is stopped on three ranks" ranks 3 "$MTPS" train -q job.yaml --set model=$model --run-dir parts_$model --servers 1 --until 50
+    train parts_$model --set model=$model
+    same_bytes "  with the same scores" <(scores small_$model) <(scores parts_$model)
+done
+damping() { sed -n 's/^ *initial_accumulator: //p' "$1/config.yaml" | awk 'NR == 1 { print $1 + 0 }'; }
+train written_batch --set model=lr --set train.batch_size=256
+train night --set model=lr --from small_lr --data night.csv
+same "  the damping follows batches of 128, 256 and 512 rows" "1.6e-05 4e-06 1e-06" \
+    "$(damping small_lr) $(damping written_batch) $(damping night)"
+# Release 0.16.0 had one damping for all batches.
+train former --set model=lr --set 'tables.default.optimizer={adagrad: {lr: 0.4, initial_accumulator: 2.5e-7}}'
+train kept --set model=lr --from former --data night.csv
+expect_exit 0 "  and on three ranks" ranks 3 "$MTPS" train -q job.yaml --set model=lr --from former --data night.csv --run-dir kept_3 --servers 1
+same "  a hot start keeps any other" 2.5e-07 "$(damping kept)"
+same_bytes "  on all ranks" <(scores kept) <(scores kept_3)
 finish

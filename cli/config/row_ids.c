@@ -1,0 +1,91 @@
+#include "cli/config/row_ids.h"
+
+#include "common/base/mem.h"
+#include "data/feature/feature.h"
+#include "data/raw/raw.h"
+#include "data/raw/row_sample.h"
+
+enum {
+    MOST_ROWS = 2000,
+    COUNTER_IDS = 25 /* the assumed length of a counter's list, which the files do not have */
+};
+
+struct tally {
+    struct schema *schema;
+    struct feature_scratch *scratch;
+    struct feature_keys keys;
+    bool *is_sampled;         /* [n_features] */
+    const char **names;       /* [n_names] the columns of a sampled row */
+    size_t *column;           /* [n_names] their places in the schema */
+    struct raw_field *fields; /* [the schema's columns] */
+    size_t n_names;
+    double in_lists; /* the ids in the lists of all sampled rows */
+    struct arena arena;
+};
+
+static enum status count_row(void *tally, const struct raw_row *row, UNUSED struct error *err)
+{
+    struct tally *t = tally;
+    struct error bad_row;
+    for (size_t i = 0; i < t->n_names; i++) t->fields[t->column[i]] = row->fields[i];
+    for (size_t f = 0; f < t->schema->n_features; f++)
+        if (t->is_sampled[f] && feature_ids(t->schema, f, t->fields, t->scratch, &t->keys, &bad_row) == ST_OK)
+            t->in_lists += (double)t->keys.n;
+    return ST_OK;
+}
+
+/* Adds the lists' mean lengths to *ids. */
+static enum status sample_lists(struct tally *t, double *ids, struct error *err)
+{
+    const struct schema_plan *p = t->schema->plan;
+    ARENA_ARRAY(&t->arena, t->names, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->column, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->fields, p->n_columns);
+    TRY(arena_status(&t->arena, "sampled ids", err));
+    for (size_t c = 0; c < p->n_columns; c++) {
+        if (schema_computes(t->schema, p->columns[c].name)) continue;
+        t->names[t->n_names] = p->columns[c].name;
+        t->column[t->n_names++] = c;
+    }
+    TRY(feature_scratch_create(t->schema, &t->scratch, err));
+    struct row_sample sample = {
+        MOST_ROWS, t->names, t->n_names, count_row, t, .filters = true, .skips_bad_files = true};
+    TRY(row_sample_read(&t->schema->settings->data, &sample, err));
+    *ids = sample.n_rows ? *ids + t->in_lists / (double)sample.n_rows : 0;
+    return ST_OK;
+}
+
+static enum status count_ids(struct tally *t, double *ids, struct error *err)
+{
+    const struct schema *s = t->schema;
+    bool has_lists = false;
+    ARENA_ARRAY(&t->arena, t->is_sampled, s->n_features + 1);
+    TRY(arena_status(&t->arena, "sampled ids", err));
+    for (size_t f = 0; f < s->n_features; f++) {
+        const struct feature_plan *p = &s->plan->features[f];
+        if (p->store == STORE_SINGLE) *ids += 1;
+        if (p->store != STORE_MULTI || s->features[f].cfg->bucketize) continue;
+        if (p->from == FROM_COLUMN && schema_computes(s, s->plan->columns[p->column].name))
+            *ids += COUNTER_IDS;
+        else
+            has_lists = t->is_sampled[f] = true;
+    }
+    return has_lists ? sample_lists(t, ids, err) : ST_OK;
+}
+
+enum status row_ids_count(const struct settings *s, double *out, struct error *err)
+{
+    struct raw_columns columns = {0};
+    struct tally t = {0};
+    *out = 0;
+    enum status st = raw_columns_read(&s->data, &s->data.train, &columns, err);
+    if (st == ST_OK) st = schema_build(s, &columns, false, &t.schema, err);
+    if (st == ST_OK) st = count_ids(&t, out, err);
+    if (st != ST_OK) *out = 0;
+    mem_free(t.keys.v);
+    feature_scratch_destroy(t.scratch);
+    schema_destroy(t.schema);
+    arena_close(&t.arena);
+    raw_columns_close(&columns);
+    return st == ST_NOMEM ? st : ST_OK;
+}

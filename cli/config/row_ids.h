@@ -1,0 +1,11 @@
+/* Finds out from a sample of data.train how many ids a row has, before the model is built. */
+#ifndef MTPS_CLI_CONFIG_ROW_IDS_H
+#define MTPS_CLI_CONFIG_ROW_IDS_H
+
+#include "common/config/settings.h"
+
+/* Gives the mean number of ids in a row, without those of bucketized numbers. It is 0 for files that cannot be read,
+ * which training reports. */
+enum status row_ids_count(const struct settings *s, double *out, struct error *err) MUST_USE;
+
+#endif
