@@ -11,7 +11,6 @@
 #include "common/base/notice.h"
 #include "common/base/step_shapes.h"
 #include "model/assemble/calibration.h"
-#include "worker/calibrate/factor_meter.h"
 #include "worker/ckpt/spares.h"
 #include "worker/lane_moves.h"
 #include "worker/report/wait_times.h"
@@ -96,7 +95,7 @@ enum status run_measure_factors(struct train_run *r, struct error *err)
     const struct scorer_spec scorer = scorer_of(r);
     if (r->factor_step == r->state.step) return ST_OK;
     r->factor_step = r->state.step;
-    TRY(factor_meter_run(r->spec->session, &scorer, r->state.step, err));
+    TRY(factor_meter_run(&r->amounts, r->spec->session, &scorer, r->state.step, err));
     return odds_meter_run(&r->odds, r->spec->session, &scorer, r->state.step, err);
 }
 
@@ -236,6 +235,7 @@ void run_close(struct train_run *r, enum status st)
     lane_moves_close(r->moves);
     skew_close(&r->skew);
     odds_meter_close(&r->odds);
+    factor_meter_close(&r->amounts);
     mem_free(r->path);
     mem_free(r->results);
     mem_free(r->valid);

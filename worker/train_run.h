@@ -4,6 +4,7 @@
 #define MTPS_WORKER_TRAIN_RUN_H
 
 #include "data/feature/skew.h"
+#include "worker/calibrate/factor_meter.h"
 #include "worker/calibrate/odds_meter.h"
 #include "worker/run.h"
 #include "worker/skip_cause.h"
@@ -45,7 +46,8 @@ struct train_run {
     struct metric_result *watched; /* [n_scores] the last of those as early stopping sees them; a part of `valid` */
     uint64_t valid_step;
     uint64_t factor_step;   /* the step at which the leader last measured the factors on the scores */
-    struct odds_meter odds; /* at the leader */
+    struct odds_meter odds; /* at the leader, as is `amounts` */
+    struct factor_meter amounts;
     json_t *calibrated;     /* the metrics before and after calibration, or NULL */
     bool *undefined;        /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;

@@ -5,6 +5,9 @@
  * over the training data until that ratio is precise. The sums of earlier runs and passes count too, and decay with
  * each new positive label, so a small pass or a day without a sale changes the factor little.
  *
+ * Blocks would miss the few *heavy* rows, whose row_weight is far above the mean. So these are sampled apart, by their
+ * weights.
+ *
  * A frozen task keeps its factor, so that its scores stay the same. If a hot start loads a task that has no factor,
  * it gets none as long as a named score reads it, because that score's formula was written for the uncorrected
  * predictions.
@@ -14,11 +17,19 @@
 #ifndef MTPS_WORKER_CALIBRATE_FACTOR_METER_H
 #define MTPS_WORKER_CALIBRATE_FACTOR_METER_H
 
+#include "data/prepared/read/label_sample.h"
 #include "worker/eval/scorer.h"
+
+/* It is zero at first, and keeps its sample of the session's heavy rows until it is closed. */
+struct factor_meter {
+    struct label_sample heavy;
+    struct arena arena;
+};
+void factor_meter_close(struct factor_meter *f);
 
 /* Leader. Measures the regression tasks' correction factors for the model after this step, and gives them to the
  * session. In a followed job, call it once after each pass. The scorer needs no data. */
-enum status factor_meter_run(struct session *s, const struct scorer_spec *scorer, uint64_t step,
+enum status factor_meter_run(struct factor_meter *f, struct session *s, const struct scorer_spec *scorer, uint64_t step,
                              struct error *err) MUST_USE;
 
 /* Sets may_renew[n_tasks] for the tasks whose factor of any kind may change with the model after this step. */

@@ -36,10 +36,17 @@ static double past_of(const struct session *s, size_t task)
 
 static bool has_enough(const struct session *s, size_t task, const struct sampled_task *t)
 {
-    if (past_of(s, task) > 0) return t->n_positive >= FEW_POSITIVES && t->positive_weight < t->weight;
-    /* A last tenth or a pass is only a part of what the model learns, so its labels' noise would be added. */
-    const double least = s->spec.settings->data.shuffle && !session_follows(s) ? 1 : FEW_POSITIVES;
-    return t->n_scores > 0 || fmin(t->n_positive, t->n_labels - t->n_positive) >= least;
+    const double positives = label_sample_positives(t);
+    if (past_of(s, task) > 0) return positives >= FEW_POSITIVES && t->positive_weight < t->weight;
+    /* A pass is only a part of what the model learns, so its labels' noise would be added. */
+    const double rarer = fmin(session_follows(s) ? positives : t->n_positive, t->n_labels - t->n_positive);
+    return t->n_scores > 0 || rarer >= (session_follows(s) ? FEW_POSITIVES : 1);
+}
+
+/* Whether training looks after the task's factor at all. */
+static bool is_trained(const struct settings *s, size_t task)
+{
+    return factor_suits_odds(s, task) && s->tasks[task].weight > 0;
 }
 
 static double rate_of(const struct sampled_task *t)
@@ -54,13 +61,6 @@ static size_t sample_size(const struct session *s, const struct sampled_task *t)
     return (size_t)of_run / (session_follows(s) ? FEWER_IN_PASS : 1);
 }
 
-/* A training in the order of the files ends near the rate of the newest rows. */
-static struct range measured_rows(const struct session *s)
-{
-    const uint64_t n = dataset_rows(s->train);
-    return (struct range){s->spec.settings->data.shuffle ? 0 : n - n / 10, n};
-}
-
 static enum status open_sample(struct odds_meter *m, const struct session *s, struct error *err)
 {
     const size_t n_tasks = s->spec.settings->n_tasks;
@@ -70,11 +70,10 @@ static enum status open_sample(struct odds_meter *m, const struct session *s, st
     ARENA_ARRAY(&m->arena, tasks, n_tasks);
     ARENA_ARRAY(&m->arena, m->may_renew, n_tasks);
     TRY(arena_status(&m->arena, WHAT, err));
-    m->sample = (struct label_sample){s->train, s->fit, measured_rows(s), .tasks = tasks};
+    m->sample = (struct label_sample){s->train, s->fit, .tasks = tasks};
     TRY(factor_meter_choose(s, UINT64_MAX, m->may_renew, err));
     for (size_t k = 0; k < n_tasks; k++) {
-        tasks[k].is_wanted =
-            m->may_renew[k] && factor_suits_odds(s->spec.settings, k) && s->spec.settings->tasks[k].weight > 0;
+        tasks[k].is_wanted = m->may_renew[k] && is_trained(s->spec.settings, k) && s->spec.settings->data.shuffle;
         has_any |= tasks[k].is_wanted;
     }
     if (has_any) TRY(label_sample_count(&m->sample, err));
@@ -108,8 +107,8 @@ static enum status take_block(void *meter, uint64_t block, const struct batch *b
         const uint64_t taught = uses ? label_uses_taught_in(uses, b->row[row]) : 0;
         for (size_t k = 0; k < b->n_tasks; k++, i++) {
             const size_t at = block * SCORE_BLOCK * b->n_tasks + i;
-            const bool counts = label_sample_has(&m->sample.tasks[k], b->row[row]) && !isnan(b->labels[i]);
-            m->weights[at] = counts ? b->weights[i] : 0;
+            const bool counts = m->sample.weights[at] > 0 && !isnan(b->labels[i]);
+            m->weights[at] = counts ? m->sample.weights[at] : 0;
             m->labels[at] = counts ? b->labels[i] : 0;
             m->is_taught[at] = k < MOST_RULED_TASKS && taught >> k & 1;
             m->logits[at] = logits[i];
@@ -192,23 +191,23 @@ static double first_target(const struct odds_meter *m, size_t task, size_t n_tas
         all += (double)m->weights[i];
         sum += (double)m->weights[i] * (m->is_taught[i] ? odds / (odds + 1 - score) : rate_of(t));
     }
-    basis->positives = t->n_positive + (all > 0 ? t->n_scores * sum / all : 0);
+    basis->positives = label_sample_positives(t) + (all > 0 ? t->n_scores * sum / all : 0);
     return sum / all;
 }
 
 /* Whether a mean score that rests on `past` positive labels cannot explain the task's labels. */
 static bool is_beyond_chance(const struct sampled_task *t, double mean, double past)
 {
-    const double due = t->n_positive * mean / rate_of(t);
-    return fabs(t->n_positive - due) > BEYOND_CHANCE * sqrt(due * (1 + due / past));
+    const double positives = label_sample_positives(t), due = positives * mean / rate_of(t);
+    return fabs(positives - due) > BEYOND_CHANCE * sqrt(due * (1 + due / past));
 }
 
 /* Returns NaN if the factor stays. */
 static double later_target(const struct sampled_task *t, double past, struct odds_basis *basis)
 {
     if (!(basis->earlier_mean > 0) || is_beyond_chance(t, basis->earlier_mean, past)) return NAN;
-    const double due = t->n_positive * basis->earlier_mean / rate_of(t);
-    basis->positives = past + t->n_positive;
+    const double positives = label_sample_positives(t), due = positives * basis->earlier_mean / rate_of(t);
+    basis->positives = past + positives;
     return (past * basis->earlier_mean + due * rate_of(t)) / (due + past);
 }
 
@@ -255,13 +254,25 @@ static bool improve(struct odds_meter *m, struct session *s)
     return has_settled;
 }
 
+/* A training in the order of the files follows the newest rows, so no rate tells which mean score it should have. A
+ * factor that it has loaded was meant for other weights, and nothing would ever correct it. */
+static void drop_unmeasured(const struct odds_meter *m, struct session *s)
+{
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
+        if (!m->may_renew[k] || !is_trained(s->spec.settings, k) || !s->factors->exists[k]) continue;
+        factors_set(s->factors, k, 1);
+        s->factor_sums[k].odds = (struct odds_basis){.earlier_factor = 1};
+    }
+}
+
 static enum status measure(struct odds_meter *m, struct session *s, const struct scorer_spec *scorer, uint64_t step,
                            struct error *err)
 {
     const size_t n_tasks = s->spec.settings->n_tasks;
     TRY(open_sample(m, s, err));
-    if (!m->sample.store) return ST_OK;
     TRY(factor_meter_choose(s, step, m->may_renew, err));
+    if (!s->spec.settings->data.shuffle) drop_unmeasured(m, s);
+    if (!m->sample.store) return ST_OK;
     TRY(score_sample(m, scorer, err));
     for (size_t k = 0; k < n_tasks; k++) {
         struct odds_basis *basis = &s->factor_sums[k].odds;

@@ -2,7 +2,8 @@
  *
  * A new factor brings a task's mean score on the training rows to their rate. A factor from one night's labels would
  * copy their noise, so a later one weighs them against the earlier model's mean score. It stays as it is if the labels
- * are few, or differ from that score beyond chance: the weights follow such a change themselves.
+ * are few, or differ from that score beyond chance: the weights follow such a change themselves. With
+ * `data.shuffle: false` nothing is measured, and a task that learns has no factor.
  *
  * The rate comes from all rows, and the mean score from a sample. Only the leader measures, while the servers are
  * idle, and any layout gives the same bits. */

@@ -177,9 +177,10 @@ static enum status renew_factors(struct follow_run *f, struct error *err)
     struct session *s = f->spec->session;
     const struct scorer_spec scorer = scorer_of(f, NULL);
     if (!s->factor_sums) return ST_OK;
-    enum status st = leads(&f->run) ? factor_meter_run(s, &scorer, f->run.state.step, err) : ST_OK;
+    enum status st = leads(&f->run) ? factor_meter_run(&f->run.amounts, s, &scorer, f->run.state.step, err) : ST_OK;
     if (st == ST_OK && leads(&f->run)) st = odds_meter_run(&f->run.odds, s, &scorer, f->run.state.step, err);
     odds_meter_close(&f->run.odds);
+    factor_meter_close(&f->run.amounts);
     TRY(team_agree(s->team, st, err));
     return session_share_factors(s, err);
 }

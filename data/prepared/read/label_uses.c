@@ -157,6 +157,7 @@ void row_uses_read(const struct row_uses *r, const struct page_slice *s, size_t 
     for (size_t k = 0; k < n_tasks; k++) {
         r->uses[k] = use_of_label(u && k < MOST_RULED_TASKS ? &u->of[k] : &plain, &r->fit->limits[k],
                                   s->first_row + s->offsets[i], r->labels[k], r->weights[k]);
+        if (r->uses[k] == LEARNS_SCORE && isnan(r->labels[k])) r->weights[k] = 1; /* as in apply_to_row() */
         r->weights[k] *= factor;
     }
 }

@@ -131,7 +131,6 @@ def fit_linear_model(config, x, labels, row_weights, n_trained):
         gradient = w * np.where(is_binary, expit(z) - y, 2 * (z - y)) * n_trained / config["train"]["batch_size"]
         coefficients, bias = coefficients - x.T @ gradient, bias - gradient.sum(0)
     z = x @ coefficients + bias
-    # Without shuffling, the last tenth of these logs has too few rows of each class for a factor.
     for k in np.flatnonzero(is_binary) if config["data"]["shuffle"] and "scores have no factor" not in wrong_rules else ():
         z[:, k] += log_factor(z[:, k], w[:, k], mean[k])
     return coefficients, np.where(is_binary, expit(z), z)

@@ -48,13 +48,20 @@ train weighted job.yaml --set 'tasks={click: click, like: {label: like, row_weig
 adds_up weighted 1.csv like 0.002 weight
 train sampled job.yaml --set data.negatives.keep=0.5
 adds_up sampled 1.csv like 0.03
-{ day 1 9000 && day 2 1000 -2 | tail -n +2; } >rising.csv && (head -n 1 rising.csv && tail -n 1000 rising.csv) >tenth.csv
+{ day 1 9000 && day 2 1000 -2 | tail -n +2; } >rising.csv
 train ordered job.yaml --set data.train=rising.csv --set data.shuffle=false
-adds_up ordered tenth.csv like 0.002
+same "  rows in their order get no factor" 1 "$(factor_of ordered like)"
 day 1 70000 >long.csv
 train long job.yaml --set data.train=long.csv --set 'tasks=[like, sure]' --set train.batch_size=256
 adds_up long long.csv like 0.02
 check "  and a certain task stays certain" jq -e '.eval.sure.logloss < 0.001' <("$MTPS" eval long 2.csv --json 2>"$err")
+# Twenty rows of one item have most of the weight, and other labels than the rest.
+awk -F, -v OFS=, 'NR == 1 { print $0, "amount"; next } { k = NR - 2100; is_heavy = k >= 0 && k < 20; $4 = is_heavy ? 2 ^ (k * 0.85) : 1 }
+    is_heavy { $3 = "heavy"; $7 = k % 2 } { print $0, (is_heavy ? 30 + 60 * (k % 2) : 10) + NR % 3 }' long.csv >tail.csv
+train tail job.yaml --set data.train=tail.csv --set train.batch_size=256 \
+    --set 'tasks={like: {label: like, row_weight: weight}, amount: {label: amount, loss: log_mse, row_weight: weight}}'
+adds_up tail tail.csv like 0.02 weight
+adds_up tail tail.csv amount 0.02 weight
 train own job.yaml --set 'tasks={click: click, like: {label: like, loss_expression: "pow(prediction - label, 2)"}}'
 check "  a loss_expression gets no factor" test -n "$(factor_of own click)" -a -z "$(factor_of own like)"
 
@@ -79,11 +86,14 @@ different "  but not that of the common task" "$(factor_of seed1 click)" "$(fact
 day 2 8000 -2 >jump.csv && train jump --from seed1 --data jump.csv
 same "  so does a true change" "$(factor_of seed1 like)" "$(factor_of jump like)"
 adds_up jump jump.csv like 0.25
-{ day 1 9000 && day 2 1000 -1 | tail -n +2; } >burst.csv
-train burst job.yaml --set data.train=burst.csv --set data.shuffle=false --set train.optimizer.adam.lr=0.003
-check "  a burst at the end gives a large factor" awk -v f="$(factor_of burst like)" 'BEGIN { exit !(f > 1.5) }'
-day 3 12000 >calm.csv && train calm --from burst --data calm.csv --set data.shuffle=true
+train unshuffled --from seed1 --data 2.csv --set data.shuffle=false
+same "  rows in their order drop the factor" 1 "$(factor_of unshuffled like)"
+train wild job.yaml --set train.optimizer.adam.lr=0.3 --set train.max_steps=2
+check "  two wild steps need a large factor" awk -v f="$(factor_of wild like)" 'BEGIN { exit !(f > 1.5) }'
+day 3 12000 >calm.csv && train calm job.yaml --from wild --data calm.csv
 adds_up calm calm.csv like 0.15
+train added_in_order --from seed1 --add-task buy=buy --set data.shuffle=false
+same "  a frozen task keeps its factor" "$(factor_of seed1 like)" "$(factor_of added_in_order like)"
 train added --from seed1 --add-task buy=buy
 adds_up added 1.csv buy 0.02
 same_bytes "  frozen tasks keep their scores" <(scores seed1 2.csv | cut -d, -f1-3) <(scores added 2.csv | cut -d, -f1-3)

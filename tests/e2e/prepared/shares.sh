@@ -73,8 +73,7 @@ same "  to the same model" "$(digest runs/order-1)" "$(digest runs/order-3)"
 most=$(($(cat ordered/*.segment | wc -c) * 7 / 10))
 check "  and each reads less than 70 % of the cache" reads_less $most 1
 # The last worker reads the sample of learnt rows from the cache, and the leader hashes it in its checkpoint.
-# The leader also reads the last tenth twice, for the factors of the scores.
-check "  apart from the sample of learnt rows" reads_less $((most * 10 / 7 + $(cat ordered/*.sample | wc -c))) 0 2
+check "  apart from the sample of learnt rows" reads_less $((most + $(cat ordered/*.sample | wc -c))) 0 2
 
 # ---- with counters, each worker hashes the files that it counts
 mkdir days
