@@ -309,7 +309,7 @@ static enum status labels_json(const struct schema *s, const struct raw_field *f
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
         float label, weight;
         TRY(feature_label(s, k, fields, x, &label, &weight, err));
-        json_object_set_new(tasks, s->settings->tasks[k].name, float_json(label));
+        json_object_set_new(tasks, s->settings->tasks[k].name, float_json(weight > 0 ? label : NAN));
     }
     return ST_OK;
 }

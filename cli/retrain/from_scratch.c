@@ -7,6 +7,7 @@
 #include "common/config/decisions.h"
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/record.h"
+#include "data/prepared/rows/page_labels.h"
 #include "worker/counters/counted_files.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/learnt/source_tasks.h"
@@ -55,7 +56,7 @@ static enum status search_slice(void *search, const struct page_slice *rows, str
     for (size_t i = 0; i < rows->n; i++) {
         s->out->first_found = fmin(s->out->first_found, f->times[i]);
         for (size_t k = 0; k < l->weights - l->labels; k++)
-            if (!isnan(column_number(&rows->page->columns[l->labels + k], rows->rows[i])))
+            if (!isnan(page_label(rows->page, k, rows->rows[i])))
                 s->out->labelled_tasks |= learnt_task_bit(k);
         if (key_set_find(&s->learnt, f->v[i]) == SET_NONE) {
             if (fingerprint_is_sampled(f->v[i], s->head->rate) && !(f->times[i] > s->head->usual_last)) {

@@ -17,6 +17,7 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/read/cursor.h"
+#include "data/prepared/rows/page_labels.h"
 #include "worker/counters/counted_files.h"
 #include "worker/judge/arrival.h"
 
@@ -66,6 +67,8 @@ static enum status add_rows(void *sample, const struct page_slice *s, UNUSED str
             if (to->row_weights) to->row_weights[to->n * to->n_tasks + k] = column_number(&weights[k], *row);
         }
         finish_row(to, row_expr_time(&to->time, *row));
+        for (size_t k = 0; k < to->n_tasks; k++)
+            if (isnan(page_label(s->page, k, *row))) labels[k] = NAN;
     }
     return ST_OK;
 }

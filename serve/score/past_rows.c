@@ -146,7 +146,7 @@ static enum status take_row(const struct past_reader *r, const struct raw_row *r
     if (is_held_out || !is_shown || past.time > r->until) return ST_OK;
     float label, weight;
     TRY(feature_label(r->labels, r->trained->n_ranking_tasks, row->fields, r->label_scratch, &label, &weight, err));
-    past.is_positive = label > 0;
+    past.is_positive = label > 0 && weight > 0;
     return r->spec->take(r->spec->arg, &past, err);
 }
 

@@ -11,6 +11,7 @@
 #include "common/math/busy_users.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/read/cursor.h"
+#include "data/prepared/rows/page_labels.h"
 
 #define WHAT "the check for dominant ids"
 
@@ -125,13 +126,12 @@ static enum status add_slice(void *dominant_ids, const struct page_slice *s, str
 {
     struct dominant_ids *d = dominant_ids;
     const struct page *p = s->page;
-    const struct column *labels = &p->columns[p->layout->labels + d->settings->n_ranking_tasks];
     const struct column *users = column_of(p, &d->users), *items = column_of(p, &d->items);
     char user[VALUES_ID], item[VALUES_ID];
     d->n_read += s->n;
     assert(d->n_read <= SAMPLE_ROWS);
     for (const uint32_t *row = s->rows; row < s->rows + s->n; row++)
-        if (column_number(labels, *row) > 0)
+        if (page_label(p, d->settings->n_ranking_tasks, *row) > 0)
             TRY(count_row(d, id_at(d, users, *row, user), id_at(d, items, *row, item), err));
     return ST_OK;
 }

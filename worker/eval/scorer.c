@@ -10,6 +10,7 @@
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "data/prepared/rows/row_labels.h"
 #include "model/assemble/factors.h"
 #include "model/infer/infer_in_place.h"
 #include "worker/client/client_mean.h"
@@ -84,7 +85,7 @@ void scorer_labels(const struct settings *s, const float *labels, float *out)
 {
     for (size_t i = 0; i < s->n_scores; i++) {
         const struct score_cfg *c = &s->scores[i];
-        bool counts = c->given == SCORE_OF_TASK || labels[c->given] == 1;
+        bool counts = c->given == SCORE_OF_TASK || row_labels_have_reached(&labels[c->given]);
         out[i] = counts ? labels[c->task] : NAN;
     }
 }

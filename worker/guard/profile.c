@@ -13,6 +13,7 @@
 #include "data/feature/negatives.h"
 #include "data/feature/number_lists.h"
 #include "data/prepared/read/cursor.h"
+#include "data/prepared/rows/page_labels.h"
 
 #define WHAT "the guard's measurements"
 #define NO_VALUE UINT64_MAX
@@ -253,9 +254,9 @@ static uint64_t value_of(const struct page *page, size_t feature, uint32_t row)
 static void add_demand(struct profile *p, const struct page_slice *s)
 {
     size_t item = item_feature(p->schema);
-    const struct column *labels = &s->page->columns[s->page->layout->labels + p->settings->n_ranking_tasks];
+    const size_t task = p->settings->n_ranking_tasks;
     for (size_t i = 0; i < s->n; i++)
-        if (column_number(labels, s->rows[i]) > 0) demand_add(&p->demand, value_of(s->page, item, s->rows[i]));
+        if (page_label(s->page, task, s->rows[i]) > 0) demand_add(&p->demand, value_of(s->page, item, s->rows[i]));
 }
 
 /* Counts the labels of all rows of a slice, and keeps the features of those that are in the

@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/stale_sums.h"
+#include "data/upgrade/learnt_weights.h"
 #include "common/config/same_meaning.h"
 #include "worker/counters/counted_files.h"
 
@@ -73,6 +75,9 @@ static enum status compare_listed(struct row_comparison *c, struct tally spec, s
     TRY(tally_take(c->session->train, &c->tally, err));
     if (c->replaces_sums)
         TRY(team_agree(c->session->team, stale_sums_replace(&c->tally, &c->before, &c->n_stale, err), err));
+    TRY(comparison_judge(c, UINT64_MAX, &c->verdict, err));
+    if (!upgrade_weights_may_matter(c->session->train, &c->verdict)) return ST_OK;
+    TRY(upgrade_weighted_sums(c->session->train, &c->tally, &c->before, &c->recounted, err));
     return comparison_judge(c, UINT64_MAX, &c->verdict, err);
 }
 
@@ -160,6 +165,7 @@ void comparison_record(struct row_comparison *c)
 {
     struct learnt *l = c->session->learnt;
     if (!l) return;
+    label_counts_replace(&l->label_counts, &c->before, c->session->spec.settings, c->recounted);
     swap_periods(&l->before, &c->before);
     swap_periods(&l->after, &c->verdict.after);
     l->uses = c->uses;

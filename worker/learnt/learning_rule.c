@@ -30,6 +30,7 @@ static bool is_old(const struct task_facts *t)
 /* A later step of a funnel may be empty where the step before did not happen, and counts as 0 there. */
 static double count_labels(const struct learning_facts *f, const struct task_facts *t)
 {
+    if (t->has_masked) return t->n_labels;
     const struct task_facts *first = t;
     while (first->follows) first = &f->tasks[first->follows - 1];
     return first->n_new == t->n_new && first->n_labels > t->n_labels ? first->n_labels : t->n_labels;
@@ -43,6 +44,11 @@ static enum label_flaw own_flaw(const struct learning_facts *f, const struct tas
     return learning_rule_lacking_class(t->rate, count_labels(f, t), t->n_positive);
 }
 
+static bool spoils_later_steps(const struct task_facts *t, enum label_flaw flaw)
+{
+    return flaw == FLAW_NO_LABELS ? !t->has_masked : flaw != FLAW_NONE;
+}
+
 static void find_flaws(const struct learning_facts *f, bool adds_task, struct learning_verdict *out)
 {
     bool is_selected = false;
@@ -54,7 +60,7 @@ static void find_flaws(const struct learning_facts *f, bool adds_task, struct le
         const struct task_facts *t = &f->tasks[k];
         bool is_spoilt = is_selected;
         for (size_t before = t->follows; before; before = f->tasks[before - 1].follows)
-            is_spoilt |= out->tasks[before - 1].flaw != FLAW_NONE;
+            is_spoilt |= spoils_later_steps(&f->tasks[before - 1], out->tasks[before - 1].flaw);
         if (is_spoilt && is_old(t) && t->n_new && !out->tasks[k].flaw) out->tasks[k].flaw = FLAW_OF_OTHER_TASK;
     }
 }

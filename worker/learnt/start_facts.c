@@ -102,7 +102,8 @@ enum status start_facts_count(struct row_comparison *c, const struct settings *t
                                  .n_new = v->n_rows - v->n_skipped,
                                  .n_labels = (double)v->n_labelled[k],
                                  .n_positive = (double)v->n_positive[k],
-                                 .rate = NAN};
+                                 .rate = NAN,
+                                 .has_masked = v->masked_tasks & learnt_task_bit(k)};
         if (t->is_added || !then || !is_comparable(s, k, then)) continue;
         *comparable |= learnt_task_bit(k);
         TRY(add_rate(c, k, t, err));

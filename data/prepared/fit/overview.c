@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "data/feature/fit_impl.h"
+#include "data/prepared/rows/page_labels.h"
 
 size_t overview_bytes(size_t n_tasks)
 {
@@ -33,6 +34,8 @@ void overview_count(struct overview *o, const struct page_slice *rows, struct ro
         const struct column *c = &rows->page->columns[rows->page->layout->labels + k];
         uint32_t counts[PAGE_ROWS];
         slice_count(rows, c, counts);
+        for (size_t i = 0; rows->page->layout->schema->plan->tasks[k].weight.expr && i < rows->n; i++)
+            counts[column_code(c, rows->rows[i])] -= isnan(page_label(rows->page, k, rows->rows[i])) != 0;
         for (size_t v = 0; v < c->n_values; v++) {
             if (!counts[v] || isnan(c->numbers[v])) continue;
             o->labels[k].n += counts[v];

@@ -12,7 +12,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 11,  /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 12,  /* raise this when the same rows give another summary */
     LEAST_LEVELS = 1 << 17 /* distinct one-hot values that one reading can count, at the least */
 };
 
@@ -184,7 +184,7 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
         struct label_summary *t = &s->labels[k];
         float y = funnel_label(settings, s->row_labels, k), weight = weights[k], duration = 0;
         funnel_count(settings, s->row_labels, k, &t->funnel);
-        if (isnan(y)) continue;
+        if (isnan(y) || weight == 0) continue;
         if (schema->plan->row_weights) magnitudes_add(&t->weights, weight);
         if (label_rules_apply_to(&settings->tasks[k]) && !loss_has_duration(settings->tasks[k].loss))
             magnitudes_add(&t->labels, y);

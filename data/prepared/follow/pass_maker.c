@@ -21,6 +21,7 @@
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/rows/filter.h"
 #include "data/prepared/fit/carried.h"
+#include "data/prepared/rows/page_labels.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/later_columns.h"
@@ -463,10 +464,10 @@ bool pass_maker_has_labels(struct pass_maker *m, size_t task)
     float low = INFINITY, high = -INFINITY;
     for (size_t i = 0; i < segment_writer_n_pages(&m->segment); i++) {
         if (!page_view(&m->page, segment_writer_page(&m->segment, i))) break;
-        const struct column *c = &m->page.columns[m->layout.labels + task];
-        for (size_t v = 0; v < c->n_values; v++) {
-            low = fminf(low, c->numbers[v]);
-            high = fmaxf(high, c->numbers[v]);
+        for (size_t row = 0; row < m->page.n_rows; row++) {
+            const float label = page_label(&m->page, task, row);
+            if (label < low) low = label;
+            if (label > high) high = label;
         }
         if (needs_positive && high <= 0) continue;
         if (binary ? low < high : low <= high) return true;

@@ -7,6 +7,7 @@
 #include "data/feature/values/values.h"
 #include "data/counters/snapshots.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/prepared/rows/page_labels.h"
 
 #define WHAT "collecting the catalogue"
 
@@ -190,8 +191,7 @@ static enum status count_positive(const struct item_slice *s, uint32_t row, stru
 
 static enum status count_row(struct item_slice *s, uint32_t row, double time, struct error *err)
 {
-    const struct layout *l = s->maker->layout;
-    const struct column *labels = &s->page->columns[l->labels + l->schema->settings->n_ranking_tasks];
+    const size_t task = s->maker->layout->schema->settings->n_ranking_tasks;
     const struct column *ids = &s->page->columns[s->maker->columns[0]];
     uint32_t code = column_code(ids, row);
     if (is_erased(s->maker, s->maker->names[0], column_text(ids, code), s->times[row])) return ST_OK;
@@ -199,7 +199,7 @@ static enum status count_row(struct item_slice *s, uint32_t row, double time, st
     uint32_t place = s->places[code];
     if (place == SET_NONE) return ST_OK;
     if (catalogue_take_time(s->to, place, time)) s->latest_rows[code] = row;
-    if (!(column_number(labels, row) > 0)) return ST_OK;
+    if (!(page_label(s->page, task, row) > 0)) return ST_OK;
     return count_positive(s, row, (struct latest_entry){time, place, 1}, err);
 }
 

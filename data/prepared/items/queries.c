@@ -10,6 +10,7 @@
 #include "data/feature/values/values.h"
 #include "data/prepared/read/cursor.h"
 #include "data/prepared/rows/kept_counter.h"
+#include "data/prepared/rows/page_labels.h"
 
 #define WHAT "the queries of the evaluation"
 
@@ -158,13 +159,12 @@ static enum status find_in_slice(void *finder, const struct page_slice *s, struc
     const struct schema *schema = f->layout->schema;
     const struct pool_source *pool = &f->spec->items->pool;
     const struct column *columns = s->page->columns;
-    const struct column *labels = &columns[f->layout->labels + f->spec->task];
     const struct column *items = &columns[layout_column(f->layout, schema->plan->ids[pool->id])];
     const struct row_choice *choice = f->spec->choice;
     row_expr_begin(&f->time, s->page);
     for (size_t i = 0; i < s->n; i++) {
         struct asking a;
-        bool counts = column_number(labels, s->rows[i]) > 0;
+        bool counts = page_label(s->page, f->spec->task, s->rows[i]) > 0;
         if (counts && choice) TRY(choice->chooses(choice->arg, s->first_row + s->offsets[i], &counts, err));
         if (!counts) continue;
         TRY(read_asking(f, s->page, s->rows[i], &a, err));

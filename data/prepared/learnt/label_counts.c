@@ -5,6 +5,7 @@
 
 #include "common/base/hash.h"
 #include "common/config/same_meaning.h"
+#include "data/prepared/learnt/record.h"
 
 /* A day's positive labels count as expired, as when old likes are deleted from the log, if their rate has fallen by
  * the factor COLLAPSE. The day must have had at least LEAST_POSITIVE of them, to rule out chance. */
@@ -105,6 +106,20 @@ void label_counts_raise(struct buffer *counts, const struct learnt_slots *record
 {
     if (slots_width(record) != 1 + s->n_tasks) return;
     for (size_t k = 0; k < s->n_tasks; k++) append_task(record, s, k, with_expired, counts);
+    merge(counts);
+}
+
+void label_counts_replace(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
+                          uint64_t tasks)
+{
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (!(tasks & learnt_task_bit(k))) continue;
+        const uint64_t task = hash_task(&s->tasks[k]);
+        struct label_count *v = (void *)counts->text;
+        for (size_t i = 0; i < length_of(counts); i++)
+            if (v[i].task == task) v[i].labelled = v[i].positive = 0;
+        append_task(record, s, k, true, counts);
+    }
     merge(counts);
 }
 

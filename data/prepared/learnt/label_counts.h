@@ -23,6 +23,10 @@ _Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");
 void label_counts_raise(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
                         bool with_expired);
 
+/* Replaces the counts of these tasks (learnt_task_bit()) with those in `record`, which is for the tasks of `s`. */
+void label_counts_replace(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
+                          uint64_t tasks);
+
 /* Gives each renamed task a copy of the daily label counts of its old name, unless its `label` has changed too.
  * `then` are the checkpoint's settings. */
 void label_counts_rename(struct buffer *counts, const struct settings *now, const struct settings *then);

@@ -5,6 +5,13 @@
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/learnt/verdict.h"
 
+/* A frozen task sees rows without learning them, so its label checksums are stored multiplied by this number. They
+ * then match only in later runs that freeze the task too. Such a run skips the rows, while one that trains the task
+ * learns them. Multiplying keeps the checksums additive. */
+#define FROZEN_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+/* The checksums of unusable labels are marked in the same way. They match until the test for such labels is lifted. */
+#define UNUSABLE_FACTOR UINT64_C(0xc2b2ae3d27d4eb4f)
+
 enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
 
 /* Today's rows of one unit that is skipped or learnt as a whole: a short time span, a file without times, or a chunk
@@ -24,6 +31,7 @@ struct group {
     bool is_spared;           /* only a few of these learnt rows have changed, so all are still skipped */
     bool is_remnant;          /* the files have since lost rows here, and the rest is skipped */
     uint64_t corrected_tasks; /* a bit for each task whose few or expired labels in these rows are ignored */
+    uint64_t masked_tasks;    /* as in struct tally_entry, for the training rows */
     uint64_t n_corrected;     /* about how many changed labels are ignored */
     uint8_t skipped;          /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
 };

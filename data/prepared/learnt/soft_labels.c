@@ -2,6 +2,7 @@
 
 #include "common/math/exact_sum.h"
 #include "data/prepared/read/survey.h"
+#include "data/prepared/rows/page_labels.h"
 
 struct positives {
     size_t task;
@@ -20,9 +21,8 @@ static void merge(void *part, void *total)
 static enum status add_slice(void *positives, const struct page_slice *s, UNUSED struct error *err)
 {
     struct positives *p = positives;
-    const struct column *labels = &s->page->columns[s->page->layout->labels + p->task];
     for (size_t i = 0; i < s->n; i++) {
-        const float label = column_number(labels, s->rows[i]);
+        const float label = page_label(s->page, p->task, s->rows[i]);
         p->n += label > 0;
         if (label > 0) exact_sum_add(&p->sum, (double)label, 1);
     }

@@ -16,6 +16,7 @@
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/read/survey.h"
+#include "data/prepared/rows/page_labels.h"
 
 #define WHAT "the checksums of the training rows"
 
@@ -181,6 +182,7 @@ static uint32_t table_add(struct table *t, const struct tally_entry *e)
         if (e->last > to->last) to->last = e->last;
         to->n_all += e->n_all;
         to->n_rows += e->n_rows;
+        to->masked_tasks |= e->masked_tasks;
     }
     return entries->failed ? SET_NONE : i;
 }
@@ -288,20 +290,27 @@ static uint64_t bits_at(const struct column *c, size_t row)
 }
 
 /* Adds a page's labels of one task to that task's checksums. A label is hashed together with its row, so the
- * checksum changes if two rows swap their labels. */
+ * checksum changes if two rows swap their labels. Its weight is left out, so that a row stays learnt when only that
+ * changes. */
 static void add_labels(struct reader *r, const struct page *p, size_t task)
 {
     const struct layout *l = p->layout;
     const struct task_plan *plan = &l->schema->plan->tasks[task];
     const struct column *c = p->columns + task;
     const size_t width = slots_width(r->table.t.record);
+    const bool hashes_weights = r->table.t.hashes_weights && plan->weight.expr;
     for (size_t i = 0; i < p->n_rows; i++) {
         const float label = column_number(c + l->labels, i);
         if (r->entries[i] == SET_NONE || isnan(label)) continue;
+        struct tally_entry *e = tally_at(&r->table.t, r->entries[i]);
+        if (!hashes_weights && isnan(page_label(p, task, i))) {
+            e->masked_tasks |= learnt_task_bit(task);
+            continue;
+        }
         uint64_t hash = hash_mix(r->hashes[i] + bits_at(c + l->labels, i));
-        if (plan->weight.expr) hash = hash_mix(hash + bits_at(c + l->weights, i));
+        if (hashes_weights) hash = hash_mix(hash + bits_at(c + l->weights, i));
         if (plan->duration.expr) hash = hash_mix(hash + bits_at(c + l->durations, i));
-        uint64_t *sums = tally_at(&r->table.t, r->entries[i])->sums + 1 + task;
+        uint64_t *sums = e->sums + 1 + task;
         sums[SLOT_SUMS * width] += hash;
         sums[SLOT_LABELLED * width]++;
         sums[SLOT_POSITIVE * width] += label > 0;
@@ -330,8 +339,13 @@ static void add_row(struct reader *r, const struct page_slice *all, size_t i)
     const uint64_t number = all->first_row + i;
     const double time = row_expr_time(&r->time, i);
     const double at = isfinite(time) ? time : (double)r->chunk_start;
-    const struct tally_entry e = {next_place(t, time, r->file, &r->last_place),    r->kinds[i], at, at, r->anchor, 1,
-                                  !filter_drops(&r->dropper, all->page, i, number)};
+    const struct tally_entry e = {.place = next_place(t, time, r->file, &r->last_place),
+                                  .kind = r->kinds[i],
+                                  .first = at,
+                                  .last = at,
+                                  .anchor = r->anchor,
+                                  .n_all = 1,
+                                  .n_rows = !filter_drops(&r->dropper, all->page, i, number)};
     if (e.kind == TALLY_LISTED && is_gap(t, e.place)) return;
     /* If no feature comes from the log itself and there is no time, the row has nothing to hash, so its position is
      * hashed. */
@@ -428,8 +442,10 @@ static enum status read_learnt(const struct reading *r, struct cursor *c, size_t
 {
     struct learnt_slots without_times = *r->spec->record;
     without_times.timed = (struct buffer){0};
-    const struct tally t = {
-        .record = &without_times, .ignored_tasks = r->spec->ignored_tasks, .chunk_level = r->spec->chunk_level};
+    const struct tally t = {.record = &without_times,
+                            .ignored_tasks = r->spec->ignored_tasks,
+                            .hashes_weights = r->spec->hashes_weights,
+                            .chunk_level = r->spec->chunk_level};
     char path[PATH_MAX];
     survey_result_path(c, segment, r->key, "sums", path);
     if (!c->d->spec.force && cache_file_read(path, plain)) return ST_OK;
@@ -499,9 +515,10 @@ static enum status read_prepared(struct reading *r, struct error *err)
 {
     const struct tally *t = r->spec;
     const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
-    struct source_hash key = {3, t->ignored_tasks}; /* 3 is the version of the cached checksums */
+    struct source_hash key = {4, t->ignored_tasks}; /* 4 is the version of the cached checksums */
     source_hash_add(&key, t->record->features, sizeof t->record->features);
     source_hash_add(&key, &t->chunk_level, sizeof t->chunk_level);
+    source_hash_add(&key, &t->hashes_weights, sizeof t->hashes_weights);
     source_hash_text(&key, time ? time->text : "");
     r->key = key;
     const struct survey s = {!depends_on_record(t) ? &key : NULL, read_segment, take_segment, r};

@@ -27,8 +27,9 @@ struct tally_entry {
     double first, last; /* the rows' earliest and latest time; in a file's chunk, its first row's number */
     uint64_t anchor;    /* the rolling hash that made the first row begin a chunk (slots.h); else 0 */
     uint64_t n_all;
-    uint64_t n_rows; /* the rows summed here, without the negative ones that training drops */
-    uint64_t sums[]; /* the rows' checksums and counts (enum slot_list) */
+    uint64_t n_rows;       /* the rows summed here, without the negative ones that training drops */
+    uint64_t masked_tasks; /* a learnt_task_bit() for each task that has a label with the weight 0 in these rows */
+    uint64_t sums[];       /* the rows' checksums and counts (enum slot_list) */
 };
 
 /* The checksums and counts of today's training data, by time span or file, for comparing it with the learnt rows.
@@ -50,6 +51,7 @@ struct tally {
     uint64_t tested, unusable;
     bool trusts_parts;       /* a learnt time span or chunk that has lost rows still counts as learnt */
     bool lacks_learnt_files; /* the run leaves out some files because they are learnt and unchanged */
+    bool hashes_weights;     /* the labels are summed as in old records (data/upgrade/learnt_weights.h) */
 
     uint64_t chunk_level; /* log2 of the mean rows in a chunk of a file without times; 0: no chunks */
 

@@ -12,17 +12,11 @@
 
 #define WHAT "the comparison of learnt periods"
 
-/* A frozen task sees rows without learning them, so its label checksums are stored multiplied by this number. They
- * then match only in later runs that freeze the task too. Such a run skips the rows, while one that trains the task
- * learns them. Multiplying keeps the checksums additive. */
-static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
-/* The checksums of unusable labels are marked in the same way. They match until the test for such labels is lifted. */
-static const uint64_t UNUSABLE_FACTOR = UINT64_C(0xc2b2ae3d27d4eb4f);
-
 static void add_entry(const struct row_selection *j, const struct tally_entry *e, struct group *g)
 {
     const unsigned kinds[N_SETS] = {TALLY_OFFERED, j->training, TALLY_LISTED, TALLY_LISTED | j->training};
     if (e->kind & TALLY_OFFERED) g->n_offered += e->n_all;
+    if (e->kind & j->training) g->masked_tasks |= e->masked_tasks;
     if (g->place < tally_place_of_file(j->tally, 0)) g->last = fmax(g->last, e->last);
     for (size_t set = 0; set < N_SETS; set++) {
         if (!(e->kind & kinds[set])) continue;
@@ -156,6 +150,7 @@ static void count_group(const struct row_selection *j, const struct group *g, bo
     if (g->skipped == TALLY_BY_CHUNK || lacks_learnt_labels(j, g)) v->unlabelled[g->place] = g->skipped;
     if (g->skipped == TALLY_BY_CHUNK) return;
     v->n_rows += n;
+    if (unskipped(g, SLOT_LABELLED * j->width)) v->masked_tasks |= g->masked_tasks;
     for (size_t k = 0; k + 1 < j->width && k < MOST_RULED_TASKS; k++) {
         const size_t labelled = SLOT_LABELLED * j->width + 1 + k;
         v->n_labelled[k] += unskipped(g, labelled);

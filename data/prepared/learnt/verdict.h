@@ -4,7 +4,7 @@
  * cli/retrain/from_scratch.h, and tests/unit/prepared/test_row_verdict.c tests each:
  *
  *  10. A task skips the rows that it has learnt with their present labels, in any file and, with times, in any order.
- *      That also holds after a feature is removed or renamed (stale_sums.h).
+ *      That also holds after a feature is removed or renamed (stale_sums.h), and with other weights above 0.
  *  11. Rows from a time that no earlier run has learnt are never skipped.
  *  12. Rows whose labels have changed are never learnt by themselves. Their task repeats the whole period, or skips
  *      these rows if they are few and the run has new rows.
@@ -42,6 +42,7 @@ struct learnt_verdict {
     bool has_news;        /* the files have a new row or label that passes `where`, if only for validation */
     /* By task: the labels of the training rows that are not skipped, those above 0, and those of the skipped rows. */
     uint64_t n_labelled[MOST_RULED_TASKS], n_positive[MOST_RULED_TASKS], n_skipped_labels[MOST_RULED_TASKS];
+    uint64_t masked_tasks; /* a bit for each task that has a label with the weight 0 in the rows that are not skipped */
 };
 
 /* Decides which of today's rows a hot start skips as learnt, from their checksums in `t`. With is_unsplit, the

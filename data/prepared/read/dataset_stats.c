@@ -86,7 +86,7 @@ static void count_labels(struct counting *c, const struct page *p, size_t row)
         funnel_count(settings, c->labels, k, &t->funnel);
         if (c->schema->plan->row_weights)
             w = column_number(&p->columns[p->layout->weights + k], row);
-        if (isnan(y)) continue;
+        if (isnan(y) || w == 0) continue;
         if (!t->present || y < t->low) t->low = y;
         if (!t->present || y > t->high) t->high = y;
         t->present++;

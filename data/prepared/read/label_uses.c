@@ -6,6 +6,7 @@
 #include "common/base/os/full_io.h"
 #include "common/kinds/loss.h"
 #include "data/prepared/read/survey.h"
+#include "data/prepared/rows/page_labels.h"
 #include "data/prepared/rows/row_labels.h"
 
 #define WHAT "the labels of the hot start"
@@ -190,11 +191,10 @@ static enum status compare_slice(const struct counting *c, const struct page_sli
     size_t place = 0;
     for (uint64_t left = u->taught; st == ST_OK && left; left &= left - 1, place++) {
         const size_t k = (size_t)__builtin_ctzll(left);
-        const struct column *labels = s->page->columns + s->page->layout->labels + k;
         for (size_t i = 0; loss_is_binary(c->d->spec.schema->settings->tasks[k].loss) && i < s->n; i++) {
             const uint64_t row = s->first_row + s->rows[i];
             if (has_row(u->of[k].learnt, row) && !has_row(u->of[k].unlabelled, row))
-                compare(&c->counts[k], scores[s->rows[i] * width + place], column_number(labels, s->rows[i]));
+                compare(&c->counts[k], scores[s->rows[i] * width + place], page_label(s->page, k, s->rows[i]));
         }
     }
     mem_free(scores);

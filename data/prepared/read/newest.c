@@ -13,6 +13,7 @@
 #include "common/config/check/splits.h"
 #include "data/feature/expr/expr_call.h"
 #include "data/prepared/read/survey.h"
+#include "data/prepared/rows/page_labels.h"
 
 enum { SAMPLED_ROWS = 1 << 18 };
 /* The rows of one list, such as a request, may lie on both sides of the time limit that newest() finds. The
@@ -66,7 +67,7 @@ static uint64_t labelled_tasks(const struct page *p, size_t row)
     const struct layout *l = p->layout;
     uint64_t tasks = 0;
     for (size_t k = 0; k < l->weights - l->labels && k < MARKED_TASKS; k++)
-        if (!isnan(column_number(&p->columns[l->labels + k], row))) tasks |= UINT64_C(1) << k;
+        if (!isnan(page_label(p, k, row))) tasks |= UINT64_C(1) << k;
     return tasks;
 }
 

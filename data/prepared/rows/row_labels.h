@@ -47,10 +47,34 @@ static inline enum status row_labels_read(const struct schema *s, size_t task, c
     return ST_OK;
 }
 
+/* The bits of the NaN that replaces a label 1 with the weight 0. */
+#define LABEL_MASKED_ONE UINT32_C(0x7fc00001)
+
+/* Whether a step of a funnel has happened, also if its weight is 0. `label` is from row_labels_finish(). */
+static inline bool row_labels_have_reached(const float *label)
+{
+    uint32_t bits;
+    memcpy(&bits, label, sizeof bits);
+    return *label == 1 || bits == LABEL_MASKED_ONE;
+}
+
+/* Makes the labels with the weight 0 missing. */
+static inline void row_labels_mask(size_t n_tasks, char *labels, const char *weights)
+{
+    for (size_t at = 0; at < n_tasks * sizeof(float); at += sizeof(float)) {
+        float label, weight;
+        memcpy(&label, labels + at, sizeof label);
+        memcpy(&weight, weights + at, sizeof weight);
+        if (weight != 0 || isnan(label)) continue;
+        memcpy(labels + at, label == 1 ? (void *)&(uint32_t){LABEL_MASKED_ONE} : &(float){NAN}, sizeof label);
+    }
+}
+
 /* Adjusts one row's labels[n_tasks] and weights[n_tasks] for the funnel and for sampled negatives. In a funnel, each
- * task's label becomes the product of the labels up to it. A row without a positive label in any task that decides
- * the sampling also stands for the dropped negatives, so it is weighted up. Returns that factor of the weights. Both
- * arrays hold floats, in memory of any type, and `weights` may be NULL. */
+ * task's label becomes the product of the labels up to it. Only then does a label with the weight 0 become missing. A
+ * row without a positive label in any task that decides the sampling also stands for the dropped negatives, so it is
+ * weighted up. Returns that factor of the weights. Both arrays hold floats, in memory of any type, and `weights` may
+ * be NULL. */
 static inline float row_labels_finish(const struct settings *s, const struct fit *fit, void *labels, void *weights,
                                       float negative_weight)
 {
@@ -67,6 +91,7 @@ static inline float row_labels_finish(const struct settings *s, const struct fit
         reached *= label;
         memcpy(bytes + steps->v[i] * sizeof label, &reached, sizeof reached);
     }
+    if (weights) row_labels_mask(s->n_tasks, labels, weights);
     return factor;
 }
 

@@ -6,3 +6,4 @@ mtps_e2e(released_vectors released_vectors ARGS files settings library hot_start
 mtps_e2e(released_vectors_onnx released_vectors ARGS onnx EXTENDED "needs ONNX Runtime" ROOMS serve/export)
 mtps_e2e(decayed decayed ROOMS common/math ps serve)
 mtps_e2e(released_anew released_anew COST 15 ROOMS cli common/config worker)
+mtps_e2e(weighted weighted COST 2 ROOMS data/prepared worker)

@@ -170,11 +170,11 @@ trained() { same "$1" "$2" "$(json rows <runs/retrain/served/result.json)"; }
 begin
 weighted=(--set 'data.joins=[{files: videos.csv, key: video}]' --set 'tasks.like.row_weight=coalesce(worth, 1)')
 for d in 1 2; do
-    printf 'video,worth\nv0,%d\n' $d >videos.csv
+    printf 'video,worth\nv0,%d\n' $((d - 1)) >videos.csv
     day $d | put log/$d.csv
     night "weights from a side table" "${weighted[@]}"
 done
-trained "a day with repaired weights is learnt again" 1200
+trained "a day whose labels have gained a weight is learnt again" 1200
 begin
 day 1 | put log/1.csv
 night "a first day"
