@@ -361,7 +361,10 @@ static enum status begin_own_rows(struct session *s, struct ckpt *resumed, struc
     const struct training_sets sets = {s->train, s->valid, s->eval};
     TRY(resumed ? tested_rows_restore(sets, resumed, err) : tested_rows_leave_out(sets, err));
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
-    if (!session_step_limit(s)) return ST_OK;
+    if (!session_step_limit(s)) {
+        s->freeze.holds_scores = s->hot != NULL;
+        return ST_OK;
+    }
     TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, &s->held_out->notes, err));
     take_plan(s, start.plan);
     if (s->is_idle) return ST_OK;

@@ -252,7 +252,7 @@ static bool holds_old_scores(const struct session *s, const struct learnt_plan *
     const struct train_cfg *t = &settings->train;
     const double n_rows = (double)dataset_expected_rows(s->train) * t->epochs;
     const double n_alone = (double)settings->hot_start.new_task.only_new * (double)t->base_batch_size;
-    if (plan->is_idle || s->freeze.learners || (t->has_max_steps && !t->max_steps)) return true;
+    if (plan->is_idle || s->freeze.learners) return true;
     return (plan->new_tasks && n_alone >= n_rows) || source_record_frozen(s, s->hot, (uint64_t)n_rows);
 }
 
