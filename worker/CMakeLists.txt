@@ -27,7 +27,7 @@ mtps_library(worker
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
     calibrate/amount_tally.c calibrate/factor_meter.c calibrate/odds_meter.c
-    calibrate/applied/session_calibration.c calibrate/applied/session_factors.c
+    calibrate/applied/kept_calibration.c calibrate/applied/session_calibration.c calibrate/applied/session_factors.c
     checks/column_drift.c checks/column_roles.c checks/dominant_ids.c checks/list_lengths.c checks/list_runs.c
     checks/unread_indexes.c
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c ckpt/spares.c

@@ -11,6 +11,7 @@
 #include "common/base/notice.h"
 #include "common/base/step_shapes.h"
 #include "model/assemble/calibration.h"
+#include "worker/calibrate/applied/kept_calibration.h"
 #include "worker/ckpt/spares.h"
 #include "worker/lane_moves.h"
 #include "worker/report/wait_times.h"
@@ -115,8 +116,9 @@ enum status run_measure_skew(struct train_run *r, struct calibration *maps, stru
     return skew_measure_run(&r->skew, &scorer, err);
 }
 
-/* Begins a checkpoint. All workers contribute what only they hold; then the leader begins to write. */
-static enum status commit(struct train_run *r, struct calibration *maps, bool must, struct error *err)
+/* Begins a checkpoint. All workers contribute what only they hold; then the leader begins to write.
+ * *maps is the calibration that was fitted for it. If that is NULL, it gets the one that the run keeps. */
+static enum status commit(struct train_run *r, struct calibration **maps, bool must, struct error *err)
 {
     r->last_commit = r->state.step;
     r->last_commit_s = clock_seconds();
@@ -125,7 +127,8 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     enum status st = dwa_collect(r->dwa, err);
     const bool measures = leads(r) && !session_follows(r->spec->session);
     if (st == ST_OK && measures) st = run_measure_factors(r, err);
-    if (st == ST_OK && measures) st = run_measure_skew(r, maps, err);
+    if (st == ST_OK && measures && !*maps) st = kept_calibration_join(r->spec->session, NULL, maps, err);
+    if (st == ST_OK && measures) st = run_measure_skew(r, *maps, err);
     if (st != ST_OK || !leads(r)) {
         stale_state_destroy(stale_state);
         return st;
@@ -136,7 +139,7 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     const struct session *session = r->spec->session;
     /* A followed job renews its calibration pass by pass; any other has just fitted
      * one. */
-    saver.parts.calibration = session_follows(session) ? session->calibration : maps;
+    saver.parts.calibration = session_follows(session) ? session->calibration : *maps;
     saver.base = &r->base;
     saver.spares = spares_folder(r->spares);
     /* A run's last checkpoint, at its end or at an early stop, is written in full instead of incrementally. */
@@ -157,8 +160,9 @@ enum status run_commit(struct train_run *r, bool must, struct error *err)
     struct calibration *maps;
     if (leads(r)) TRY(run_settle(r, err));
     TRY(spares_end(r->spares, err));
+    kept_calibration_release(r->spec->session, r->state.step);
     enum status st = validation_calibrate(r, &maps, err);
-    if (st == ST_OK) st = commit(r, maps, must, err);
+    if (st == ST_OK) st = commit(r, &maps, must, err);
     calibration_destroy(maps);
     return st;
 }

@@ -415,8 +415,9 @@ enum status validation_calibrate(struct train_run *r, struct calibration **out, 
 {
     const struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
     *out = NULL;
-    if (!r->settings->calibration.given || !scorer.data || r->hurries) return ST_OK;
+    if (!r->settings->calibration.given || !scorer.data || r->hurries || session_follows(scorer.session)) return ST_OK;
     if (r->trainer) TRY(trainer_settle(r->trainer, err));
+    TRY(update_factors(r, err));
     return calibrator_fit(&scorer, "data.valid", out, err);
 }
 
@@ -435,15 +436,15 @@ static enum status read_calibration(const struct train_run *r, struct error *err
 enum status validation_load_calibration(struct train_run *r, struct error *err)
 {
     struct session *s = r->spec->session;
-    if (!r->settings->calibration.given) return ST_OK;
-    TRY(team_agree(s->team, leads(r) && r->path ? read_calibration(r, err) : ST_OK, err));
+    const bool may_have_one = r->path && (r->settings->calibration.given || s->calibration);
+    TRY(team_agree(s->team, leads(r) && may_have_one ? read_calibration(r, err) : ST_OK, err));
     return session_share_calibration(s, err);
 }
 
 enum status validation_compare(struct train_run *r, struct error *err)
 {
     const struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
-    if (!scorer.session->calibration) return ST_OK;
+    if (!scorer.session->calibration || !scorer.data) return ST_OK;
     TRY(update_factors(r, err));
     return calibrator_evaluate(&scorer, "data.valid", r->results, &r->calibrated, err);
 }

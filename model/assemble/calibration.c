@@ -1,5 +1,6 @@
 #include "model/assemble/calibration.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -35,8 +36,7 @@ static size_t find_feature(const struct schema *schema, const char *name, size_t
     return SIZE_MAX;
 }
 
-/* Returns why calibration.by cannot name this feature, or NULL if it can. */
-static const char *obstacle(const struct schema_feature *f)
+const char *calibration_obstacle(const struct schema_feature *f)
 {
     if (f->cfg->training_only) return "is for training only";
     if (f->kind == FEATURE_DENSE) return "is a number";
@@ -63,7 +63,7 @@ enum status calibration_feature(const struct schema *schema, size_t *by, struct 
     *by = name ? find_feature(schema, name, strlen(name)) : SIZE_MAX;
     if (!name) return ST_OK;
     if (*by == SIZE_MAX) return unknown_feature(schema, name, err);
-    const char *why = obstacle(&schema->features[*by]);
+    const char *why = calibration_obstacle(&schema->features[*by]);
     if (!why) return ST_OK;
     config_fail(err, schema->settings->calibration.by.at, "calibration.by: feature '%s' %s", name, why);
     return error_hint(err, ST_USAGE,
@@ -86,6 +86,7 @@ static enum status make(struct calibration *c, const struct schema *schema, size
     c->n_segments = n_segments;
     ARENA_ARRAY(&c->arena, c->segments, n_segments);
     ARENA_ARRAY(&c->arena, c->maps, schema->settings->n_tasks);
+    ARENA_ARRAY(&c->arena, c->holds, schema->settings->n_tasks);
     ARENA_ARRAY(&c->arena, c->arrays, schema->settings->n_tasks + 2);
     char *name = arena_strdup(&c->arena, by == SIZE_MAX ? "" : schema->features[by].name);
     TRY(arena_status(&c->arena, "the calibration", err));
@@ -94,7 +95,7 @@ static enum status make(struct calibration *c, const struct schema *schema, size
     return ST_OK;
 }
 
-static enum status add_task(struct calibration *c, size_t task, struct error *err)
+enum status calibration_add_task(struct calibration *c, size_t task, struct error *err)
 {
     const struct task_cfg *t = &c->schema->settings->tasks[task];
     const char *name = arena_printf(&c->arena, TASK_ARRAY, t->name);
@@ -110,17 +111,31 @@ static enum status hand_over(struct calibration *c, enum status st, struct calib
     return st;
 }
 
+enum status calibration_create_empty(const struct schema *schema, size_t by, size_t n_segments,
+                                     struct calibration **out, struct error *err)
+{
+    struct calibration *c = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, "the calibration", sizeof *c);
+    return hand_over(c, make(c, schema, by, n_segments, err), out);
+}
+
 enum status calibration_create(const struct schema *schema, size_t n_segments, struct calibration **out,
                                struct error *err)
 {
     size_t by;
+    struct calibration *c = NULL;
     TRY(calibration_feature(schema, &by, err));
-    struct calibration *c = mem_zeroed(1, sizeof *c);
-    if (!c) return mem_error(err, "the calibration", sizeof *c);
-    enum status st = make(c, schema, by, n_segments, err);
+    enum status st = calibration_create_empty(schema, by, n_segments, &c, err);
     for (size_t k = 0; k < schema->settings->n_tasks && st == ST_OK; k++)
-        if (calibration_covers(schema->settings, k)) st = add_task(c, k, err);
+        if (calibration_covers(schema->settings, k)) st = calibration_add_task(c, k, err);
     return hand_over(c, st, out);
+}
+
+void calibration_blend(struct calibration *c, size_t task, float share, float shift)
+{
+    assert(share >= 0 && share <= 1); /* so the maps still rise */
+    for (struct calibration_map *map = c->maps[task]; map <= c->maps[task] + c->n_segments; map++)
+        for (size_t j = 0; j < CALIBRATION_KNOTS; j++) map->shift[j] = share * map->shift[j] + (1 - share) * shift;
 }
 
 void calibration_destroy(struct calibration *c)
@@ -154,7 +169,7 @@ static enum status read_task(struct calibration *c, size_t task, const struct fi
     if (!loss_is_binary(t->loss) || a->type != DTYPE_F32 || a->rows != 1 + c->n_segments ||
         a->cols != CALIBRATION_KNOTS)
         return malformed(name, "a map for each segment of a task with the loss bce", err);
-    TRY(add_task(c, task, err));
+    TRY(calibration_add_task(c, task, err));
     memcpy(c->maps[task], a->data, a->rows * sizeof **c->maps);
     for (size_t i = 0; i < a->rows; i++)
         if (!rises(&c->maps[task][i])) return malformed(name, "maps that rise", err);
@@ -166,7 +181,7 @@ static enum status read_segments(struct calibration *c, const struct schema *sch
 {
     bool is_text = name->type == DTYPE_U8 && !name->cols;
     size_t by = is_text && name->rows ? find_feature(schema, name->data, name->rows) : SIZE_MAX;
-    if (by == SIZE_MAX ? !is_text || name->rows : obstacle(&schema->features[by]) != NULL)
+    if (by == SIZE_MAX ? !is_text || name->rows : calibration_obstacle(&schema->features[by]) != NULL)
         return malformed(BY_ARRAY, "the name of a feature with one key in each row", err);
     size_t most = by == SIZE_MAX ? 0 : CALIBRATION_MOST_SEGMENTS;
     if (!keys || keys->type != DTYPE_U64 || keys->cols || keys->rows > most)

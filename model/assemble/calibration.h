@@ -29,6 +29,14 @@ struct calibration_map {
     float shift[CALIBRATION_KNOTS];
 };
 
+/* Why a training may keep a task's maps from its source (worker/calibrate/applied/kept_calibration.h). Plain data,
+ * which checkpoints store. */
+struct calibration_hold {
+    uint64_t is_intact;      /* the task starts with the source's scores, ... */
+    uint64_t n_frozen_steps; /* ... and they stay for so many steps */
+    uint64_t is_taught;      /* it learns the source's scores, and no label */
+};
+
 struct calibration {
     const struct schema *schema; /* borrowed */
     size_t by;                   /* the index of the feature whose values each get their own map; SIZE_MAX: none */
@@ -37,6 +45,7 @@ struct calibration {
     /* [n_tasks][1 + n_segments] Each task's maps. The first is for rows whose segment has no map of its own. NULL
      * for a task that is not calibrated. */
     struct calibration_map **maps;
+    struct calibration_hold *holds; /* [n_tasks] zeroed, except for maps that a training has inherited */
     struct named_array *arrays; /* [n_arrays] views of the segments and maps, to be stored */
     size_t n_arrays;
     struct arena arena;
@@ -44,6 +53,8 @@ struct calibration {
 
 /* Whether the configuration asks for the task to be calibrated. */
 bool calibration_covers(const struct settings *s, size_t task);
+/* Returns why calibration.by cannot name this feature, or NULL if it can. */
+const char *calibration_obstacle(const struct schema_feature *f);
 /* The feature that calibration.by names, or SIZE_MAX without that key. ST_USAGE if there
  * is no such feature, or if it does not give each scored row one key. */
 enum status calibration_feature(const struct schema *schema, size_t *by, struct error *err) MUST_USE;
@@ -52,6 +63,13 @@ enum status calibration_feature(const struct schema *schema, size_t *by, struct 
  * in the segments and the shifts. */
 enum status calibration_create(const struct schema *schema, size_t n_segments, struct calibration **out,
                                struct error *err) MUST_USE;
+/* The same for the segments of the feature `by`, and without any task. */
+enum status calibration_create_empty(const struct schema *schema, size_t by, size_t n_segments,
+                                     struct calibration **out, struct error *err) MUST_USE;
+/* Gives a task without maps some with all shifts 0. */
+enum status calibration_add_task(struct calibration *c, size_t task, struct error *err) MUST_USE;
+/* Draws the task's maps towards a constant shift. They keep `share`, from 0 to 1, of their distance from it. */
+void calibration_blend(struct calibration *c, size_t task, float share, float shift);
 void calibration_destroy(struct calibration *c);
 
 /* Reads a calibration from the arrays of a checkpoint or bundle, which alone say which tasks are calibrated. *out is

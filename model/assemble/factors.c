@@ -20,7 +20,9 @@ bool factor_suits_amount(const struct task_cfg *t)
 
 bool factor_suits_odds(const struct settings *s, size_t task)
 {
-    return loss_is_binary(s->tasks[task].loss) && !s->tasks[task].loss_expression.text && !calibration_covers(s, task);
+    /* A calibration from few labels falls back on the factor, except that of a followed job. */
+    const bool is_renewed = s->follow.enabled && calibration_covers(s, task);
+    return loss_is_binary(s->tasks[task].loss) && !s->tasks[task].loss_expression.text && !is_renewed;
 }
 
 void factors_set(struct factors *f, size_t task, double factor)

@@ -2,6 +2,7 @@
  * always fitted on uncalibrated logits, and only the leader gets a result. */
 #include "worker/calibrate/calibrator.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "common/base/os/terminal.h"
 #include "common/base/text/text_table.h"
 #include "model/assemble/factors.h"
+#include "worker/calibrate/applied/kept_calibration.h"
 #include "worker/calibrate/maps.h"
 #include "worker/eval/evaluator.h"
 #include "worker/calibrate/applied/session_calibration.h"
@@ -29,12 +31,40 @@ void calibrator_add(struct histograms *t, const struct session *s, size_t by, co
     }
 }
 
+/* How many rows of a task have each class, whatever their weights. A label between 0 and 1 counts for both. */
+struct class_rows {
+    _Atomic uint64_t positive, negative;
+};
+
+static void count_classes(struct class_rows *classes, const struct batch *b)
+{
+    for (size_t k = 0; k < b->n_tasks; k++) {
+        uint64_t positive = 0, negative = 0;
+        for (size_t at = k; at < b->n_rows * b->n_tasks; at += b->n_tasks) {
+            positive += b->weights[at] > 0 && b->labels[at] > 0;
+            negative += b->weights[at] > 0 && b->labels[at] < 1;
+        }
+        classes[k].positive += positive;
+        classes[k].negative += negative;
+    }
+}
+
+/* What a worker knows of the rows. After share_tally(), the leader knows it of all workers' rows. */
+struct tally {
+    size_t n_tasks;
+    struct histograms histograms;
+    struct evidence evidence;
+    struct class_rows *own, *all; /* [n_tasks] of this worker, and of all */
+    bool *can_fit;                /* [n_tasks] the rows have both classes */
+    struct arena arena;
+};
+
 /* The histograms that one thread has filled. */
 struct fitting {
     _Alignas(64) const struct session *session;
     size_t by;
     struct histograms histograms;
-    struct histograms *all; /* the whole worker's histograms */
+    struct tally *all; /* the whole worker's */
 };
 
 static enum status add_block(void *arg, UNUSED uint64_t block, const struct batch *b, const float *logits,
@@ -42,6 +72,7 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
 {
     struct fitting *f = arg;
     calibrator_add(&f->histograms, f->session, f->by, b, logits);
+    count_classes(f->all->own, b);
     return ST_OK;
 }
 
@@ -52,83 +83,93 @@ static enum status limit_bins(void *arg, UNUSED uint64_t block, UNUSED const str
 {
     enum { MOST_THREAD_BINS = 1 << 15 };
     struct fitting *f = arg;
-    if (f->histograms.places.n > MOST_THREAD_BINS) histograms_take(f->all, &f->histograms);
+    if (f->histograms.places.n > MOST_THREAD_BINS) histograms_take(&f->all->histograms, &f->histograms);
     return ST_OK;
 }
 
-static enum status add_own_rows(const struct scorer_spec *raw, struct histograms *all, struct error *err)
+static enum status add_own_rows(const struct scorer_spec *raw, struct tally *all, struct error *err)
 {
     const size_t n = threads_size(raw->threads);
     size_t by;
+    ARENA_ARRAY(&all->arena, all->own, all->n_tasks);
+    ARENA_ARRAY(&all->arena, all->all, all->n_tasks);
+    ARENA_ARRAY(&all->arena, all->can_fit, all->n_tasks);
+    TRY(arena_status(&all->arena, "the calibration", err));
     TRY(calibration_feature(raw->session->schema, &by, err));
     struct fitting *f = mem_array(n, sizeof *f);
     if (!f) return mem_error(err, "the calibration", n * sizeof *f);
     for (size_t i = 0; i < n; i++) f[i] = (struct fitting){.session = raw->session, .by = by, .all = all};
     const struct scorer_takers takers = {add_block, limit_bins, f, sizeof *f};
     const enum status st = scorer_run_in_threads(raw, NULL, &takers, err);
-    for (size_t i = 0; i < n; i++) histograms_take(all, &f[i].histograms);
+    for (size_t i = 0; i < n; i++) histograms_take(&all->histograms, &f[i].histograms);
     mem_free(f);
     return st;
 }
 
-static void warn_of_little_evidence(const struct settings *s, const struct evidence *e, size_t task, const char *what)
+static void add_classes(void *tally, void *sums)
 {
-    double rows = 0;
-    /* Counts the task's rows in the bins for all rows. These come before the bins for single values of
-     * calibration.by. */
-    for (size_t i = 0; i < e->n && !e->bins[i].place.in_segment; i++)
-        if (e->bins[i].place.task == task) rows += e->bins[i].rows;
-    if (!maps_can_fit(e, task))
-        log_line(LOG_WARN, "calibration",
-                 "task %s is left as it is, because it has no positive or no negative "
-                 "labels in %s",
-                 s->tasks[task].name, what);
-    else if (rows < (double)s->calibration.min_rows)
-        log_line(LOG_WARN, "calibration",
-                 "task %s has only %.0f labelled rows in %s, fewer than "
-                 "calibration.min_rows (%zu), so it is calibrated only in part",
-                 s->tasks[task].name, rows, what, s->calibration.min_rows);
+    const struct tally *t = tally;
+    struct class_rows *all = sums;
+    for (size_t k = 0; k < t->n_tasks; k++) {
+        all[k].positive += t->own[k].positive;
+        all[k].negative += t->own[k].negative;
+    }
 }
 
-static enum status fit_maps(const struct schema *schema, const struct evidence *e, const char *what,
-                            struct calibration **out, struct error *err)
+static enum status share_tally(struct tally *t, const struct team *team, struct error *err)
 {
-    const struct settings *s = schema->settings;
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (calibration_covers(s, k)) warn_of_little_evidence(s, e, k, what);
-    TRY(maps_fit(schema, e, out, err));
+    TRY(histograms_join(&t->histograms, team, &t->evidence, err));
+    return team_fold(team, t->all, t->n_tasks * sizeof *t->all, add_classes, t, err);
+}
+
+/* Draws the maps of a task with few labels of one class towards its factor, which a calibration replaces. */
+static void damp_task(const struct session *s, const struct tally *t, size_t task, const char *what,
+                      struct calibration *c)
+{
+    const struct settings *settings = s->spec.settings;
+    const uint64_t n_positive = t->all[task].positive, n_negative = t->all[task].negative;
+    const uint64_t n_rarer = n_positive < n_negative ? n_positive : n_negative;
+    const double share = t->can_fit[task] ? 10 * (double)n_rarer / (double)settings->calibration.min_rows : 0;
+    if (share >= 1) return;
+    maps_shrink(c, &t->evidence, task, share, s->factors ? s->factors->shift[task] : 0);
+    if (!t->can_fit[task])
+        log_line(LOG_WARN, "calibration",
+                 "task %s is left as it is, because it has no positive or no negative labels in %s",
+                 settings->tasks[task].name, what);
+    else /* A rare task is no fault of a training, but `mtps calibrate` has not done all that it was asked. */
+        log_line(s->spec.calibrates ? LOG_WARN : LOG_INFO, "calibration",
+                 "task %s has only %" PRIu64 " %s labels in %s, fewer than a tenth of calibration.min_rows (%zu), "
+                 "so it is calibrated only in part",
+                 settings->tasks[task].name, n_rarer, n_rarer == n_positive ? "positive" : "negative", what,
+                 settings->calibration.min_rows);
+}
+
+static enum status fit_maps(const struct session *s, struct tally *t, const char *what, struct calibration **out,
+                            struct error *err)
+{
+    TRY(maps_fit(s->schema, &t->evidence, out, err));
     maps_warn_if_full(*out);
-    maps_shrink(*out, e);
-    return ST_OK;
-}
-
-/* A calibration replaces a task's factor, so the maps of a task that is left as it is must stand for that. */
-static void keep_factors(const struct factors *f, const struct evidence *e, struct calibration *c)
-{
-    for (size_t k = 0; f && k < f->settings->n_tasks; k++)
-        for (size_t i = 0; c->maps[k] && !maps_can_fit(e, k) && i <= c->n_segments; i++)
-            for (size_t j = 0; j < CALIBRATION_KNOTS; j++) c->maps[k][i].shift[j] = f->shift[k];
+    for (size_t k = 0; k < t->n_tasks; k++) {
+        t->can_fit[k] = maps_can_fit(&t->evidence, k);
+        if ((*out)->maps[k] && !kept_calibration_applies(s, k, t->can_fit[k])) damp_task(s, t, k, what, *out);
+    }
+    return kept_calibration_join(s, t->can_fit, out, err);
 }
 
 enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, struct calibration **out,
                            struct error *err)
 {
     const struct team team = crew_team(scorer->crew);
-    const struct schema *schema = scorer->session->schema;
     struct scorer_spec raw = *scorer;
-    struct histograms histograms = {0};
-    struct evidence evidence = {0};
+    struct tally t = {.n_tasks = scorer->session->spec.settings->n_tasks};
     raw.uncalibrated = true;
     *out = NULL;
-    enum status st = team_agree(&team, add_own_rows(&raw, &histograms, err), err);
-    if (st == ST_OK) st = histograms_join(&histograms, &team, &evidence, err);
-    if (st == ST_OK) {
-        if (!team.self) st = fit_maps(schema, &evidence, what, out, err);
-        if (!team.self && st == ST_OK) keep_factors(scorer->session->factors, &evidence, *out);
-        st = team_agree(&team, st, err);
-    }
-    histograms_close(&histograms);
-    evidence_close(&evidence);
+    enum status st = team_agree(&team, add_own_rows(&raw, &t, err), err);
+    if (st == ST_OK) st = share_tally(&t, &team, err);
+    if (st == ST_OK) st = team_agree(&team, team.self ? ST_OK : fit_maps(scorer->session, &t, what, out, err), err);
+    histograms_close(&t.histograms);
+    evidence_close(&t.evidence);
+    arena_close(&t.arena);
     return st;
 }
 

@@ -15,8 +15,8 @@
 void calibrator_add(struct histograms *t, const struct session *s, size_t by, const struct batch *b,
                     const float *logits);
 
-/* Fits the calibration maps that the configuration asks for. The leader gets *out, the other workers NULL. `what`
- * names the rows in warnings. */
+/* Fits the calibration maps that the configuration asks for, except those that the session keeps (kept_calibration.h).
+ * The leader gets *out, which has both, and the other workers NULL. `what` names the rows in warnings. */
 enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, struct calibration **out,
                            struct error *err) MUST_USE;
 

@@ -155,31 +155,25 @@ bool maps_warn_if_full(const struct calibration *c)
     return true;
 }
 
-/* By how much the map lowers the summed log loss of the rows. */
-static double gain_of(const struct histogram *h, const struct calibration_map *map)
+/* By how much the map lowers the summed log loss of the rows, compared with a constant shift. */
+static double gain_of(const struct histogram *h, const struct calibration_map *map, double shift)
 {
     double gain = 0;
     for (const struct map_point *q = h->points; q < h->points + h->n; q++) {
-        double value = calibration_map_value(map, q->logit);
-        gain += q->weight * (fmath_softplus(q->logit) - fmath_softplus(value)) - q->positive * (q->logit - value);
+        const double before = q->logit + shift, after = calibration_map_value(map, q->logit);
+        gain += q->weight * (fmath_softplus(before) - fmath_softplus(after)) - q->positive * (before - after);
     }
     return gain;
 }
 
-void maps_shrink(struct calibration *c, const struct evidence *e)
+void maps_shrink(struct calibration *c, const struct evidence *e, size_t task, double share, float shift)
 {
     /* The drop in summed log loss that a calibration map is assumed to achieve by chance alone. For independent rows
      * it would be about 1. It is set higher, since the rows of one list or user are correlated. */
     const double chance = 10;
-    const double enough = (double)c->schema->settings->calibration.min_rows;
     struct histogram h;
-    for (size_t at = 0; next_histogram(e, &at, &h) && !h.place.in_segment;) {
-        struct calibration_map *maps = c->maps[h.place.task];
-        if (!maps || h.rows >= enough) continue;
-        double proven = 1 - chance / fmax(gain_of(&h, maps), chance);
-        float share = (float)fmax(h.rows / enough, proven);
-        assert(share >= 0 && share <= 1); /* so the calibration map still rises */
-        for (size_t i = 0; i <= c->n_segments; i++)
-            for (size_t j = 0; j < CALIBRATION_KNOTS; j++) maps[i].shift[j] *= share;
-    }
+    for (size_t at = 0; next_histogram(e, &at, &h) && !h.place.in_segment;)
+        if (h.place.task == task && maps_can_fit(e, task))
+            share = fmax(share, 1 - chance / fmax(gain_of(&h, c->maps[task], (double)shift), chance));
+    calibration_blend(c, task, (float)share, shift);
 }

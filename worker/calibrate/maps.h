@@ -18,10 +18,9 @@ enum status maps_fit(const struct schema *schema, const struct evidence *e, stru
  * did. */
 bool maps_warn_if_full(const struct calibration *c);
 
-/* Weakens the calibration of each task that has fewer than calibration.min_rows rows, by shrinking its maps towards
- * the identity. The maps keep the fraction rows / min_rows of their correction, or more if they improve the fit far
- * more than chance could. */
-void maps_shrink(struct calibration *c, const struct evidence *e);
+/* Weakens the maps of a task that has too few labels, by drawing them towards the constant `shift` of its factor. They
+ * keep `share` of their correction, which is below 1, or more if they improve the fit far more than chance could. */
+void maps_shrink(struct calibration *c, const struct evidence *e, size_t task, double share, float shift);
 
 /* Whether the histograms have positives and negatives of the task. */
 bool maps_can_fit(const struct evidence *e, size_t task);

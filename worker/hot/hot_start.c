@@ -1,3 +1,4 @@
+#include "worker/calibrate/applied/kept_calibration.h"
 #include "worker/hot/hot_start.h"
 
 #include <libgen.h>
@@ -164,6 +165,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
     const struct run_parts state = {.session = s, .plan = h->plan};
     h->state = (struct state_notes){.arena = h->plan->arena};
     if (!h->plan->then) return ST_OK;
+    TRY(kept_calibration_inherit(s, h->plan, err));
     TRY(state_describe(&state, origin_of_state(h, s), &h->state, err));
     /* Nobody expects vectors to bring a catalogue or the states of counters. */
     for (size_t i = 0; hot_is_imported(h->ckpt) && i < h->state.n; i++) h->state.v[i].warns = false;

@@ -51,6 +51,12 @@ static bool find_figures(const struct settings *s, size_t task, uint64_t out[N_C
     return true;
 }
 
+bool task_rows_has_only_scores(const struct settings *s, size_t task)
+{
+    uint64_t n[N_COLUMNS];
+    return find_figures(s, task, n) && n[SCORES] && !n[LABELS];
+}
+
 bool task_rows_line(const struct settings *s, size_t task, char out[TASK_ROWS_LINE])
 {
     uint64_t n[N_COLUMNS];

@@ -10,6 +10,9 @@
 /* Collective. Counts the rows of a new run that has its statistics. A run without uses of labels gets no table. */
 enum status task_rows_count(const struct session *s, struct error *err) MUST_USE;
 
+/* Whether the task learns scores of the source, and no label. */
+bool task_rows_has_only_scores(const struct settings *s, size_t task);
+
 enum { TASK_ROWS_LINE = 512 };
 /* Writes a task's line of the table. Returns false if the run has no table. */
 bool task_rows_line(const struct settings *s, size_t task, char out[TASK_ROWS_LINE]);

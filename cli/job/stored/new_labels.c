@@ -201,17 +201,6 @@ static enum status find_absent(struct settling *x, const struct settings *s, str
     return ST_OK;
 }
 
-static enum status check_absent(const struct settling *x, const struct settings *s, const char *column,
-                                struct error *err)
-{
-    if (!s->calibration.given) return ST_OK;
-    error_set(err, ST_DATA,
-              "%s: the rows have no column '%s', so the old tasks would lose their "
-              "calibration",
-              x->spec->caller, column);
-    return error_hint(err, ST_DATA, "pass all the old labels too");
-}
-
 static int by_text(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
@@ -223,7 +212,6 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
     struct name_list columns = {0};
     TRY(find_absent(x, s, &columns, err));
     if (!columns.n) return ST_OK;
-    TRY(check_absent(x, s, columns.v[0], err));
     for (size_t i = 0; i < optional->n; i++) TRY(push(x->arena, &columns, optional->v[i], err));
     qsort((void *)columns.v, columns.n, sizeof *columns.v, by_text);
     key_changes_put_texts(&x->keys, "data.optional_columns", columns.v, columns.n);

@@ -27,7 +27,7 @@ struct new_labels {
 };
 
 /* Decides the tasks' settings for `mtps train --from`, and appends them to `keys`, which already name the old model
- * and the rows. ST_DATA if absent labels would cost the old tasks their calibration. */
+ * and the rows. */
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,
                               struct error *err) MUST_USE;
 /* Logs what becomes of the old tasks without labels, and whether the embeddings restart in each epoch. */

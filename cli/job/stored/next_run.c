@@ -56,6 +56,16 @@ static void reopen_chosen(const char *run, const struct settings *stored, const 
         if (was_chosen(run, stored, of_workers[i].key)) key_changes_add(keys, &of_workers[i].open, 1);
 }
 
+/* Whether the old run was calibrated on separate files or on its passes, and the new one has nothing to fit a
+ * calibration on. Its frozen tasks keep theirs without the key. */
+static bool cannot_calibrate(const struct settings *stored, const struct common_args *later)
+{
+    for (size_t i = 0; i < later->n_sets; i++)
+        if (!fnmatch("data.valid[.=]*", later->sets[i], 0) || !strcmp(later->sets[i], "follow.enabled=true"))
+            return false;
+    return stored->calibration.given && !stored->data.valid.given;
+}
+
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              const struct common_args *later, struct key_changes *keys, bool *is_guess,
                              struct error *err)
@@ -76,6 +86,7 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
     /* The device comes from the checkpoint instead, so that the new run keeps its own when it resumes. */
     if (config_given(stored, DEVICE_KEY)) key_changes_put(keys, DEVICE_KEY, "null");
+    if (cannot_calibrate(stored, later)) key_changes_put(keys, "calibration", "null");
     reopen_chosen(run, stored, later, keys);
     stored_keys_unresolve(stored, keys);
     if (!file_is_same(home.path, ".")) stored_keys_anchor_sources(stored, home.path, keys);

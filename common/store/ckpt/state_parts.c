@@ -18,7 +18,7 @@ static const struct {
                                     "fit/join/*"}},
     [STATE_OF_LEARNT] = {.served = {"learnt_times"},
                          .others = {"learnt", "learnt_periods", "learnt_positives", "tested_rows"}},
-    [STATE_OF_CALIBRATION] = {.served = {"calibration/*"}, .others = {"calibration_files"}},
+    [STATE_OF_CALIBRATION] = {.served = {"calibration/*"}, .others = {"calibration_files", "calibration_holds"}},
     [STATE_OF_STATISTICS] = {.served = {"fit/feature/*", "fit/task/*", "limits/*", "funnel_fill/*"},
                              .others = {"observed/*", "weight_cap/*", "task_weight/*", "task_boost/*"}},
     [STATE_OF_FACTORS] = {.served = {"factor/*"}, .others = {"factor_sums"}},

@@ -65,11 +65,21 @@ def _ask(
     return dict(json.loads(call(words, reword=advice.for_train)))
 
 
-def config_of(run: str, home: str, device: Optional[str] = None) -> Config:
+def deciding_keys(own: Keys, device: Optional[str], has_valid: bool) -> dict[str, Any]:
+    """The overrides for config_of(). They say where the new run trains, and whether it can fit a calibration."""
+    keys: dict[str, Any] = {}
+    if device := device or own.get("train.device"):
+        keys["train.device"] = device
+    if has_valid or any(key.startswith("data.valid") for key in own):
+        keys["data.valid"] = {}
+    return keys
+
+
+def config_of(run: str, home: str, own: Optional[Keys] = None) -> Config:
     """The configuration of a run that has probably begun in the folder `home`, for a new run in the current one.
 
-    device: that of the new run, if the caller has chosen one"""
-    stored, own = os.path.join(run, "config.yaml"), {"train.device": device} if device else None
+    own: those of the caller's overrides that decide what is inherited"""
+    stored = os.path.join(run, "config.yaml")
     return with_changes(stored, _ask(stored, run, "--part=inherited", f"--home={home}", own=own)["keys"])
 
 

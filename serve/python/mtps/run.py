@@ -327,7 +327,7 @@ class Run:
         data: the training rows; by default this run's. The old tasks learn only the labels that are new to them.
         load: "none", "embeddings", "embeddings+experts", "network" or "all", which is the default
         The other arguments are those of train(). The new run is published only if `set` has follow.publish."""
-        config = hot.config_of(self._path, self._home, device or (set or {}).get("train.device"))
+        config = hot.config_of(self._path, self._home, hot.deciding_keys(set or {}, device, valid is not None))
         settings = settings_of(config)
         splits.expect_no_header()
         data, eval, valid = map(self._rows, (data, eval, valid))

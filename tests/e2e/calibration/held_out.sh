@@ -36,9 +36,7 @@ same "small and unseen segments have the map of all rows" \
 same "so three segments have their own" 3 "$(json segments <result.json)"
 
 # ---- before and after
-# A run with a calibration has no factors.
-awk -F, -v OFS=, -v CONVFMT=%.9g -v f="$(factor_of raw click)" '{ $5 = $5 / ($5 + f * (1 - $5)) } 1' raw.csv >plain.csv
-for stage in before:plain after:pages; do
+for stage in before:raw after:pages; do
     when=${stage%:*} scores=${stage#*:}.csv
     holds "the log loss and pcoc $when calibration are those of the predictions" \
         "abs($(click "$when" logloss <result.json) - $(mean "$logloss" <"$scores")) < 1e-5 &&
@@ -97,7 +95,7 @@ expect_error 73 'already contains checkpoints' "an output is not overwritten" "$
 expect_error 78 'calibration' "training does not add one to a finished run" "${train[@]}" --run-dir raw "${by_page[@]}"
 check "but names the command" grep -q 'mtps calibrate raw -o NEW' "$err"
 expect_exit 0 "a hot start" "${train[@]}" --run-dir hot --set hot_start.from=pages --set hot_start.mode=all --set train.max_steps=0
-same "does not inherit a calibration" "$("$MTPS" eval -q hot)" "$("$MTPS" eval -q pages --uncalibrated)"
+same_scores "without steps keeps the calibration" hot
 
 # ---- weights, some tasks, funnels
 expect_exit 0 "a task with row weights" "${train[@]}" --run-dir weighted --set tasks.click.row_weight=weight \
@@ -125,14 +123,22 @@ wrong "task 'buy' is not bce" "a regression" --set 'calibration.tasks=[buy]' --s
 wrong "only one of the funnel's steps" "a part of a funnel" --set 'calibration.tasks=[buy]' --set 'model.funnel=[click, buy]'
 head -n 31 valid.csv >few.csv
 expect_exit 0 "a few rows" "$MTPS" calibrate raw few.csv -o few
-check "get a warning" grep -q 'task click has only 30 labelled rows' "$err"
-drifted_rows 4 130 0 | awk -F, -v OFS=, 'NR % 4 == 0 { $6 = 1 } 1' >lucky.csv
-awk -F, -v OFS=, 'NR > 1 { $6 = NR % 20 == 0 } 1' lucky.csv >fallen.csv
-for name in lucky fallen; do expect_exit 0 "130 $name rows" "$MTPS" calibrate raw $name.csv -o $name; done
-level() { scored --ckpt "$1" lucky.csv | mean "$2"; }
-holds "a few lucky clicks barely move the scores" \
-    "$(level raw 'y - p') > 0.05 && abs($(level lucky p) - $(level raw p)) < 0.025"
-holds "but a gross error is corrected" "$(level raw p) > 0.3 && $(level fallen p) < 0.12"
+check "get a warning" grep -qE 'task click has only [0-9]+ (positive|negative) labels' "$err"
+# clicked N EVERY WEIGHT: N rows, of which the clicks are kept only in one of EVERY, and have this weight.
+clicked() { drifted_rows 4 "$1" 0 | awk -F, -v OFS=, -v every="$2" -v w="$3" 'NR > 1 { $6 = $6 && NR % every == 0; $8 = $6 ? w : 1 } 1'; }
+clicked 1500 60 40 >lucky.csv
+clicked 130 8 1 >fallen.csv
+clicked 700 2 1 >enough.csv
+expect_exit 0 "1500 rows with a dozen clicks" "$MTPS" calibrate weighted lucky.csv -o lucky
+check "are too few, whatever their weight" grep -qE 'task click has only [0-9]{1,2} positive labels' "$err"
+for name in fallen enough; do expect_exit 0 "$name rows" "$MTPS" calibrate raw $name.csv -o $name; done
+level() { scored --ckpt "$1" "$2.csv" | mean "$3"; }
+holds "a gross error is corrected from few clicks" "$(level raw fallen p) > 0.3 && $(level fallen fallen p) < 0.12"
+holds "100 clicks count in full" "abs($(level enough enough p) / $(level enough enough y) - 1) < 0.005"
+drifted_rows 4 60 0 | awk -F, -v OFS=, 'NR % 4 == 0 { $6 = 1 } 1' >few.csv
+expect_exit 0 "60 rows" "$MTPS" calibrate raw few.csv -o damped
+holds "with a few lucky clicks move the scores by under a third of their error" \
+    "$(level raw few 'y - p') > 0.05 && abs($(level damped few p) - $(level raw few p)) < $(level raw few 'y - p') / 3"
 awk -F, 'NR == 1 || !$7' valid.csv >unsold.csv
 expect_exit 0 "rows without a positive label" "$MTPS" calibrate raw unsold.csv -o unsold
 check "get a warning" grep -q 'task buy is left as it is' "$err"

@@ -143,7 +143,9 @@ def test_counters_and_a_calibration():
     )
     model = pickle.loads(pickle.dumps(mtps.Estimator(counted).fit(old, rows.click)))
     assert auc(later.click, model.predict_proba(new)[:, 1]) > 0.7, "the counters' states come with the model"
-    refuses(mtps.Error, "column 'click'", model.add_task, new, later.like)
+    before = model.predict_proba(new)[:, 1]
+    added = pickle.loads(pickle.dumps(model)).add_task(new, later.like)
+    assert abs(added.predict_proba(new)[:, 0] - before).max() < 1e-6, "the new label alone keeps the calibration"
     assert model.add_task(new, later[["click", "like"]]).tasks_ == ["click", "like"]
 
 

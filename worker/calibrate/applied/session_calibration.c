@@ -5,9 +5,12 @@
 #include "common/base/log.h"
 #include "common/store/ckpt/ckpt.h"
 #include "data/prepared/rows/packed.h"
-#include "worker/hot/plan/hot_plan.h"
 #include "model/assemble/factors.h"
 #include "worker/state/part_functions.h"
+
+#define HOLDS_ARRAY "calibration_holds"
+
+enum { NUMBERS_OF_HOLD = sizeof(struct calibration_hold) / sizeof(uint64_t) };
 
 void session_set_calibration(struct session *s, struct calibration *c)
 {
@@ -28,11 +31,24 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-enum status session_read_calibration(struct session *s, struct ckpt *ckpt, struct error *err)
+enum status stored_calibration_read(const struct schema *schema, struct ckpt *ckpt, struct calibration **out,
+                                    struct error *err)
 {
     TRY(ckpt_read_state(ckpt, err));
-    enum status st = read_from(s, (struct fit_source){find_state, ckpt}, err);
-    return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", ckpt_path(ckpt));
+    const enum status st = calibration_read(schema, &(struct fit_source){find_state, ckpt}, out, err);
+    if (st != ST_OK) return error_wrap(err, st, "%s", ckpt_path(ckpt));
+    const struct named_array *a = ckpt_find_state(ckpt, HOLDS_ARRAY);
+    if (*out && a && a->type == DTYPE_U64 && a->rows == schema->settings->n_tasks && a->cols == NUMBERS_OF_HOLD)
+        memcpy((*out)->holds, a->data, a->rows * sizeof *(*out)->holds);
+    return ST_OK;
+}
+
+enum status session_read_calibration(struct session *s, struct ckpt *ckpt, struct error *err)
+{
+    struct calibration *c = NULL;
+    TRY(stored_calibration_read(s->schema, ckpt, &c, err));
+    session_set_calibration(s, c);
+    return ST_OK;
 }
 
 void session_warn_uncalibrated(const struct session *s, const char *checkpoint)
@@ -46,25 +62,19 @@ void session_warn_uncalibrated(const struct session *s, const char *checkpoint)
 enum status store_calibration(const struct run_parts *state, struct state_arrays *out, UNUSED struct error *err)
 {
     const struct calibration *c = state->calibration;
-    if (c) state_arrays_copy(out, c->arrays, c->n_arrays);
+    if (!c) return ST_OK;
+    const size_t n_tasks = c->schema->settings->n_tasks;
+    const struct named_array holds = {HOLDS_ARRAY, DTYPE_U64, n_tasks, NUMBERS_OF_HOLD, 0, c->holds};
+    bool keeps_any = false;
+    for (size_t k = 0; k < n_tasks; k++) keeps_any |= c->holds[k].is_intact || c->holds[k].is_taught;
+    state_arrays_copy(out, c->arrays, c->n_arrays);
+    if (keeps_any) state_arrays_copy(out, &holds, 1);
     return ST_OK;
 }
 
 enum status load_calibration(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     return session_read_calibration(state->session, from, err);
-}
-
-void describe_calibration(const struct run_parts *state, struct state_notes *out)
-{
-    const struct hot_plan *p = state->plan;
-    if (!p->then->calibration.given) return;
-    const struct hot_note refitted = {.action = "refitted", .reason = "it belongs to the earlier model's scores"};
-    const struct hot_note dropped = {.action = "dropped",
-                                     .reason = "the checkpoint was calibrated, but the new model will not be; "
-                                               "set `calibration`, or run `mtps calibrate` after training",
-                                     .warns = true};
-    state_note(out, "calibration", p->settings->calibration.given ? refitted : dropped);
 }
 
 /* ---- from the leader to all ---- */

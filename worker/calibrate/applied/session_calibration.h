@@ -7,6 +7,9 @@
 
 /* Replaces the session's calibration by c, which may be NULL. The session then owns it. */
 void session_set_calibration(struct session *s, struct calibration *c);
+/* Reads the calibration of a checkpoint with this schema. *out is NULL if it has none. */
+enum status stored_calibration_read(const struct schema *schema, struct ckpt *ckpt, struct calibration **out,
+                                    struct error *err) MUST_USE;
 /* The session gets the calibration of a checkpoint, or none if that has none. */
 enum status session_read_calibration(struct session *s, struct ckpt *ckpt, struct error *err) MUST_USE;
 /* Collective. Gives all workers the leader's calibration. */

@@ -113,6 +113,18 @@ static bool means_the_same(const struct hot_changes *c, const struct view *now, 
            follows_same_steps(c, now, then);
 }
 
+static uint64_t n_frozen_steps(const struct hot_plan *p, const struct view *now)
+{
+    uint64_t n = UINT64_MAX;
+    if (p->only_new == UINT64_MAX && !p->is_learner[now->task]) return n;
+    for (const struct hot_target *t = p->targets; t < p->targets + p->n; t++) {
+        if (t->action != HOT_LOADED || t->holds_vectors || !reads_part(now, t)) continue;
+        const uint64_t own = rates_frozen_steps(p, t);
+        if (own < n) n = own;
+    }
+    return n;
+}
+
 static struct hot_remains judge(const struct hot_plan *p, const struct hot_changes *c, enum model_change change,
                                 const struct view *now, const struct view *then)
 {
@@ -129,6 +141,7 @@ static struct hot_remains judge(const struct hot_plan *p, const struct hot_chang
             r.has_new_weights |= t->columns[now->task] == HOT_CLOSED; /* its column of a linear block */
     }
     r.is_intact &= !r.has_new_weights;
+    r.n_frozen_steps = n_frozen_steps(p, now);
     r.suits_scores = loads_table && now->task < now->settings->n_ranking_tasks && means_the_same(c, now, then);
     return r;
 }

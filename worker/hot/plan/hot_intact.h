@@ -11,6 +11,7 @@ struct hot_remains {
     /* The source's scores can stand for its labels: some table is loaded, the task does not retrieve, and its label,
      * loss, examples, unit and place in the funnel are the source's. */
     bool suits_scores;
+    uint64_t n_frozen_steps; /* in which none of the loaded weights that it reads learn; UINT64_MAX: all */
 };
 
 /* Describes a task that the source has too. `m` is the model of the plan, with its changes, and `change` is what

@@ -181,10 +181,15 @@ enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struc
     return EPOCH_RESTORES;
 }
 
+uint64_t rates_frozen_steps(const struct hot_plan *plan, const struct hot_target *t)
+{
+    const struct wire_rate rate = rate_of(plan, t);
+    return rate.scale == 0 ? UINT64_MAX : rate.from;
+}
+
 bool rates_keep_rows(const struct hot_plan *plan, const struct hot_target *table)
 {
-    const struct wire_rate rate = rate_of(plan, table);
-    return plan->only_new || rate.from == UINT64_MAX || rate.scale == 0;
+    return plan->only_new || rates_frozen_steps(plan, table) == UINT64_MAX;
 }
 
 static struct wire_rate table_rate(const struct hot_plan *plan, const struct hot_target *t)

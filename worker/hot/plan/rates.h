@@ -50,6 +50,9 @@ bool rates_was_implied(const struct hot_plan *plan, const struct hot_target *t);
 /* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or without epochs, too. */
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table);
 
+/* The steps before a table or tensor begins to learn; UINT64_MAX if it never does. */
+uint64_t rates_frozen_steps(const struct hot_plan *plan, const struct hot_target *t);
+
 /* Whether a table must keep its loaded rows: it does not learn in this run, or the run spares the old tasks. */
 bool rates_keep_rows(const struct hot_plan *plan, const struct hot_target *table);
 
