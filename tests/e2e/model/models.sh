@@ -93,7 +93,7 @@ expect_error 64 "item has dim 4 and day has dim 8" "fields with vectors of two l
     "$MTPS" train -c wide.yaml --set model.type=fm --set 'tables.item={dim: 4}' --run-dir runs/dims
 expect_exit 0 "config show" "$MTPS" config show -c wide.yaml --set model.type=fm
 check "marks what fm does not use" grep -qE 'features: \[user, item, user_item, price, level\].*not used by type fm' "$out"
-check "and not what it does" grep -q 'beta: 1e-3  # default$' "$out"
+check "and not what it does" grep -q 'beta: 0.008  # default$' "$out"
 
 for type in fm wide_deep deepfm; do
     expect_exit 0 "bench step of $type" "$MTPS" bench step -c wide.yaml --set model.type=$type --rounds 1 --seconds 0.05 --json
