@@ -20,6 +20,7 @@
 #include "common/base/os/launcher.h"
 #include "common/base/os/scratch.h"
 #include "common/base/text/shell_quote.h"
+#include "common/config/load/hot_mode.h"
 #include "common/store/earlier_run.h"
 #include "data/raw/listing/path_hint.h"
 #include "worker/session/signals.h"
@@ -306,6 +307,7 @@ int cmd_train(int argc, char **argv)
     if (st == ST_OK) st = derive_config(&a, launcher_rank() == 0, &err);
     if (st == ST_OK) st = enter_home(&a, &err);
     if (st == ST_OK) st = cli_settings(&a.config, &settings, &err);
+    if (st == ST_OK && next_run_implies_load(&a.next, &a.common)) hot_mode_imply(settings);
     if (st == ST_OK && a.run.is_scratch) scratch_declare(settings->run_dir);
     if (st == ST_OK && launcher_rank() == 0) st = check_run_dir(&a, settings, &err);
     if (st == ST_OK && launcher_rank() == 0 && a.next.n_tasks && !a.run.draws_curve && a.common.verbosity >= 0)

@@ -6,6 +6,7 @@
 #include "cli/config/model_limits.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
+#include "cli/job/give_way.h"
 #include "cli/job/holdout.h"
 #include "cli/job/job_device.h"
 #include "cli/job/kept_erasures.h"
@@ -317,17 +318,25 @@ static void rescale_period(const struct settings *s, const char *key, struct eve
                   (unsigned long long)written, s->train.base_batch_size);
 }
 
-enum status decide_steps(struct job *j, struct run_start *start, struct error *err)
+static enum status select_rows(struct job *j, struct run_start *start, struct error *err)
 {
-    struct settings *s = j->settings;
-    if (start->resume) TRY(job_shape_tell(j, err));
     TRY(open_data(j, start, err));
     if (start->run && !start->resume) TRY(avoid_learnt_holdout(j, start, err));
     TRY(share_hot(j, &start->hot, err));
+    enum status st = j->is_server ? ST_OK : session_select_rows(j->session, start->ckpt, err);
+    return st == ST_PEER ? st : job_agree(j, st, "building the model", err);
+}
+
+enum status decide_steps(struct job *j, struct run_start *start, struct error *err)
+{
+    struct settings *s = j->settings;
+    bool gives_way = false;
+    if (start->resume) TRY(job_shape_tell(j, err));
     /* Selects the training rows before choosing the batch size, which depends on their number: a hot start may skip
      * most rows as already learnt. */
-    enum status st = j->is_server ? ST_OK : session_select_rows(j->session, start->ckpt, err);
-    TRY(st == ST_PEER ? st : job_agree(j, st, "building the model", err));
+    TRY(select_rows(j, start, err));
+    if (start->may_give_way && !start->resume && s->hot_start.from) TRY(give_way_if_due(j, start, &gives_way, err));
+    if (gives_way) TRY(select_rows(j, start, err));
     TRY(job_agree(j, j->leader ? choose_shape(j, start, err) : ST_OK, "choosing the batch", err));
     TRY(job_shape_tell(j, err));
     rescale_period(s, "checkpoint.every", &s->checkpoint.every);

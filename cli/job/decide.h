@@ -16,6 +16,8 @@
 #include "common/config/shape.h"
 #include "worker/counters/counted_files.h"
 
+struct mirror;
+
 /* What a training starts from. A zeroed struct stands for a new run. */
 struct run_start {
     /* Inputs, which the caller sets. They end at the next empty line. */
@@ -26,6 +28,8 @@ struct run_start {
     bool needs_all_files;  /* refuses a resume if new data files have arrived, instead of skipping them */
     bool checks_hashes;    /* verifies all hashes of the hot start's checkpoint first, instead of while loading it */
     bool skips_test_files; /* leaves test files unopened: no decision needs them, and they may not exist yet */
+    bool may_give_way;     /* a new hot start may train from scratch instead (give_way.h) */
+    struct mirror *mirror; /* the run's mirror, which then gets the changed settings; or NULL */
     /* At the leader: a run whose erased ids a new run inherits, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;

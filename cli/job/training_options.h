@@ -27,4 +27,11 @@ struct training_options {
     void *review_arg;
 };
 
+/* Whether a hot start may give way to a training from scratch (give_way.h). `mtps retrain` reviews its starts itself,
+ * and `mtps compare` measures the start that it names. */
+static inline bool training_may_give_way(const struct training_options *a)
+{
+    return !a->review && !a->draws_curve && !a->is_earlier;
+}
+
 #endif

@@ -24,9 +24,7 @@ struct scratch_facts {
     struct file_decision files;
     bool repeats_most; /* of the rows that the old model has learnt, the hot start repeats more than it skips */
     bool repeats_some; /* the hot start repeats more than a few rows that the old model has learnt */
-    /* Whether a training from scratch would lose nothing: data.train still has the learnt rows and labels, and no
-     * part of the model is frozen. */
-    bool holds_rows;
+    bool holds_rows;   /* a training from scratch would lose nothing (cli/job/held_rows.h) */
 };
 
 enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE };

@@ -5,6 +5,7 @@
 
 #include "common/base/os/privacy.h"
 #include "common/config/config.h"
+#include "common/config/load/hot_mode.h"
 
 enum { MOST_OWN_SETS = 9 };
 
@@ -103,29 +104,12 @@ static enum status load_written(struct retrain_config *c, struct error *err)
     return c->lacks_source ? ST_OK : st;
 }
 
-/* Whether the user has written a key below this one, other than those that have their own test. */
-static bool has_further_key(const struct settings *s, const char *path)
-{
-    static const char *const tested[] = {"hot_start.from", "hot_start.relearn", "hot_start.new_task.only_new"};
-    const struct node *node = config_node(s, path);
-    if (strcmp(path, "hot_start") != 0 && strcmp(path, "hot_start.new_task") != 0) {
-        for (size_t i = 0; i < sizeof tested / sizeof *tested; i++)
-            if (!strcmp(path, tested[i])) return false;
-        return config_given(s, path);
-    }
-    for (size_t i = 0; node && i < node->n; i++) {
-        char key[128];
-        snprintf(key, sizeof key, "%s.%s", path, node->keys[i]->text);
-        if (has_further_key(s, key)) return true;
-    }
-    return false;
-}
-
 bool retrain_config_shapes_start(const struct retrain_config *c)
 {
+    static const char *const tested[] = {"hot_start.from", "hot_start.relearn", "hot_start.new_task.only_new", NULL};
     const struct hot_start_cfg *h = &c->written->hot_start;
     if (!c->lacks_source) return h->from != NULL;
-    return h->relearn || h->new_task.only_new || has_further_key(c->written, "hot_start");
+    return h->relearn || h->new_task.only_new || hot_start_has_key_besides(c->written, tested);
 }
 
 enum status retrain_config_read(int argc, char **argv, struct retrain_config *out, struct error *err)

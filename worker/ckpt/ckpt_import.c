@@ -275,7 +275,8 @@ static enum status write_state(const struct ckpt_import *spec, const char *temp,
     for (const struct keyed_rows *t = spec->tables; t < spec->tables + spec->n_tables; t++) {
         const char *name = arena_printf(&all.arena, CKPT_IMPORTED "%s", t->name);
         const struct named_array mark = state_bytes(name, t->lacks_counts ? "\1" : "", 1);
-        if (name && (t->lacks_counts || !spec->base)) state_arrays_lend(&all, &mark, 1);
+        const bool keeps_mark = !t->lacks_counts && spec->base && ckpt_table_got_vectors(spec->base, t->name);
+        if (name && !keeps_mark) state_arrays_lend(&all, &mark, 1);
     }
     enum status st = state_arrays_status(&all, err);
     if (st == ST_OK) st = ckpt_state_write(temp, all.v, all.n, info, err);

@@ -8,6 +8,7 @@
 static enum status make_marks(struct session *s, struct error *err)
 {
     s->imported = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->imported);
+    s->got_vectors = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->got_vectors);
     s->scales = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->scales);
     for (size_t t = 0; s->scales && t < s->tables->n; t++) s->scales[t] = 1;
     /* Starts by marking the tables of vectors as imported, since their rows come from a side table. Checkpoints need
@@ -33,9 +34,9 @@ enum status store_imported(const struct run_parts *state, struct state_arrays *o
 {
     const struct session *s = state->session;
     for (size_t t = 0; s->imported && t < s->tables->n; t++) {
-        if (!s->imported[t] || s->tables->is_given[t]) continue;
+        if (!s->got_vectors[t] || s->tables->is_given[t]) continue;
         const char *name = arena_printf(&out->arena, CKPT_IMPORTED "%s", s->tables->name[t]);
-        const struct named_array mark = state_bytes(name, "\1", 1);
+        const struct named_array mark = state_bytes(name, s->imported[t] ? "\1" : "", 1);
         if (name) state_arrays_lend(out, &mark, 1);
     }
     for (size_t t = 0; s->scales && t < s->tables->n; t++) {
@@ -52,6 +53,7 @@ enum status load_imported(struct run_parts *state, struct ckpt *from, struct err
     TRY(make_marks(s, err));
     for (size_t t = 0; t < s->tables->n; t++) {
         s->imported[t] |= ckpt_table_is_imported(from, s->tables->name[t]);
+        s->got_vectors[t] = ckpt_table_got_vectors(from, s->tables->name[t]);
         s->scales[t] = ckpt_table_scale(from, s->tables->name[t]);
     }
     warn_if_spared(s);
@@ -68,6 +70,7 @@ enum status inherit_imported(struct run_parts *state, UNUSED struct ckpt *from, 
         if (target->action != HOT_LOADED) continue;
         const char *source = ckpt_table(p->ckpt, target->place)->name;
         state->session->imported[t] |= ckpt_table_is_imported(p->ckpt, source);
+        state->session->got_vectors[t] = ckpt_table_got_vectors(p->ckpt, source);
         state->session->scales[t] = target->scale > 0 ? target->scale : ckpt_table_scale(p->ckpt, source);
     }
     warn_if_spared(state->session);

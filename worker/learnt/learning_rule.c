@@ -115,3 +115,17 @@ void learning_rule_decide(const struct learning_facts *f, struct learning_verdic
         if (is_old(&f->tasks[k])) choose_uses(f, &f->tasks[k], &out->tasks[k]);
     out->outcome = choose_outcome(f, adds_task, out);
 }
+
+bool learning_rule_keeps_tasks(const struct learning_facts *f)
+{
+    for (size_t k = 0; k < f->n_tasks; k++)
+        if (f->tasks[k].is_added) return false;
+    return true;
+}
+
+size_t learning_rule_broken_task(const struct learning_facts *f)
+{
+    for (size_t k = 0; k < f->n_tasks; k++)
+        if (is_old(&f->tasks[k]) && !f->tasks[k].remains.is_intact) return k;
+    return SIZE_MAX;
+}

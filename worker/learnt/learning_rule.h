@@ -36,6 +36,7 @@ struct learning_facts {
     size_t n_tasks;
     bool later_tasks_learn; /* a task beyond MOST_RULED_TASKS has new rows */
     bool source_can_score;  /* the rows have all columns that the source reads */
+    bool lacks_plan;        /* the plan of the hot start was tried, and is refused */
     bool needs_old_labels;  /* an added feature can learn its ids only from the learnt labels */
 };
 
@@ -66,6 +67,11 @@ struct learning_verdict {
 };
 
 void learning_rule_decide(const struct learning_facts *f, struct learning_verdict *out);
+
+/* Whether the start adds no task. Only such a start may give way to a training from scratch. */
+bool learning_rule_keeps_tasks(const struct learning_facts *f);
+/* Returns the first old task that learns and is not intact, or SIZE_MAX. */
+size_t learning_rule_broken_task(const struct learning_facts *f);
 
 /* Returns the class that n labels, of which n_positive are positive, lack by this rate; or FLAW_NONE. */
 enum label_flaw learning_rule_lacking_class(double rate, double n, double n_positive);

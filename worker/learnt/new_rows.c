@@ -1,7 +1,10 @@
 #include "worker/learnt/new_rows.h"
 
+#include <string.h>
+
 #include "common/config/auto_epochs.h"
 #include "common/config/decisions.h"
+#include "common/config/load/hot_mode.h"
 #include "data/prepared/dataset_impl.h"
 #include "worker/learnt/added_features.h"
 #include "worker/learnt/apply_uses.h"
@@ -53,15 +56,47 @@ static enum status review_added_features(struct choice *c, bool *needs_labels, s
     return ST_OK;
 }
 
-/* Whether it matters what is left of the old tasks, and the settings do not show that all are intact. */
+/* Whether the settings show that all old tasks are intact. */
+static bool is_surely_intact(const struct choice *c)
+{
+    const struct row_comparison *rows = c->rows;
+    return !c->then || (c->keeps_model && rows->change == CHANGE_NONE && !rows->plan->new_tasks &&
+                        c->then->n_tasks == rows->session->spec.settings->n_tasks);
+}
+
+/* Whether the verdict depends on what is left of the old tasks. */
 static bool needs_plan(const struct choice *c)
 {
     bool matters = c->verdict.outcome != START_TRAINS;
     for (size_t k = 0; k < c->facts.n_tasks; k++) matters |= c->facts.tasks[k].n_learnt || c->verdict.tasks[k].flaw;
-    if (!matters || !c->then || c->verdict.outcome == START_IS_UNUSABLE) return false;
-    const struct row_comparison *rows = c->rows;
-    return !c->keeps_model || rows->change != CHANGE_NONE || rows->plan->new_tasks ||
-           c->then->n_tasks != rows->session->spec.settings->n_tasks;
+    return matters && c->verdict.outcome != START_IS_UNUSABLE;
+}
+
+/* Returns what session.handicap says, from the facts with their plan. */
+static const char *find_handicap(const struct choice *c, const struct learning_facts *f)
+{
+    const struct settings *s = c->rows->session->spec.settings;
+    const size_t task = learning_rule_broken_task(f);
+    if (f->needs_old_labels) return "an added feature needs the learnt labels, on which loaded weights overfit";
+    /* Any other refusal of the plan stays, since it names a key that the user may have forgotten or mistyped. */
+    if (f->lacks_plan && strcmp(settings_model_name(s), settings_model_name(c->then)) != 0)
+        return "the source's weights do not fit this type of model";
+    if (task == SIZE_MAX) return NULL;
+    return arena_printf(s->arena, "task %s would not keep all its weights in the changed model", s->tasks[task].name);
+}
+
+/* Finds what is left of the old tasks, if the verdict or the choice of a training from scratch depends on it. */
+static enum status review_remains(struct choice *c, struct error *err)
+{
+    struct session *s = c->rows->session;
+    const bool may_give_way = hot_mode_may_give_way(s->spec.settings) && learning_rule_keeps_tasks(&c->facts) &&
+                              !(c->rows->plan->new_tasks & learnt_task_bit(MOST_RULED_TASKS));
+    if (is_surely_intact(c) || (!needs_plan(c) && !may_give_way)) return ST_OK;
+    struct learning_facts planned = c->facts;
+    TRY(start_facts_plan(c->rows, &planned, err));
+    if (may_give_way) s->handicap = find_handicap(c, &planned);
+    if (needs_plan(c)) c->facts = planned;
+    return ST_OK;
 }
 
 static bool teaches(const struct choice *c)
@@ -95,7 +130,7 @@ static enum status apply_rule(struct choice *c, struct error *err)
     c->facts.needs_old_labels = needs_old_labels;
     learning_rule_decide(&c->facts, &c->verdict);
     correct_statistics(c, rows->session->train->uses);
-    if (needs_plan(c)) TRY(start_facts_plan(rows, &c->facts, err));
+    TRY(review_remains(c, err));
     learning_rule_decide(&c->facts, &c->verdict);
     if (teaches(c)) TRY(source_reading_obstacle(rows->session, &c->obstacle, err));
     c->facts.source_can_score = !c->obstacle;
@@ -182,7 +217,7 @@ static enum status choose_labels(struct choice *c, struct error *err)
     }
     take_verdict(c);
     row_report_verdict(s, &c->verdict, c->obstacle, c->notes);
-    return ST_OK;
+    return row_report_changed_labels(rows, &c->facts, &c->verdict, c->notes, err);
 }
 
 /* With hot_start.relearn no task learns scores, so one with new weights must have labels. */

@@ -25,6 +25,10 @@ enum status row_report_refuse(const struct settings *s, const struct learning_ve
                               struct error *err) MUST_USE;
 void row_report_verdict(const struct settings *s, const struct learning_verdict *v, const char *obstacle,
                         struct row_notes *notes);
+/* Collective. Names the old task that learns most known rows again for their changed labels, if any does. */
+enum status row_report_changed_labels(struct row_comparison *c, const struct learning_facts *f,
+                                      const struct learning_verdict *v, struct row_notes *notes,
+                                      struct error *err) MUST_USE;
 /* Reports the rows that have been chosen. `may_skip` says whether the run has looked for rows to skip. */
 void row_report_choice(const struct row_comparison *c, bool may_skip, struct row_notes *notes);
 /* Warns that the session's run takes no step. */

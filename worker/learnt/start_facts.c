@@ -41,8 +41,7 @@ static bool is_comparable(const struct settings *now, size_t task, const struct 
     return t->loss == old->loss || (loss_outputs_label(t->loss) && loss_outputs_label(old->loss));
 }
 
-/* Returns the share of positives among all labels of a task that the record has counted. */
-static double recorded_rate(const struct learnt_slots *p, size_t task)
+double start_facts_recorded_rate(const struct learnt_slots *p, size_t task)
 {
     const struct buffer *lists[] = {&p->timed, &p->files};
     const size_t width = slots_width(p);
@@ -64,7 +63,7 @@ static enum status add_rate(const struct row_comparison *c, size_t task, struct 
     const struct task_cfg *cfg = &s->spec.settings->tasks[task];
     double mean_positive = 1; /* a label between 0 and 1 counts partly as positive, partly as negative */
     if (!loss_is_binary(cfg->loss) || !(c->tally.tested & learnt_task_bit(task))) return ST_OK;
-    t->rate = cfg->row_weight.text ? recorded_rate(&c->before, task) : source_task_rates(s, task)[1];
+    t->rate = cfg->row_weight.text ? start_facts_recorded_rate(&c->before, task) : source_task_rates(s, task)[1];
     if (learning_rule_lacking_class(t->rate, t->n_labels, t->n_positive) == FLAW_NO_NEGATIVES)
         TRY(soft_labels_mean(s->train, task, &mean_positive, err));
     t->n_positive *= mean_positive;
@@ -148,6 +147,7 @@ enum status start_facts_plan(const struct row_comparison *c, struct learning_fac
     enum status st =
         fit_compute_on_trial(trial.train, session_lane_rows(trial.spec.settings), &tasks, &trial.fit, &why);
     if (st == ST_OK) st = team_agree(trial.team, read_plan(&trial, c->change, f, &why), &why);
+    f->lacks_plan = st == ST_MISMATCH;
     model_destroy(trial.model);
     hot_changes_destroy(trial.changes);
     fit_destroy(trial.fit);

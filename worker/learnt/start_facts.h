@@ -18,4 +18,7 @@ enum status start_facts_count(struct row_comparison *c, const struct settings *t
  * reports the error. */
 enum status start_facts_plan(const struct row_comparison *c, struct learning_facts *f, struct error *err) MUST_USE;
 
+/* Returns the share of positives among all labels of a task that the record has counted, or NaN without any. */
+double start_facts_recorded_rate(const struct learnt_slots *p, size_t task);
+
 #endif

@@ -79,6 +79,7 @@ struct session {
     uint64_t shape_step; /* the first with the shape of the settings */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     bool *imported; /* [tables->n] as in ckpt_imported.h, or NULL: none is */
+    bool *got_vectors; /* [tables->n] as in ckpt_table_got_vectors(), or NULL: none has */
     double *scales; /* [tables->n] the factors of imported vectors (ckpt_imported.h), or NULL: all are 1 */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
     bool continues_job; /* that checkpoint is the followed job's own, so its counts go on */
@@ -87,6 +88,8 @@ struct session {
     bool continues_model; /* a hot start trains an unchanged model on new rows */
     bool is_idle;         /* it has no new rows, and takes no step */
     bool repeats_rows;    /* a hot start has no training row that is new to its checkpoint */
+    /* Why a new hot start would be worse than a training from scratch on all of its source's rows, or NULL. */
+    const char *handicap;
     struct hot_freeze freeze; /* that the rows of a new hot start call for */
     struct held_out *held_out; /* whether valid and eval are new to it (worker/learnt), or NULL */
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */

@@ -430,6 +430,12 @@ static enum status derive(struct opening *o, struct error *err)
     return ST_OK;
 }
 
+bool next_run_implies_load(const struct next_run *next, const struct common_args *typed)
+{
+    return next->source && !next->load && !typed->config && !key_changes_typed(typed, "hot_start.mode") &&
+           !key_changes_typed(typed, "hot_start");
+}
+
 enum status next_run_open(const struct next_run *next, struct arena *arena, bool tells, struct common_args *args,
                           struct error *err)
 {

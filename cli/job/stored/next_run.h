@@ -25,6 +25,9 @@ enum status next_run_check_load(struct cli_parser *p, const char *word) MUST_USE
 enum status next_run_open(const struct next_run *next, struct arena *arena, bool tells, struct common_args *args,
                           struct error *err) MUST_USE;
 
+/* Whether next_run_open() sets hot_start.mode by itself. `typed` is the command line as it was parsed. */
+bool next_run_implies_load(const struct next_run *next, const struct common_args *typed);
+
 /* Gives ST_USAGE if the command has named a run directory whose run was hot-started from another model. `typed` is
  * the command line as it was parsed. */
 enum status next_run_check_folder(const struct common_args *typed, const struct settings *s,

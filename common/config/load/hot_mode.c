@@ -1,16 +1,28 @@
 #include "common/config/load/hot_mode.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/config/check/check_hot_start.h"
+#include "common/config/check/stop_rule.h"
 #include "common/config/config.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/config/print/diff.h"
 #include "common/config/same_meaning.h"
 #include "common/config/shape.h"
 
+static const char MODE[] = "hot_start.mode";
+static const char IMPLIED[] = "--from"; /* the origin of a mode that the user has not written */
+
+static bool is_unwritten(const struct settings *s)
+{
+    const struct node *mode = config_node(s, MODE);
+    return hot_mode_is_open(s) || (mode && mode->at.file && !strcmp(mode->at.file, IMPLIED));
+}
+
 static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode, struct error *err)
 {
-    if (s->holdout && hot_mode_is_open(s->holdout)) TRY(hot_mode_set(s->holdout, mode, err));
+    if (s->holdout && is_unwritten(s->holdout)) TRY(hot_mode_set(s->holdout, mode, err));
     return hot_mode_set(s, mode, err);
 }
 
@@ -74,6 +86,65 @@ enum status hot_mode_choose(struct settings *s, const char *config, struct error
 
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err)
 {
-    return then && then->hot_start.given && hot_mode_is_open(s) ? set_for_both_trainings(s, then->hot_start.mode, err)
-                                                                : ST_OK;
+    if (!then || !then->hot_start.given) return ST_OK;
+    const bool keeps = hot_mode_is_open(s) || (is_unwritten(s) && then->hot_start.mode == HOT_COLD);
+    return keeps ? set_for_both_trainings(s, then->hot_start.mode, err) : ST_OK;
+}
+
+/* ---- giving way to a training from scratch ---- */
+
+static bool has_key_besides(const struct settings *s, const char *path, const char *const *keys)
+{
+    const struct node *node = config_node(s, path);
+    if (strcmp(path, "hot_start") != 0 && strcmp(path, "hot_start.new_task") != 0) {
+        for (const char *const *key = keys; *key; key++)
+            if (!strcmp(path, *key)) return false;
+        return config_given(s, path);
+    }
+    for (size_t i = 0; node && i < node->n; i++) {
+        char key[128];
+        snprintf(key, sizeof key, "%s.%s", path, node->keys[i]->text);
+        if (has_key_besides(s, key, keys)) return true;
+    }
+    return false;
+}
+
+bool hot_start_has_key_besides(const struct settings *s, const char *const *keys)
+{
+    return has_key_besides(s, "hot_start", keys);
+}
+
+static bool has_only_source_and_mode(const struct settings *s)
+{
+    return !hot_start_has_key_besides(s, (const char *const[]){"hot_start.from", MODE, NULL});
+}
+
+static void mark_implied(struct node *root)
+{
+    struct node *section = root ? node_get(root, "hot_start") : NULL;
+    struct node *mode = section ? node_get(section, "mode") : NULL;
+    if (mode) mode->at.file = IMPLIED;
+}
+
+void hot_mode_imply(struct settings *s)
+{
+    if (!has_only_source_and_mode(s)) return;
+    for (struct settings *one = s; one; one = one->holdout) {
+        mark_implied(one->tree->root);
+        mark_implied(one->tree->written);
+    }
+}
+
+/* A start from hot_start.from does not pretrain, so it would lose the pretraining of its source. */
+bool hot_mode_may_give_way(const struct settings *s)
+{
+    if (!is_unwritten(s) || !has_only_source_and_mode(s) || s->hot_start.mode == HOT_COLD || s->split_by) return false;
+    return !s->train.has_max_steps && !s->follow.enabled && !s->data.one_pass && !s->pretrain.given &&
+           !stop_rule_is_replaced(s);
+}
+
+enum status hot_mode_give_way(struct settings *s, struct error *err)
+{
+    TRY(settings_inherit_apart(s, (struct inherited){0}, INHERIT_WEIGHTS, err));
+    return set_for_both_trainings(s, HOT_COLD, err);
 }

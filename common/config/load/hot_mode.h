@@ -14,4 +14,14 @@ enum status hot_mode_choose(struct settings *s, const char *config, struct error
  * NULL. */
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
+/* Marks the mode as one that a command has set, and not the user. A new run uses it, unless it gives way. */
+void hot_mode_imply(struct settings *s);
+/* Whether the user has left it to mtps how the run starts from hot_start.from, so that it may load nothing. */
+bool hot_mode_may_give_way(const struct settings *s);
+/* Makes the settings those of the same command with the mode `none`, before they inherit anything. */
+enum status hot_mode_give_way(struct settings *s, struct error *err) MUST_USE;
+
+/* Whether the user has written a key under hot_start, other than these, which end with NULL. */
+bool hot_start_has_key_besides(const struct settings *s, const char *const *keys);
+
 #endif

@@ -13,7 +13,7 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_IMPORTED "imported/" /* the prefix of the one-byte array that marks a table as imported */
+#define CKPT_IMPORTED "imported/" /* the prefix of a table's one-byte mark: 1 if imported, 0 with counts */
 #define CKPT_SCALE "scale/"       /* the prefix of the array with the scale of a table */
 #define CKPT_IMPORT_UUID "import" /* the run_uuid of a checkpoint that has vectors and no model */
 
@@ -26,6 +26,15 @@ static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
     const struct named_array *mark = ckpt_find_state(c, name);
     if (mark && mark->type == DTYPE_U8 && mark->rows == 1) return *(const uint8_t *)mark->data;
     return !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID);
+}
+
+/* Whether the table has ever got imported vectors, also with counts. The checkpoint's training state must have been
+ * read. */
+static inline bool ckpt_table_got_vectors(struct ckpt *c, const char *table)
+{
+    char name[512];
+    snprintf(name, sizeof name, CKPT_IMPORTED "%s", table);
+    return ckpt_find_state(c, name) || ckpt_table_is_imported(c, table);
 }
 
 /* Returns a table's scale, which is 1 if it has none. The checkpoint's training state must have been read. */

@@ -23,6 +23,7 @@ struct matching {
     uint64_t best_rank; /* in find_number(): the priority of the best recorded match so far for the current file */
     bool is_uncertain, is_strict;
     bool *is_whole; /* for each file: an earlier training has read the whole of this very file */
+    bool *is_kept; /* [record->n_files] */
 };
 
 static enum status compare_sides(struct matching *m, struct error *err)
@@ -157,6 +158,24 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
     memset(m.is_whole, 0, bytes);
     enum status st = match_files(&m, err);
     mem_free(m.places);
+    return st;
+}
+
+static void find_kept(struct matching *m, UNUSED size_t file, const struct learnt_file *e, enum file_relation relation)
+{
+    m->is_kept[e - m->record->files] |= relation >= FILE_GROWN;
+}
+
+enum status learnt_match_all(const struct learnt *l, const struct dataset *d, bool *out, struct error *err)
+{
+    *out = l->n_files && !l->is_incomplete;
+    if (!*out) return ST_OK;
+    struct matching m = {.record = l, .data = d, .compare = find_kept, .is_kept = mem_zeroed(l->n_files, sizeof(bool))};
+    if (!m.is_kept) return mem_error(err, "learnt files", l->n_files);
+    enum status st = match_files(&m, err);
+    for (size_t i = 0; i < l->n_files; i++) *out &= m.is_kept[i] || l->files[i].first_row == l->files[i].end_row;
+    mem_free(m.places);
+    mem_free(m.is_kept);
     return st;
 }
 

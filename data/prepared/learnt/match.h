@@ -28,6 +28,9 @@ enum status learnt_match(const struct learnt *l, const struct dataset *d, bool i
 enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, struct buffer *out,
                                struct error *err) MUST_USE;
 
+/* Leader. Tells whether the record lists all learnt files, and the data set has each of them, unchanged or grown. */
+enum status learnt_match_all(const struct learnt *l, const struct dataset *d, bool *out, struct error *err) MUST_USE;
+
 /* Makes each file that an earlier training has read keep the same validation rows. data.valid.fraction picks rows by
  * their numbers, which would otherwise shift when a preceding file is added, is deleted or grows. Collective; only
  * the leader needs `l`. `d` must come from data.train, and must not be in the middle of a scan. */

@@ -149,9 +149,9 @@ def hints_after_lr_lead_to_a_model():
     run = train("model={type: lr}")
     assert "hot_start.from" not in mtps("train", f"--run-dir={run}", code=MISMATCH)
     assert "hot_start.from" in mtps("train", f"--run-dir={run}", "model={type: lr}", "seed=5", code=MISMATCH)
-    log = mtps("train", f"hot_start.from={run}", code=MISMATCH)
+    log = mtps("train", WINDOW, f"hot_start.from={run}", code=MISMATCH)
     assert "(linear) table" in log, log
-    train(f"hot_start.from={run}", re.search(r"hint: set (\S+)", log)[1])
+    train(WINDOW, f"hot_start.from={run}", re.search(r"hint: set (\S+)", log)[1])
     run = train(*FOLLOW, "model={type: lr}")
     assert "hot_start.mode=none" in mtps("train", *FOLLOW, f"--run-dir={run}", code=MISMATCH)
 

@@ -89,7 +89,7 @@ quiet other-type job.yaml --from base --data 2.csv --set model.bottom.layers='[6
 train items job.yaml --set 'features=[item]'
 quiet hour --from items "${both[@]}" --set 'features=[item, {name: hour, expr: "hour(time)"}]'
 decided hour rows.trained 3000
-quiet user --from items "${both[@]}" --set 'features=[item, user]'
+quiet user --from items --load all "${both[@]}" --set 'features=[item, user]'
 decided user rows.trained 6000
 deeper=(--from base --data 1.csv --data 3.csv --data 2.csv --set 'model.bottom.layers=[8, 8]' --set 'data.train.where=time < 1700190000')
 train deeper "${deeper[@]}"

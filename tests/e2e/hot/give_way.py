@@ -1,0 +1,151 @@
+"""Run by give_way.sh. The reference is always the same model, trained without a source."""
+
+import itertools
+import json
+import os
+import random
+import subprocess
+from pathlib import Path
+
+CONFIG = {
+    "data": {"train": ["1.csv", "2.csv"], "time": "ts"}, "features": ["user", "item"], "tasks": ["click"],
+    "cluster": {"threads": 1}, "train": {"batch_size": 128, "lanes": 2},
+    "model": {"type": "mmoe", "experts": {"layers": [8]}, "towers": {"layers": [4]}},
+}
+CHANGED, GROWN = "model.experts.activation=tanh", "data.train=[1.csv, 2.csv, 3.csv]"
+SAID, STOPPED = "so the model is trained from scratch", 75
+numbers = itertools.count()
+
+
+def write_day(day, name=None, flips=False):
+    rng = random.Random(day)
+    lines = ["ts,user,item,author,tab,click,like"]
+    for n in range(1000):
+        user, item = rng.randrange(50), rng.randrange(700)
+        click, like = rng.random() < 0.2 + user / 100, rng.random() < 0.3
+        lines.append(f"{1709251200 + 86400 * day + 86 * n},u{user},i{item},a{item},t{n % 3},{int(like if flips else click)},{int(like)}")
+    Path(name or f"{day}.csv").write_text("\n".join(lines) + "\n")
+
+
+def mtps(*words, code=0):
+    done = subprocess.run([os.environ["MTPS"], *map(str, words)], capture_output=True, text=True, check=False)
+    assert done.returncode == code, (words, done.returncode, done.stderr)
+    return done.stdout + done.stderr
+
+
+def options(words):
+    """A word that is no option is a key."""
+    return [word if word.startswith("-") else f"--set={word}" for word in words]
+
+
+def train(*words, file="m.yaml", run=None, code=0):
+    run = run or Path(f"run{next(numbers)}")
+    return run, mtps("train", *[file] * bool(file), f"--run-dir={run}", *options(words), code=code)
+
+
+def digest(run):
+    return mtps("ckpt", "digest", run).split()[0]
+
+
+def decided(run):
+    return {name: d["value"] for name, d in json.loads((run / "decisions.json").read_text())["decisions"].items()}
+
+
+def stays_hot(source, *words, **how):
+    run, log = train(f"--from={source}", *words, **how)
+    assert decided(run)["hot_start.loaded"] > 0 and SAID not in log, (words, log)
+
+
+def changed_models_equal_those_without_a_source():
+    for keys, why in (
+        ([CHANGED], "task click"),
+        ([CHANGED, GROWN], "task click"),
+        (["features=[user, item, tab]"], "added feature"),
+        (["features=[user, item, author]", GROWN], "added feature"),
+        (["features=[user]"], "task click"),
+        (["tasks.click.label=like"], "task click"),
+        ([CHANGED, "data.train=joined.csv"], "task click"),
+    ):
+        cold = digest(train(*keys)[0])
+        for file in ("m.yaml", None):
+            run, log = train(f"--from={old}", *keys, file=file)
+            assert digest(run) == cold and SAID in log and why in log, (keys, file, log)
+            assert decided(run)["hot_start.from_scratch"]
+    linear, _ = train("model={type: lr}")
+    assert digest(train(f"--from={linear}")[0]) == digest(old)
+
+
+def resumes_ranks_and_previews_agree():
+    cold = digest(train(CHANGED)[0])
+    for file in ("m.yaml", None):
+        run, _ = train(f"--from={old}", CHANGED, "--until=3", file=file, code=STOPPED)
+        _, log = train(f"--from={old}", CHANGED, file=file, run=run)
+        assert digest(run) == cold and "warning" not in log, log
+    assert digest(train(f"--from={old}", CHANGED, "--workers=2", file=None)[0]) == cold
+    assert SAID in train(f"--from={old}", CHANGED, "--dry-run")[1]
+    assert SAID in mtps("hotstart", "plan", "m.yaml", f"--from={old}", f"--set={CHANGED}")
+
+
+def the_first_training_of_a_holdout_loads_nothing_either():
+    source, _ = train("data.holdout=0.2")
+    cold, _ = train("data.holdout=0.2", CHANGED)
+    run, _ = train(f"--from={source}", CHANGED, file=None)
+    assert digest(run) == digest(cold)
+    metrics = [json.loads((r / "holdout/result.json").read_text())["eval"] for r in (run, cold)]
+    assert metrics[0] == metrics[1], metrics
+
+
+def other_starts_stay_hot():
+    for keys in (
+        [CHANGED, "--load=all"],
+        [CHANGED, "hot_start.relearn=true"],
+        [CHANGED, "train.max_steps=5"],
+        [CHANGED, "--add-task=like"],
+        [CHANGED, "data.train=[2.csv, 3.csv]"],
+        ["features=[user, item, tab]", GROWN],
+    ):
+        stays_hot(old, *keys)
+    stays_hot(old, CHANGED, "--load=all", file=None)
+    stays_hot(old, "model.experts.count=6", GROWN, file=None)
+
+
+def imported_vectors_are_never_lost():
+    mtps("ckpt", "dump", old, "--with-ids", "-o", "vectors/")
+    mtps("ckpt", "import", "vectors/", old, "-o", "imported")
+    stays_hot("imported", CHANGED)
+    for source in ("imported", "vectors/"):
+        heir, _ = train(f"--from={source}", GROWN)
+        stays_hot(heir, CHANGED, GROWN)
+
+
+def erasures_stay():
+    source, _ = train()
+    mtps("forget", source, "--id", "user=u7")
+    run, log = train(f"--from={source}", CHANGED)
+    assert SAID in log and digest(run) == digest(train(f"--from={source}", CHANGED, "--load=none")[0])
+    assert digest(run) != digest(train(CHANGED)[0])
+
+
+def changed_labels_are_named():
+    write_day(1, "other1.csv", flips=True)
+    write_day(2, "other2.csv", flips=True)
+    said = "hot start: labels of task click have changed, so it learns "
+    _, log = train(f"--from={old}", "data.train=[other1.csv, other2.csv]", "-q")
+    assert said + "2000 of the 2000 old rows again" in log, log
+    _, log = train(f"--from={old}", "data.train=[1.csv, other2.csv, 3.csv]")
+    assert said + "1000 old rows again" in log and "warning" not in log, log
+    assert said not in train(f"--from={old}", GROWN)[1]
+
+
+for d in (1, 2, 3):
+    write_day(d)
+Path("joined.csv").write_text(Path("2.csv").read_text() + Path("1.csv").read_text().split("\n", 1)[1])
+Path("m.yaml").write_text(json.dumps(CONFIG))
+old, _ = train()
+changed_models_equal_those_without_a_source()
+resumes_ranks_and_previews_agree()
+the_first_training_of_a_holdout_loads_nothing_either()
+other_starts_stay_hot()
+imported_vectors_are_never_lost()
+erasures_stay()
+changed_labels_are_named()
