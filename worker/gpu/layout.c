@@ -155,6 +155,7 @@ static enum status fill(struct gpu_layout *l, const struct gpu_net *n, size_t id
     TRY(arena_status(&l->arena, "the card's batches", err));
     place_examples(l, n->rows);
     const size_t most = place_ids(l, n->rows, before, needed);
+    l->bytes = net_round(l->bytes, BLOCK_ALIGNMENT);
     l->ids = add_array(l, l->n_ids, id_bytes);
     l->bytes = net_round(l->bytes, BLOCK_ALIGNMENT);
     if (most <= GPU_MOST_TERMS && l->n_ids >> CLAIM_BITS == 0 && l->n_sums <= INT32_MAX && l->bytes <= INT32_MAX)

@@ -1,11 +1,18 @@
 #include "worker/gpu/lent_feed.h"
 
 #include <stdatomic.h>
+#include <string.h>
 
 #include "common/base/smaller.h"
 #include "data/prepared/read/gathering.h"
 
 enum { CHUNK_ROWS = 256 }; /* examples whose stored rows stay in the cache while all their features are copied */
+enum { LINE_WORDS = 16, LINE_KEYS = 8, AHEAD_ROWS = 16 };
+
+/* An id feature that is no list: the word of its key in a stored row, and its first occurrence in a block. */
+struct single {
+    size_t word, first;
+};
 
 struct feed_thread {
     _Alignas(64) struct builder *builder;
@@ -21,7 +28,9 @@ struct lent_feed {
     struct threads *pool;
     struct feed_thread *threads;
     size_t *lists, n_lists; /* the id features with offsets */
-    size_t n_chunks;        /* of a lane */
+    struct single *singles;
+    size_t n_singles;
+    size_t n_chunks; /* of a lane */
     /* The run at work. Each block has a job for each list, and then one for each chunk. */
     const struct lent_blocks *blocks;
     bool counts;
@@ -32,6 +41,7 @@ static enum status fill(struct lent_feed *f, size_t lane_rows, struct error *err
 {
     ARENA_ARRAY(&f->arena, f->threads, threads_size(f->pool));
     ARENA_ARRAY(&f->arena, f->lists, f->record->schema->n_ids);
+    ARENA_ARRAY(&f->arena, f->singles, f->record->schema->n_ids);
     TRY(arena_status(&f->arena, "the card's batches", err));
     f->n_chunks = (lane_rows + CHUNK_ROWS - 1) / CHUNK_ROWS;
     for (struct feed_thread *t = f->threads; t < f->threads + threads_size(f->pool); t++) {
@@ -89,6 +99,34 @@ static void feed_list(const struct lent_feed *f, struct gathering *g, const stru
                         list->factors == GPU_NONE ? NULL : GPU_IN_BLOCK(float, block, list->factors));
 }
 
+ALWAYS_INLINE void prefetch_rows(const struct gathering *g, size_t first, size_t end)
+{
+    for (size_t r = first; r < smaller(end, g->rows->n); r++) {
+        for (size_t word = 0; word < g->record->lists; word += LINE_WORDS) PREFETCH_FAR(g->own[r] + word);
+        PREFETCH_FAR(g->own[r] + g->record->lists - 1);
+    }
+}
+
+/* Copies the keys of the features that are no lists. Both the stored rows and the block are cold, so it takes as many
+ * rows at a time as fill a cache line of each feature, and asks for later lines early. */
+static void feed_singles(const struct lent_feed *f, const struct gathering *g, uint64_t *keys)
+{
+    const size_t n = g->rows->n;
+    prefetch_rows(g, 0, AHEAD_ROWS);
+    for (size_t first = 0; first < n; first += LINE_KEYS) {
+        const uint32_t *const *rows = g->own + first;
+        const size_t n_rows = smaller(n - first, LINE_KEYS);
+        prefetch_rows(g, first + AHEAD_ROWS, first + AHEAD_ROWS + LINE_KEYS);
+        for (const struct single *s = f->singles; s < f->singles + f->n_singles; s++) {
+            uint64_t *to = keys + s->first + first;
+            const size_t word = s->word;
+            if (first + AHEAD_ROWS < n) PREFETCH_FAR(to + AHEAD_ROWS);
+#pragma GCC unroll 8
+            for (size_t r = 0; r < n_rows; r++) memcpy(to + r, rows[r] + word, sizeof *to);
+        }
+    }
+}
+
 static enum status feed_chunk(const struct lent_feed *f, struct feed_thread *t, struct batch_rows rows, size_t first,
                               unsigned char *block)
 {
@@ -98,9 +136,7 @@ static enum status feed_chunk(const struct lent_feed *f, struct feed_thread *t, 
     rows.order += first;
     rows.n = smaller(rows.n - first, CHUNK_ROWS);
     gathering_begin(&t->gathering, &rows);
-    for (size_t id = 0; id < f->record->schema->n_ids; id++)
-        if (l->features[id].capacity && l->features[id].offsets == GPU_NONE)
-            gathering_write(&t->gathering, id, NULL, keys_of(l, id, block) + first, NULL);
+    feed_singles(f, &t->gathering, GPU_IN_BLOCK(uint64_t, block, l->ids) + first);
     TRY(builder_build(t->builder, &rows, (struct range){parts - 1, parts}, t->buffer, &t->err));
     gpu_layout_put_examples(l, batch_buffer_batch(t->buffer), first, block);
     return ST_OK;
@@ -138,9 +174,14 @@ void lent_feed_count(struct lent_feed *f, const struct lent_blocks *b, size_t *n
 {
     const struct gpu_layout *l = b->layout;
     const size_t n_ids = f->record->schema->n_ids;
-    f->n_lists = 0;
-    for (size_t id = 0; id < n_ids; id++)
-        if (l->features[id].capacity && l->features[id].offsets != GPU_NONE) f->lists[f->n_lists++] = id;
+    f->n_lists = f->n_singles = 0;
+    for (size_t id = 0; id < n_ids; id++) {
+        if (!l->features[id].capacity) continue;
+        if (l->features[id].offsets == GPU_NONE)
+            f->singles[f->n_singles++] = (struct single){f->record->id_word[id], l->features[id].first};
+        else
+            f->lists[f->n_lists++] = id;
+    }
     run_jobs(f, b, true);
     for (size_t lane = 0; lane < b->n; lane++)
         for (size_t id = 0; id < n_ids; id++) {
