@@ -57,12 +57,14 @@ class Peers(contextlib.ExitStack):
         self.callback(process.kill)
         return process
 
-    def answer(self, key: tuple[str, int, str], deadline: float) -> bytes:
-        """Returns the next line of a peer. If there is none in time, the peer is ended and named."""
+    def answer(self, key: tuple[str, int, str], start: bytes, deadline: float) -> bytes:
+        """Returns a peer's next line with this start. If there is none in time, the peer is ended and named."""
         process = self.processes[key]
-        is_in_time = select.select([process.stdout], [], [], max(deadline - time.monotonic(), 0))[0]
-        if is_in_time and (line := process.stdout.readline()):
-            return line
+        while is_in_time := select.select([process.stdout], [], [], max(deadline - time.monotonic(), 0))[0]:
+            if not (line := process.stdout.readline()):
+                break
+            if line.startswith(start):
+                return line
         process.kill()
         last_lines = self.log(*key).read_text().strip().splitlines()[-2:]
         self.tally.skip(" ".join(map(str, key)), "\n".join(last_lines)[-400:] if is_in_time else "the time is up")
@@ -71,10 +73,10 @@ class Peers(contextlib.ExitStack):
     def rates(self, deadline: float) -> Rates:
         """Waits until all have compiled, times one after the other, and ends them."""
         rates = {}
-        for key in [key for key in self.processes if self.answer(key, deadline - 2 * len(self.processes))]:
+        for key in [key for key in self.processes if self.answer(key, b"ready", deadline - 2 * len(self.processes))]:
             work, batch, system = key
             self.processes[key].stdin.write(b"\n")
-            for precision, rate in json.loads(self.answer(key, deadline) or "{}").items():
+            for precision, rate in json.loads(self.answer(key, b"{", deadline) or "{}").items():
                 rates[work, batch, precision, system] = rate
             self.processes[key].kill()
             self.processes[key].wait()
