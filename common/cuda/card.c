@@ -1,6 +1,7 @@
 /* Opens the card, and keeps its queues and its first failure (card.h). */
 #include "common/cuda/card.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -134,6 +135,7 @@ enum status card_open(struct error *err)
     char model[256] = "";
     TRY(cuda_load_driver(err));
     TRY(count_cards(&n, err));
+    assert(n > 0);
     const int number = (int)(card.number % (size_t)n);
     (void)DRIVER(cuDeviceGet, &device, number);
     (void)DRIVER(cuDeviceGetName, model, sizeof model, device);

@@ -1,4 +1,4 @@
-/* Kernels (kernel.h), which NVRTC compiles for the card at hand. */
+/* Kernels (kernel.inc), which NVRTC compiles for the card at hand. */
 #ifndef MTPS_CUDA_MODULE_H
 #define MTPS_CUDA_MODULE_H
 

@@ -1,4 +1,4 @@
-/* What a kernel sees of CUDA when the host's compiler takes it as C (common/cuda/kernel.h). */
+/* What a kernel sees of CUDA when the host's compiler takes it as C (common/cuda/kernel.inc). */
 #include <math.h>
 #include <stdbool.h>
 #include <string.h>

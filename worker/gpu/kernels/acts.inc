@@ -1,6 +1,6 @@
 /* Reading and writing acts (net.h), and what all kernels share. GPU_BF16 selects their type. */
 #include "common/base/bfloat16.h"
-#include "common/cuda/kernel.h"
+#include "common/cuda/kernel.inc"
 #include "common/math/activation_scalar.h"
 #include "worker/gpu/kernels/net.h"
 

@@ -4,8 +4,8 @@
  * A kernel is launched as blocks of CARD_BLOCK threads, and has one argument, a struct. All threads of a block must
  * reach each card_barrier(), and all threads of a warp each card_exchange(). Floats are never added atomically, since
  * their sum would then depend on the order of the threads. */
-#ifndef MTPS_CUDA_KERNEL_H
-#define MTPS_CUDA_KERNEL_H
+#ifndef MTPS_CUDA_KERNEL_INC
+#define MTPS_CUDA_KERNEL_INC
 
 #include <stdint.h>
 
