@@ -25,7 +25,7 @@ foreach(top common data model ps worker serve cli tests)
   file(GLOB_RECURSE headers RELATIVE "${ROOT}" "${ROOT}/${top}/*.h")
   foreach(header IN LISTS headers)
     find_if_built(${header})
-    if(built OR header STREQUAL "common/cuda/kernel.inc") # only a compiler of kernels reads that
+    if(built)
       continue()
     endif()
     set(flags "")
