@@ -83,7 +83,7 @@ static void count_steps(struct train_run *r)
     }
 }
 
-/* Lets a card catch up before its steps are reported or saved. The feed then sees their outcome. */
+/* Lets a card catch up. */
 static enum status await_steps(struct train_run *r, struct error *err)
 {
     const double start = clock_seconds();
@@ -96,6 +96,14 @@ static bool is_report_due(const struct train_run *r, uint32_t flags)
 {
     const struct every_cfg *reports = &r->settings->log.every;
     return run_is_due(r, reports) || is_early_report(reports, r->state.step) || flags & WIRE_REPORT;
+}
+
+/* Whether the run reports, validates, saves or pauses after this step, and so must know the outcome of all steps. */
+static bool acts_now(const struct train_run *r, uint32_t flags)
+{
+    const bool validates = r->spec->session->valid && run_is_due(r, &r->settings->train.eval_every);
+    return flags & WIRE_REQUESTS || is_report_due(r, flags) || dwa_ends(r->dwa, r->state.step) || validates ||
+           run_is_due(r, &r->settings->checkpoint.every) || run_is_paused(r);
 }
 
 /* Takes one step. *flags gets the requests of all workers, such as to stop or to save. */
@@ -112,7 +120,7 @@ static enum status take_step(struct train_run *r, uint32_t *flags, struct error 
     r->asked &= ~*flags;
     r->train_s += clock_seconds() - start;
     r->state.step = trainer_next_step(r->trainer);
-    if (*flags & WIRE_REQUESTS || is_report_due(r, *flags) || dwa_ends(r->dwa, r->state.step)) TRY(await_steps(r, err));
+    if (r->card.model && acts_now(r, *flags)) TRY(await_steps(r, err));
     report_at(r->spec->report, r->state.step);
     count_steps(r);
     return ST_OK;

@@ -148,12 +148,6 @@ static enum status name_best(const struct train_run *r, struct error *err)
     return file_remove_tree(path, err);
 }
 
-/* The run was asked to go no further than this step, for now. */
-static bool paused(const struct train_run *r)
-{
-    return r->until && r->state.step >= r->until;
-}
-
 /* Metrics for who decides whether the run goes on. Its state knows nothing of them: it would
  * go on otherwise than a run without a pause. */
 static enum status look_at_pause(struct train_run *r, struct error *err)
@@ -216,7 +210,7 @@ static enum status validate_and_save(struct train_run *r, uint32_t requests, str
     if (r->spec->is_trial && is_last && r->looked) return error_set(err, ST_STOPPED, "the trial has ended");
     bool is_due = run_is_due(r, &r->settings->checkpoint.every) || requests & WIRE_CHECKPOINT;
     bool must = is_last || stops || r->state.stopped_early;
-    r->hurries = stops && !is_last && !paused(r);
+    r->hurries = stops && !is_last && !run_is_paused(r);
     if (r->last_commit == r->state.step) return ST_OK;
     return is_due || must ? run_commit(r, must, err) : ST_OK;
 }
@@ -224,11 +218,11 @@ static enum status validate_and_save(struct train_run *r, uint32_t requests, str
 static enum status serve(void *run, uint32_t requests, struct error *err)
 {
     struct train_run *r = run;
-    if (paused(r) && !r->spec->pause_fd) requests |= WIRE_STOP;
+    if (run_is_paused(r) && !r->spec->pause_fd) requests |= WIRE_STOP;
     if (r->spec->draws_curve) TRY(validation_trace(r, err));
     TRY(validate_and_save(r, requests, err));
-    if (paused(r)) TRY(look_at_pause(r, err));
-    if (paused(r) && !(requests & WIRE_STOP)) TRY(wait_at_pause(r, &requests, err));
+    if (run_is_paused(r)) TRY(look_at_pause(r, err));
+    if (run_is_paused(r) && !(requests & WIRE_STOP)) TRY(wait_at_pause(r, &requests, err));
     const uint64_t step = r->state.step;
     if (step == r->total_steps) return ST_OK;
     if (!(requests & WIRE_STOP))
@@ -236,7 +230,7 @@ static enum status serve(void *run, uint32_t requests, struct error *err)
     TRY(run_settle(r, err));
     error_set(err, ST_STOPPED, UNFINISHED_RUN_STOPPED " %llu of %llu after saving a checkpoint%s",
               (unsigned long long)r->state.step, (unsigned long long)r->expected_end,
-              paused(r) ? "" : UNFINISHED_RUN_SIGNALLED);
+              run_is_paused(r) ? "" : UNFINISHED_RUN_SIGNALLED);
     return error_hint(err, ST_STOPPED, "run the same command again to resume");
 }
 
@@ -257,7 +251,7 @@ static enum status train(struct train_run *r, struct error *err)
     }
     report_state(r->spec->report, "running", r->state.step, NULL);
     /* A run that resumes beyond its pause stops without a step. */
-    if (paused(r)) return serve(r, WIRE_STOP, err);
+    if (run_is_paused(r)) return serve(r, WIRE_STOP, err);
     TRY(spares_begin(r->spares, CKPT_NO_STEP, err));
     return loop_train(r, &feed, err);
 }
@@ -446,7 +440,7 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     /* A run of no steps (max_steps 0) still leaves its first checkpoint. */
     if (st == ST_OK && !trains && !spec->start_path) st = run_commit(&r, true, err);
     if (st == ST_OK) st = finish(&r, r.state.step > spec->start.step, result, err);
-    if (st == ST_OK || (st == ST_STOPPED && paused(&r))) mirror_set_training(spec->mirror, MIRROR_TRAINED);
+    if (st == ST_OK || (st == ST_STOPPED && run_is_paused(&r))) mirror_set_training(spec->mirror, MIRROR_TRAINED);
     run_close(&r, st);
     return st;
 }

@@ -65,6 +65,12 @@ static inline bool leads(const struct train_run *r)
     return r->spec->crew->worker == 0;
 }
 
+/* The run was asked to go no further than this step, for now. */
+static inline bool run_is_paused(const struct train_run *r)
+{
+    return r->until && r->state.step >= r->until;
+}
+
 /* Whether an interval given in steps or epochs ends at this step, which is the same on all workers. Intervals of
  * time end by the leader's clock, and reach the workers as requests in a step's flags. */
 bool run_is_due(const struct train_run *r, const struct every_cfg *e);

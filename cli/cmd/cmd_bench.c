@@ -7,6 +7,7 @@
 #include "cli/job/job.h"
 #include "cli/job/job_shape.h"
 #include "cli/job/layout.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 #include "worker/bench/bench_cluster.h"
@@ -170,6 +171,8 @@ static enum status run(const struct args *a, struct job *j, struct error *err)
     struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_TRAIN};
     bool cluster = a->what == BENCH_CLUSTER;
     if (cluster) TRY(check_cluster(a, j, err));
+    if (j->leader && j->settings->train.device == DEVICE_CUDA)
+        log_line(LOG_WARN, "bench", "this times steps on the CPU; only mtps train uses train.device: cuda");
     if (cluster) j->settings->train.fresh_steps = 0; /* the speed of a long run */
     TRY(job_data(j, &data, err));
     TRY(job_agree(j, j->leader ? job_shape_choose(j, NULL, err) : ST_OK, "choosing the batch", err));

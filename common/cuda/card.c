@@ -58,6 +58,13 @@ enum status card_status(struct error *err)
     return card.status;
 }
 
+bool card_forget_full(void)
+{
+    if (card.status != ST_NOMEM) return false;
+    card.status = ST_OK;
+    return true;
+}
+
 enum status card_finish(struct error *err)
 {
     if (card.status == ST_OK) card_check(cuda.cuCtxSynchronize(), "cuCtxSynchronize");

@@ -19,8 +19,11 @@ bool card_is_open(void);
 const char *card_name(void);
 const char *card_kind(void);
 
-/* ST_NOMEM if the card was full, and ST_IO if it has failed. Only a new process can go on after that. */
+/* ST_NOMEM if the card was full, and ST_IO if it has failed. Only a new process can go on after the latter. */
 enum status card_status(struct error *err) MUST_USE;
+/* Forgets that the card was full, if that is its failure, and tells whether it was. The caller must drop all that it has
+ * made or queued since the card was last sound. */
+bool card_forget_full(void);
 /* Waits for all queued work, and gives card_status(). */
 enum status card_finish(struct error *err) MUST_USE;
 

@@ -143,10 +143,34 @@ def check_skipped_steps(t: Trial) -> str:
 
 
 def check_divergence(t: Trial) -> str:
-    config = spoilt("row >= 100")
-    cpu, card = t.train("cpu", config, CPU, code=INTERNAL), t.train("card", config, code=INTERNAL)
-    card.expect(skipped_steps(card) == skipped_steps(cpu) != [], f"the CPU says {skipped_steps(cpu)}")
+    """The card runs ahead of the host, which must still notice a divergence before it validates, saves or stops."""
+    stops_early = {"data.valid": "../new.csv", "train.eval_every": "5 steps"}
+    stops_early["train.early_stop"] = {"task": "click", "patience": 2}
+    ways = {
+        "plain": ({}, []),
+        "saving": ({"checkpoint": {"every": "5 steps", "keep": 1}}, []),
+        "validating": (stops_early, []),
+        "until": ({}, ["--until=15"]),
+    }
+    for way, (changes, words) in ways.items():
+        config = merged(spoilt("row >= 100"), changes | {"log.every": "1000 steps"})
+        cpu = t.train(f"cpu_{way}", config, CPU, *words, code=INTERNAL)
+        card = t.train(way, config, *words, code=INTERNAL)
+        card.expect(skipped_steps(card) == skipped_steps(cpu) != [], f"the CPU says {skipped_steps(cpu)}")
+        saved = [[path.name for path in run.checkpoints] for run in (card, cpu)]
+        card.expect(saved[0] == saved[1], f"it has the checkpoints {saved[0]}, and the CPU {saved[1]}")
     return skipped_steps(card)[-1]
+
+
+def check_late_skips(t: Trial) -> str:
+    """With staleness, a checkpoint's pause may be the first to hear of a skipped step."""
+    if not t.program.has_mpirun():
+        raise Skip("there is no mpirun")
+    lag = {"train.staleness": 2, "train.fresh_steps": 0, "checkpoint.every": "5 steps"}
+    for name, words in (("cpu", [CPU]), ("card", [])):
+        run = t.train(name, merged(spoilt("row == 140 or row == 300"), lag), *RANKS, *words)
+        run.expect(len(skipped_steps(run)) == run.result["skipped"] == 2, "it should warn of two skipped steps")
+    return "ranks that lag warn of each skipped step"
 
 
 def least_memory(t: Trial, config: Config) -> int:
@@ -175,6 +199,22 @@ def check_outgrown(t: Trial) -> str:
     small.expect(step and int(step[1]) > 1, "the tables should leave the card in the middle of the run")
     t.expect_equal(small, t.expect_tables(t.train("roomy", config), IS_LENT))
     return f"the tables leave the card at step {step[1]}, and no bit changes"
+
+
+def check_longer_lists(t: Trial) -> str:
+    """The last rows need larger buffers, for which a nearly full card has room only without the tables."""
+    config = merged(BASE, {
+        "features": ["user", {"name": "history", "split": " ", "dim": 1024}],
+        "tables.default": {"init": {"uniform": 0.01}, "optimizer": ADAM},
+        "tasks": {"click": {"label": "click"}},
+        "model": {"type": "dnn", "bottom": {"layers": []}, "towers": {"layers": []}},
+        "train.batch_size": 32,
+        "data.shuffle": False,
+    })  # fmt: skip
+    small = t.train("small", config, MTPS_EMULATOR_MEMORY=str(48 << 20), MTPS_EMULATOR_RACES="0")
+    small.expect(re.search(rf"{OUTGROWN} from step [1-9]", small.log), "the tables should leave the card midway")
+    t.expect_equal(small, t.expect_tables(t.train("roomy", config, MTPS_EMULATOR_RACES="0"), IS_LENT))
+    return "the tables make room for longer lists, and no bit changes"
 
 
 def expect_resumable(t: Trial, failed: Run, config: Config) -> str:
@@ -211,9 +251,11 @@ RUNS = {
     "run_signal": check_signal,
     "run_skipped_steps": check_skipped_steps,
     "run_divergence": check_divergence,
+    "run_late_skips": check_late_skips,
 }
 FAULTS = {
     "fault_outgrown": check_outgrown,
+    "fault_longer_lists": check_longer_lists,
     "fault_full": check_full,
     "fault_failing": functools.partial(check_failing, changes={}),
     "fault_failing_host": functools.partial(check_failing, changes=ON_HOST),

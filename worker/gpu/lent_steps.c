@@ -115,6 +115,14 @@ static enum status make_graphs(struct lent_steps *l, struct error *err)
     return card_finish(err); /* the uploads of the other queue must follow the clearing */
 }
 
+/* If the card had no room for what was being made, the steps go on without a loan, which needs less. */
+static enum status unless_full(struct lent_steps *l, enum status st)
+{
+    if (st != ST_NOMEM || !card_forget_full()) return st;
+    l->is_full = true;
+    return ST_OK;
+}
+
 static enum status borrow_dense(struct lent_steps *l, struct error *err)
 {
     const struct loan_dense d = l->on_card = l->of_server = lender_of(l)->dense(l->spec.port->server);
@@ -180,7 +188,7 @@ enum status lent_steps_create(const struct lent_steps_spec *spec, struct lent_st
     l->n_tasks = spec->session->spec.settings->n_tasks;
     l->n_families = spec->session->schema->n_tables;
     l->queued = l->sent = l->done = l->returned = spec->first_step;
-    const enum status st = fill(l, err);
+    const enum status st = unless_full(l, fill(l, err));
     if (st == ST_OK && !l->is_full)
         *out = l;
     else
@@ -279,8 +287,8 @@ static enum status count_ids(struct lent_steps *l, struct group *g, struct error
     lent_feed_count(l->feed, &blocks, l->needed);
     if (!gpu_layout_holds(&l->layout, l->needed)) {
         TRY(receive_all(l, err));
-        TRY(gpu_layout_make(&l->layout, l->spec.session, l->net, sizeof(uint64_t), l->needed, err));
-        TRY(make_graphs(l, err));
+        TRY(unless_full(l, gpu_layout_make(&l->layout, l->spec.session, l->net, sizeof(uint64_t), l->needed, err)));
+        if (!l->is_full) TRY(unless_full(l, make_graphs(l, err)));
         if (l->is_full) return ST_OK;
         blocks = blocks_of(l, g);
         lent_feed_count(l->feed, &blocks, l->needed);

@@ -78,7 +78,7 @@ static void take_outcome(void *trainer, const struct lent_step *s)
     if (!s->is_skipped) trainer_collect_losses(t, s->step);
     t->skipped += s->is_skipped;
     t->updates = s->updates;
-    trainer_add_outcome(t, (struct step_outcome){s->step + 1, s->is_skipped});
+    trainer_add_outcome(t, s->step + 1);
 }
 
 enum status lent_trainer_begin(struct trainer *t, struct error *err)

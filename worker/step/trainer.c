@@ -535,7 +535,6 @@ static void sleep_instead(struct trainer *t)
 enum status trainer_step_with_servers(struct trainer *t, uint32_t *flags, struct error *err)
 {
     size_t slot = t->step % t->n_slots;
-    const uint64_t skipped = t->skipped;
     struct wire_step message = empty_message(t, t->step + 1);
     message.flags = *flags;
     t->flags = (t->flags & WIRE_REQUESTS) | WIRE_SAVING;
@@ -562,7 +561,7 @@ enum status trainer_step_with_servers(struct trainer *t, uint32_t *flags, struct
     *flags = t->flags;
     t->flags = 0;
     t->step++;
-    trainer_add_outcome(t, (struct step_outcome){t->step, t->skipped > skipped});
+    trainer_add_outcome(t, t->step);
     step_profile_write(t->profile, t->step);
     return ST_OK;
 }
@@ -576,10 +575,11 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     return (t->lent ? lent_trainer_step : trainer_step_with_servers)(t, flags, err);
 }
 
-void trainer_add_outcome(struct trainer *t, struct step_outcome outcome)
+void trainer_add_outcome(struct trainer *t, uint64_t steps)
 {
     struct trainer_outcomes *o = &t->outcomes;
-    o->v[o->n_known++ % (sizeof o->v / sizeof *o->v)] = outcome;
+    o->v[o->n_known++ % (sizeof o->v / sizeof *o->v)] = (struct step_outcome){steps, t->skipped > o->skipped};
+    o->skipped = t->skipped;
 }
 
 bool trainer_take_outcome(struct trainer *t, struct step_outcome *out)

@@ -19,6 +19,7 @@ struct in_flight_step {
 struct trainer_outcomes {
     struct step_outcome v[2 * LENT_MOST_LAG];
     uint64_t n_known, n_taken;
+    uint64_t skipped; /* of the trainer, at the last outcome */
 };
 
 struct trainer {
@@ -75,7 +76,8 @@ void trainer_weigh_tasks(struct trainer *t);
 /* Notes the losses[n_tasks] of one of the worker's lanes. They count once trainer_collect_losses() is called. */
 void trainer_note_losses(struct trainer *t, uint64_t step, size_t lane, const struct batch *b, const double *losses);
 void trainer_collect_losses(struct trainer *t, uint64_t step);
-void trainer_add_outcome(struct trainer *t, struct step_outcome outcome);
+/* Adds the outcome after so many steps. It counts as skipped if a skip has become known since the last one. */
+void trainer_add_outcome(struct trainer *t, uint64_t steps);
 /* Returns the seconds since `start` without the waits for rows, which go to times.read. */
 double trainer_busy_since(struct trainer *t, double start);
 

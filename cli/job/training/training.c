@@ -447,10 +447,10 @@ static enum status follow(const struct training_options *a, struct job *j, struc
     const char *run_dir = j->settings->run_dir;
     json_t *result = NULL;
     log_show_times();
-    TRY(job_device_open_early(j, (struct device_origin){!a->fresh, a->replay}, true, err));
+    TRY(job_device_open_early(j, (struct device_origin){!a->fresh, a->replay}, !a->requests_only, err));
     TRY(job_agree(j, j->leader ? take_followed_place(a, j, p, err) : ST_OK, "run directory", err));
     TRY(inherit_share(j, p->mirror, err));
-    TRY(job_device_check(j, false, true, err)); /* the mirror may have brought the device */
+    TRY(job_device_check(j, a->requests_only, true, err)); /* the mirror may have brought the device */
     TRY(place_check_hosts(j, err));
     if (!j->leader) place_open_log(j);
     const struct follow_job spec = {.job = j,

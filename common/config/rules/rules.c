@@ -56,7 +56,7 @@ static bool has_binary_task(const struct settings *s)
 
 static bool has_attention(const struct settings *s)
 {
-    for (size_t i = 0; i < s->n_features; i++)
+    for (size_t i = 0; !preset_lacks_embeddings(&s->model) && i < s->n_features; i++)
         if (s->features[i].pool == POOL_ATTENTION) return true;
     return false;
 }

@@ -106,6 +106,8 @@ for step in '1 cuda --device cuda' '2 cuda' '3 cpu --device cpu' '4 cpu'; do
     rows "${words[0]}000" "${words[0]}200" >"log/${words[0]}.csv"
     expect_exit 0 "a followed job learns file ${words[0]} ${words[*]:2}" "${follow[@]}" "${words[@]:2}"
     same "  with ${words[1]}" "${words[1]}" "$(devices online)"
+    [ "${words[0]}" = 1 ] || continue
+    expect_exit 0 "  and forgets an id without a card" without_card "$MTPS" forget online --id user=3
 done
 
 retrain=("$MTPS" retrain m.yaml --test eval.csv --publish served --runs nights --force)
