@@ -45,7 +45,7 @@ set(may_serve_http "common/base;common/config;common/math;data/feature;serve/ver
 set(may_cli_init "common/base;common/config;common/math;common/store;data/counters/arithmetic;data/feature;data/raw;common/remote")
 set(may_cli_launch "common/base;common/net;common/store;common/remote")
 set(may_cli_report "common/base;common/config;common/store;worker")
-set(may_cli_compare "cli/config;cli/hints;cli/job;cli/report;common/base;common/config;common/math;common/store;data/raw/listing;model/assemble;worker")
+set(may_cli_compare "cli/config;cli/hints;cli/job;cli/report;common/base;common/config;common/cuda/card.h;common/math;common/store;data/raw/listing;model/assemble;worker")
 set(may_cli "common;data;model;ps;worker;serve;cli")
 set(may_tests "common;data;model;ps;worker;serve;cli")
 

@@ -20,7 +20,9 @@
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
+#include "common/config/device.h"
 #include "common/config/rules/rules.h"
+#include "common/cuda/card.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
@@ -160,6 +162,8 @@ enum status planner_load_cell(struct planner *p, const struct compare_cell *cell
     const struct rule_facts facts = {.has = {[TRAIT_COMPARE] = true, [TRAIT_FOLLOW] = (*out)->follow.enabled}};
     if (st == ST_OK) st = rules_check(RULES_TRAINING, NULL, &facts, p->err);
     if (st == ST_OK) st = train_check_device(*out, p->err);
+    /* Only the prepared rows tell whether the runs in an existing folder can be reused, which needs no card. */
+    if (st == ST_OK && device_needs_card(*out) && !p->c->args->dry_run && !file_exists(p->c->out)) st = card_find(p->err);
     if (st != ST_OK) {
         settings_destroy(*out);
         *out = NULL;

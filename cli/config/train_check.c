@@ -9,6 +9,7 @@
 #include "common/base/text/nearest.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
+#include "common/config/device.h"
 #include "common/config/rules/rules.h"
 #include "common/math/optim.h"
 #include "data/counters/warnings.h"
@@ -42,7 +43,7 @@ enum status train_check_job(const struct settings *s, struct error *err)
 
 enum status train_check_device(const struct settings *s, struct error *err)
 {
-    return rules_check(RULES_STEPPING, s, &(struct rule_facts){0}, err);
+    return device_needs_card(s) ? rules_check(RULES_STEPPING, s, &(struct rule_facts){0}, err) : ST_OK;
 }
 
 /* ---- the steps that need a model ---- */

@@ -98,7 +98,7 @@ static enum status compare_cards(struct job *j, struct error *err)
 
 enum status job_device_check(struct job *j, bool is_finished, bool opens, struct error *err)
 {
-    if (j->settings->train.device == DEVICE_CPU) return ST_OK;
+    if (!device_needs_card(j->settings)) return ST_OK;
     TRY(job_tell_flag(j, &is_finished, err));
     if (is_finished) return ST_OK;
     TRY(job_agree(j, j->leader ? train_check_device(j->settings, err) : ST_OK, "the configuration", err));

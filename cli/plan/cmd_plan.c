@@ -16,6 +16,7 @@
 #include "cli/plan/step_advice.h"
 #include "cli/plan/step_trial.h"
 #include "cli/plan/whole_job.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
 #include "common/base/smaller.h"
@@ -144,6 +145,8 @@ static enum status decide(struct planner *p, struct run_start *start, struct err
     struct settings *s = p->settings;
     struct job j = decide_alone(s, p->args->hosts);
     TRY(excuse_hot_start(decide_origin(s, start, err), err));
+    if (s->train.device == DEVICE_CUDA)
+        log_line(LOG_WARN, "plan", "this plans for the CPU; only mtps train uses train.device: cuda");
     p->written = shape_of(s);
     p->batch_is_auto = shape_batch_is_auto(s);
     p->lanes_are_auto = settings_lanes_auto(s);

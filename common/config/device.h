@@ -9,6 +9,13 @@
 
 #define DEVICE_KEY "train.device"
 
+/* Whether the settings ask for a card, and leave any step to it. */
+static inline bool device_needs_card(const struct settings *s)
+{
+    const struct train_cfg *t = &s->train;
+    return t->device == DEVICE_CUDA && (s->follow.enabled || !(t->has_max_steps && t->max_steps == 0));
+}
+
 /* Gives `device` to the run and to its earlier trainings, unless the user has chosen one. Settings that were not
  * loaded from a file stay as they are. */
 enum status device_inherit(struct settings *s, enum device device, struct error *err) MUST_USE;

@@ -135,23 +135,30 @@ static void start(int device)
     for (size_t i = 0; i < CARD_QUEUES; i++) (void)DRIVER(cuStreamCreate, &card.queues[i], STREAM_NON_BLOCKING);
 }
 
-enum status card_open(struct error *err)
+enum status card_find(struct error *err)
 {
-    if (card.is_open || card.status != ST_OK) return card_status(err);
-    int n = 0, device = 0;
+    if (card.kind[0] || card.status != ST_OK) return card_status(err);
+    int n = 0;
     char model[256] = "";
     TRY(cuda_load_driver(err));
     TRY(count_cards(&n, err));
     assert(n > 0);
     const int number = (int)(card.number % (size_t)n);
-    (void)DRIVER(cuDeviceGet, &device, number);
-    (void)DRIVER(cuDeviceGetName, model, sizeof model, device);
+    (void)DRIVER(cuDeviceGet, &card.device, number);
+    (void)DRIVER(cuDeviceGetName, model, sizeof model, card.device);
     snprintf(card.name, sizeof card.name, "%s (cuda:%d)", model, number);
-    card.architecture = 10 * attribute(device, ATTRIBUTE_MAJOR) + attribute(device, ATTRIBUTE_MINOR);
+    card.architecture = 10 * attribute(card.device, ATTRIBUTE_MAJOR) + attribute(card.device, ATTRIBUTE_MINOR);
     TRY(card_status(err));
     TRY(load_libraries(err));
-    describe_kind(model, device);
-    start(device);
+    describe_kind(model, card.device);
+    return card_status(err);
+}
+
+enum status card_open(struct error *err)
+{
+    if (card.is_open) return card_status(err);
+    TRY(card_find(err));
+    start(card.device);
     card.is_open = card.status == ST_OK;
     return card_status(err);
 }

@@ -11,8 +11,10 @@
 
 /* Says which card to open, modulo the number of visible ones. The default is 0. */
 void card_choose(size_t number);
-/* Loads NVIDIA's libraries and opens the card, unless that has been done. ST_USAGE says what is missing. The card stays
- * open until the process ends, and a child that is forked afterwards cannot use it. */
+/* Loads NVIDIA's libraries and finds the card, but takes none of its memory. ST_USAGE says what is missing. A child that
+ * is forked afterwards cannot use a card until it has started a new program. */
+enum status card_find(struct error *err) MUST_USE;
+/* Finds the card and opens it, unless that has been done. It stays open until the process ends. */
 enum status card_open(struct error *err) MUST_USE;
 bool card_is_open(void);
 /* Of the open card: a description for people, and all that the bits of a result depend on. */

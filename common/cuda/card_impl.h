@@ -8,6 +8,7 @@
 struct card {
     bool is_open;
     size_t number;
+    int device;
     int architecture; /* 90 for sm_90 */
     void *queues[CARD_QUEUES];
     void *blas;

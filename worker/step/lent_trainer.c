@@ -54,7 +54,6 @@ static enum status prepare_card(struct trainer *t, struct error *err)
     struct batch_rows rows;
     TRY(gpu_model_create(t->spec.session, &t->spec.card->model, err));
     tell_place(t);
-    if (t->step >= t->run_end) return ST_OK;
     const double start = clock_seconds();
     TRY(stream_rows(batches_stream(t->batches), t->first_lane, &rows, err));
     trainer_busy_since(t, start);
@@ -83,6 +82,7 @@ static void take_outcome(void *trainer, const struct lent_step *s)
 
 enum status lent_trainer_begin(struct trainer *t, struct error *err)
 {
+    if (t->step >= t->run_end) return ST_OK;
     if (!t->spec.card->model) TRY(prepare_card(t, err));
     if (!may_lend(t) || loan_end(t) == t->step) return ST_OK;
     const struct server_port *port = client_port(t->spec.client);

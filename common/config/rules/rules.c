@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/config/presets/presets.h"
+#include "common/config/tree/node.h"
 #include "common/kinds/loss.h"
 
 /* ---- conditions that do not fit into a row ---- */
@@ -64,6 +65,9 @@ static bool has_attention(const struct settings *s)
 static bool runs_on_card(const struct block_cfg *block)
 {
     static const char *const kinds[] = {"mlp", "mixture", "concat", "slice", "linear", "wide", "stop_gradient"};
+    const struct node *options = block->kind.value;
+    const struct node *last = options && options->kind == NODE_MAP ? node_get(options, "last") : NULL;
+    if (last && last->kind == NODE_SCALAR && !strcmp(last->text, "sigmoid")) return false;
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
         if (!strcmp(block->kind.key, kinds[i])) return true;
     return false;

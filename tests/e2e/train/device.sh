@@ -13,6 +13,7 @@ expect_error 64 "$no_card" "a new run is refused" "$MTPS" "${cuda[@]}" --run-dir
 check "  with the way out" grep -q -e '^hint: .*--device cpu' "$err"
 expect_error 64 "$no_card" "also on ranks" ranks 3 "$MTPS" "${cuda[@]}" --run-dir new --servers 1
 expect_error 64 "$no_card" "also if it follows a log" "$MTPS" "${cuda[@]}" --run-dir new --follow
+expect_error 64 "$no_card" "and so is a comparison" "$MTPS" compare small.yaml --device cuda --set data.cache=new
 check "  and none has left a run or prepared data" test ! -e new -a ! -e runs
 expect_error 64 'train.device' "an unknown device is refused" "$MTPS" train small.yaml --device tpu
 
@@ -36,6 +37,7 @@ check "  and trains nothing" grep -q 'Nothing is new' "$out"
 
 # ---- no step
 expect_exit 0 "a finished run needs no card" "$MTPS" train run --device cuda
+expect_exit 0 "nor does a start without steps" "$MTPS" train --from run --device cuda --set train.max_steps=0 --run-dir idle
 expect_exit 0 "nor does a check" "$MTPS" config check small.yaml --set train.device=cuda
 expect_exit 0 "nor a plan" "$MTPS" plan small.yaml --set train.device=cuda
 expect_exit 0 "nor scoring" "$MTPS" eval -c small.yaml --ckpt run --set train.device=cuda
@@ -50,7 +52,9 @@ members=(--set model.members=2)
 rule='model.members above 1 cannot be combined with train.device: cuda'
 expect_error 64 "$rule" "the model is refused before the card is missed" "$MTPS" "${cuda[@]}" "${members[@]}" --run-dir new
 expect_error 64 "$rule" "also in a dry run" "$MTPS" "${cuda[@]}" "${members[@]}" --run-dir dry --dry-run
-expect_error 64 "$rule" "and in a comparison" "$MTPS" compare small.yaml --device cuda --vary model.members=1,2
+expect_error 64 "$rule" "and in a comparison" "$MTPS" compare small.yaml --device cuda --vary model.members=2,3
+expect_error 64 'last: sigmoid.* cannot be combined' "so is an option of a block" "$MTPS" "${cuda[@]}" --run-dir new --set \
+    'model={type: blocks, blocks: [{name: h, mlp: {out: 3, last: sigmoid}, of: "*"}, {name: t, mlp: {out: 1}, of: h, for: tasks}], output: [t]}'
 expect_exit 0 "the CPU trains it" "$MTPS" train small.yaml "${members[@]}" --run-dir two
 expect_exit 0 "  and the finished run is not refused" "$MTPS" train two --device cuda
 expect_exit 0 "  nor is its scoring" "$MTPS" eval -c small.yaml "${members[@]}" --ckpt two --set train.device=cuda
