@@ -30,13 +30,13 @@ add_dependencies(mtps_job mtps_build_id)
 mtps_library(eval
   SOURCES eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
     job/edited_inputs.c job/named_files.c job/scoring.c
-    predict/from_bundle.c predict/like_its_run.c predict/score_file.c
+    predict/from_bundle.c predict/like_its_run.c predict/row_clock.c predict/score_file.c
   PUBLIC mtps::job mtps::cli mtps::export mtps::worker mtps::prepared mtps::model mtps::store)
 
 # All of `mtps retrain` but its training.
 mtps_library(retrain
   SOURCES retrain/broken_tables.c retrain/candidate.c retrain/counted.c retrain/stale_counts.c retrain/from_scratch.c retrain/lost_labels.c
-    retrain/misplaced_labels.c retrain/promotion.c retrain/reissue.c retrain/retrain_options.c
+    retrain/doubted_labels.c retrain/misplaced_labels.c retrain/promotion.c retrain/reissue.c retrain/retrain_options.c
     retrain/run_note.c retrain/runs.c retrain/runs_folder.c retrain/runs_source.c retrain/runs_versions.c
     retrain/stored_run.c retrain/served_tables.c retrain/survey.c retrain/unread_rows.c upgrade/older_run.c
   PUBLIC mtps::eval

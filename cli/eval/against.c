@@ -112,8 +112,8 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
     TRY(agree(c, assemble_loss(&c->arena, cfg, &judged.formula, err), err));
     TRY(paired_losses_sum(&pair, &c->slices, &j, err));
     *out = (struct task_finding){.has_served = j.has_served, .evidence = j.evidence, .signal = j.signal};
-    const double arrived = task < FACTS_TASKS ? c->facts->arrived[task] : 1;
-    if (arrived > 0 && arrived < 1 && judge_predicts_mean(&judged) && loss_entries[judged.loss]->link != LINK_EXPM1) {
+    const double arrived = judge_share_arrived(&judged, facts_arrived(c->facts, task));
+    if (arrived > 0) {
         j = (struct judging){&judged, j.limits, j.has_served, .arrived = arrived};
         TRY(paired_losses_sum(&pair, &c->slices, &j, err));
         out->arrived = arrived;
@@ -377,7 +377,7 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
 }
 
 /* Measures the new model alone, when no version is served yet. Any model is better than none, so its tasks get no
- * verdicts. It is still checked whether the test labels fit its predictions, and how well it ranks them. */
+ * verdicts. It is still measured how well it ranks the test labels. */
 static enum status measure_first(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;

@@ -31,6 +31,11 @@ struct test_facts {
     double arrived[FACTS_TASKS]; /* the share of each task's labels that has arrived */
 };
 
+static inline double facts_arrived(const struct test_facts *facts, size_t task)
+{
+    return task < FACTS_TASKS ? facts->arrived[task] : 1;
+}
+
 struct against_spec {
     const struct test_facts *facts; /* or NULL */
     struct from_bundle_spec candidate;

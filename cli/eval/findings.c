@@ -2,10 +2,8 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/log.h"
-#include "data/feature/expr/expr.h"
 
 /* Returns the verdict on the new model against the served one, for one task. Each model is measured with its own
  * side tables. If both were also measured with the same tables, the worse of the two verdicts is returned. */
@@ -15,33 +13,6 @@ static enum judge_verdict verdict_of(const struct task_finding *f, double tolera
     if (!f->has_same_tables) return own;
     const enum judge_verdict same = judge_verdict(&f->same_tables, true, tolerance);
     return same > own ? same : own;
-}
-
-/* ---- labels that counters count ---- */
-
-/* Whether two expressions read a common column. A text that is no expression is the name of a column. */
-static bool share_column(const struct text_cfg *a, const struct text_cfg *b)
-{
-    struct expr *x = NULL, *y = NULL;
-    if (!a->text || !b->text) return false;
-    bool shares = !strcmp(a->text, b->text);
-    if (expr_parse(a, NULL, 0, &x, NULL) == ST_OK && expr_parse(b, NULL, 0, &y, NULL) == ST_OK)
-        for (size_t i = 0; i < expr_n_columns(x); i++)
-            for (size_t k = 0; k < expr_n_columns(y); k++) shares |= !strcmp(expr_column(x, i), expr_column(y, k));
-    expr_destroy(x);
-    expr_destroy(y);
-    return shares;
-}
-
-/* Whether a counter other than a history reads a column of the label. A history that lacks a day is only a little
- * stale, but a count or a mean shifts every score. */
-static bool is_counted(const struct data_cfg *d, const struct text_cfg *label)
-{
-    for (const struct counter_cfg *c = d->counters; c < d->counters + d->n_counters; c++)
-        if (c->kind != COUNTER_LIST &&
-            (share_column(label, &c->mean) || share_column(label, &c->sum) || share_column(label, &c->where)))
-            return true;
-    return false;
 }
 
 /* ---- the result ---- */
@@ -92,7 +63,10 @@ static void warn_of_late_labels(const char *task, const struct task_evidence *e,
 static bool add_task(json_t *result, const struct settings *s, const struct task_cfg *t, const struct task_finding *f,
                      const char *what)
 {
-    static const char *const names[] = {[JUDGE_TOO_FEW] = "too few", [JUDGE_OK] = "ok", [JUDGE_WORSE] = "worse"};
+    static const char *const names[] = {[JUDGE_TOO_FEW] = "too few",
+                                        [JUDGE_EQUAL_LABELS] = "equal labels",
+                                        [JUDGE_OK] = "ok",
+                                        [JUDGE_WORSE] = "worse"};
     const struct task_evidence *e = finding_evidence(f);
     const enum judge_verdict verdict = verdict_of(f, s->guard.tolerance);
     const bool is_ignored = settings_names_fit(&s->guard.ignore, t->name);
@@ -104,14 +78,6 @@ static bool add_task(json_t *result, const struct settings *s, const struct task
     return json_object_set_new(result, "worse", json_true()) == 0;
 }
 
-static bool add_doubt(json_t *result, const struct settings *s, const struct task_cfg *t, const struct task_evidence *e)
-{
-    const bool is_upside_down = e->agreement < -CERTAIN_ALWAYS;
-    if (e->worth.rows < EVIDENCE_LEAST_ROWS || (!task_is_biased(e) && !is_upside_down)) return true;
-    if (settings_names_fit(&s->guard.ignore, t->name)) return true;
-    return !is_counted(&s->data, &t->label) || put(result, "doubted_labels", t->name, json_real(e->labels / e->after));
-}
-
 json_t *findings_result(const struct settings *s, const struct task_finding *findings, const struct compared_rows *rows)
 {
     json_t *result = json_pack("{s:b, s:{}}", "worse", false, "tasks");
@@ -119,7 +85,6 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
     for (size_t k = 0; is_whole && k < s->n_tasks; k++) {
         const struct task_finding *f = &findings[k];
         if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, rows->what);
-        is_whole = is_whole && add_doubt(result, s, &s->tasks[k], finding_evidence(f));
     }
     if (is_whole && rows->in_test)
         is_whole = put(result, "sample", "rows", json_integer((json_int_t)rows->in_sample)) &&
@@ -132,12 +97,6 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
 bool findings_are_worse(const json_t *result)
 {
     return json_is_true(json_object_get(result, "worse"));
-}
-
-const char *findings_doubted_task(const json_t *result)
-{
-    void *first = json_object_iter(json_object_get(result, "doubted_labels"));
-    return first ? json_object_iter_key(first) : NULL;
 }
 
 /* ---- the text ---- */

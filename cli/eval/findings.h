@@ -42,9 +42,6 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
                         const struct compared_rows *rows);
 
 bool findings_are_worse(const json_t *result);
-/* Returns the name of a task whose test labels may be broken and would also corrupt a counter: they are far from the
- * new model's predictions, and a counter reads them. NULL if there is none. */
-const char *findings_doubted_task(const json_t *result);
 /* Append and print the result as text: a line for each task, and one more if only a sample of the rows was compared. */
 void findings_describe(const json_t *result, const char *served, struct buffer *out);
 void findings_print(const json_t *result, const char *served);

@@ -138,6 +138,9 @@ enum status measure_rows(struct job *j, const struct measure_spec *spec, struct 
     health_destroy(watched.health);
     unseen_destroy(watched.unseen);
     slices_free(f.slices, f.n_slices);
-    mem_free(f.results);
+    if (st == ST_OK && spec->metrics)
+        *spec->metrics = f.results;
+    else
+        mem_free(f.results);
     return st;
 }

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "cli/job/job.h"
+#include "model/metrics/metric.h"
 
 struct measure_spec {
     struct dataset *data;      /* the session's train, valid or eval */
@@ -16,6 +17,7 @@ struct measure_spec {
     bool uncalibrated;
     bool is_last;  /* this is the job's last use of the servers' embedding rows, so they may be freed */
     json_t **json; /* gets the leader's result; if it is NULL, the leader prints text */
+    struct metric_result **metrics; /* NULL, or gets [n_scores] results, which the caller frees (mem_free) */
 };
 
 /* Measures the model on spec->data. Collective over the workers. A failure may be that of one worker alone. */

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdatomic.h>
 
+#include "cli/predict/row_clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/clock.h"
 #include "common/base/cpu_account.h"
@@ -12,10 +13,7 @@
 #include "common/base/os/control_group.h"
 #include "common/base/parallel.h"
 #include "common/base/phase.h"
-#include "common/config/seen.h"
-#include "data/counters/arithmetic/key.h"
 #include "data/feature/values/values.h"
-#include "data/raw/raw.h"
 #include "serve/infer/counter_ages.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/list_new_items.h"
@@ -43,9 +41,7 @@ struct testing {
     struct row_outcomes *out;
     struct scored_limits limits;
     struct row_scoring *scoring;
-    struct expr *time;    /* computes a test row's time; NULL if the model or the test files have none */
-    const char **columns; /* [n_columns] that `time` reads */
-    size_t n_columns;
+    struct row_clock clock;
     double counted_until;
     atomic_size_t n_scored;
     double told_at; /* when thread 0 last logged the progress */
@@ -59,48 +55,11 @@ struct slice_work {
     size_t n_paired; /* for ROWS_PAIRED: how many rows of the other bundle's sample were found in this slice */
 };
 
-/* Parses the model's time expression into s->time, or leaves that NULL if the test files lack its columns. They may,
- * since a model without counters needs no time to score a row. */
-static enum status parse_optional_time(struct testing *s, const struct text_cfg *clock, struct error *err)
-{
-    struct raw_columns columns;
-    struct data_cfg data = s->spec->settings->data;
-    data.n_joins = data.n_counters = 0; /* reads only the test files' columns; side tables' files may be gone */
-    TRY(raw_columns_read(&data, s->spec->source, &columns, err));
-    enum status st = expr_parse(clock, columns.names, columns.n, &s->time, err);
-    raw_columns_close(&columns);
-    if (st != ST_OK) s->time = NULL;
-    return st == ST_USAGE ? ST_OK : st;
-}
-
-static enum status open_time(struct testing *s, struct error *err)
-{
-    const struct mtps_model *m = s->spec->model;
-    const struct text_cfg *clock = seen_clock(&m->settings->data);
-    const struct raw_columns *log = &m->history.log_columns;
-    if (clock && m->counters.n)
-        TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &s->time, err));
-    else if (clock && !isnan(m->learnt_until))
-        TRY(parse_optional_time(s, clock, err));
-    if (!s->time) return ST_OK;
-    s->counted_until = counter_ages_log_end(m);
-    s->n_columns = expr_n_columns(s->time);
-    s->columns = mem_array(s->n_columns + 1, sizeof *s->columns);
-    if (!s->columns) return mem_error(err, WHAT, s->n_columns * sizeof *s->columns);
-    for (size_t i = 0; i < s->n_columns; i++) s->columns[i] = expr_column(s->time, i);
-    return ST_OK;
-}
-
 /* Returns the row's time, or NaN if it has none. A value too small to be a date also gives NaN: it is only a
  * position within a user's rows, and cannot tell whether the row is older than the model. */
 static double time_of(const struct slice_work *w, const struct text *cells)
 {
-    const struct testing *s = w->testing;
-    struct value v;
-    struct error ignored;
-    double time = NAN;
-    if (expr_eval(s->time, cells, w->scratch, &v, &ignored) != ST_OK) return NAN;
-    if (counter_time(&s->spec->settings->data.values, &v, &time, &ignored) != ST_OK) return NAN;
+    const double time = row_clock_time(&w->testing->clock, cells, w->scratch);
     return time >= VALUES_EARLIEST_TIME ? time : (double)NAN;
 }
 
@@ -127,8 +86,8 @@ static enum status take_block(void *slice_work, const struct scored_block *b, st
         for (size_t k = 0; k < width; k++)
             out->v[out->rows.all * width + k] =
                 (struct row_outcome){b->labels[at + k], b->weights[at + k], b->durations[at + k], b->scores[at + k]};
-        if (!s->time) continue;
-        double time = time_of(w, b->kept + row * s->n_columns);
+        if (!s->clock.expr) continue;
+        double time = time_of(w, b->kept + row * s->clock.n_columns);
         for (size_t k = 0; time <= s->limits.old_until && k < width; k++) out->v[out->rows.all * width + k].label = NAN;
         if (time > s->limits.log_end) continue;
         out->rows.covered += time <= s->counted_until;
@@ -201,14 +160,15 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad, struc
 {
     const struct from_bundle_spec *spec = s->spec;
     const bool takes_all = s->limits.rows == ROWS_ALL;
-    enum status st = open_time(s, err);
+    enum status st = row_clock_open(spec, &s->clock, err);
+    if (s->clock.expr) s->counted_until = counter_ages_log_end(spec->model);
     const struct score_rows_spec rows = {.settings = spec->settings,
                                          .source = spec->source,
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = spec->as_requests,
                                          .joins_files = spec->joins_files,
-                                         .keep = s->columns,
-                                         .n_keep = s->n_columns,
+                                         .keep = s->clock.columns,
+                                         .n_keep = s->clock.n_columns,
                                          .keep_option = "data.time",
                                          .model = spec->model,
                                          .every_row = true,
@@ -217,8 +177,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad, struc
     if (st == ST_OK) st = score_rows_open(&rows, bad, &s->scoring, err);
     if (st == ST_OK) st = score_slices(s, err);
     score_rows_close(s->scoring);
-    expr_destroy(s->time);
-    mem_free(s->columns);
+    row_clock_close(&s->clock);
     return st;
 }
 

@@ -1,6 +1,7 @@
 #include "cli/predict/from_bundle.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <math.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "cli/job/edited_inputs.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/like_its_run.h"
+#include "cli/predict/row_clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
@@ -35,7 +37,12 @@ struct predicting {
     bool has_early_row;                        /* the bundle's counters may hold some row's label */
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] for the current block of rows */
     float *values;                             /* the scores of one row, then its named scores */
-    uint64_t n_rows;
+    /* It is open if the rows that are no later than the bundle's counters are left out of the metrics. */
+    struct row_clock clock;
+    struct expr_scratch *scratch;
+    const char **keep; /* [n_keep] the columns of the output, then those of the clock */
+    size_t n_keep;
+    uint64_t n_rows, n_covered;
     struct bad_rows bad;
     struct arena arena; /* owns the arrays */
 };
@@ -204,7 +211,7 @@ static enum status write_block(struct predicting *p, const struct scored_block *
     struct score_lines *lines = score_file_lines(p->file, 0);
     size_t n_keep = p->spec->file->n_keep;
     for (size_t row = 0; row < b->n; row++) {
-        for (size_t k = 0; k < n_keep; k++) score_lines_put_kept(lines, b->kept[row * n_keep + k]);
+        for (size_t k = 0; k < n_keep; k++) score_lines_put_kept(lines, b->kept[row * p->n_keep + k]);
         score_lines_put_values(lines, values_of(p, b, row));
     }
     score_lines_end_block(lines);
@@ -216,6 +223,18 @@ static bool wants_vectors(const struct from_bundle_spec *spec)
     return spec->file && spec->file->vectors;
 }
 
+/* Drops the labels of the rows that are no later than the bundle's counters, which may hold these labels. */
+static void leave_out_covered(struct predicting *p, const struct scored_block *b)
+{
+    const size_t n_scores = p->spec->settings->n_scores;
+    for (size_t row = 0; row < b->n; row++) {
+        const struct text *cells = b->kept + (row + 1) * p->n_keep - p->clock.n_columns;
+        if (!(row_clock_time(&p->clock, cells, p->scratch) <= p->spec->model->counters.until)) continue;
+        for (size_t i = 0; i < n_scores; i++) p->labels[row * n_scores + i] = NAN;
+        p->n_covered++;
+    }
+}
+
 static enum status take_block(void *arg, const struct scored_block *b, struct error *err)
 {
     struct predicting *p = arg;
@@ -225,6 +244,7 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
     if (!p->metric) return ST_OK;
     p->has_early_row |= b->has_early_row;
     p->labelled |= has_label(b, s->n_tasks);
+    if (p->clock.expr) leave_out_covered(p, b);
     TRY(metric_add(p->metric, b->index, b->n, p->scores, p->logits, p->labels, scorer_weighs(s) ? p->weights : NULL,
                    b->group, err));
     metric_add_named(p->metric, b->index, b->named);
@@ -248,8 +268,9 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = spec->as_requests,
                                          .joins_files = spec->joins_files,
-                                         .keep = file->keep,
-                                         .n_keep = file->n_keep,
+                                         .keep = p->keep,
+                                         .n_keep = p->n_keep,
+                                         .n_own_keep = p->clock.n_columns,
                                          .keep_option = "--keep",
                                          .keeps_written = true,
                                          .keeps_exact = row_form_kept_type(&file->form) == ROW_COPY,
@@ -278,12 +299,19 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     const struct settings *s = spec->settings;
     struct metric_result *results;
     if (spec->file && !p->labelled) return ST_OK;
-    if (spec->file && p->has_early_row) {
+    const bool covers_few = p->n_covered && bundle_past_covers_few(p->n_covered, p->n_rows);
+    const bool covers_all = p->n_covered && p->n_covered == p->n_rows;
+    if (spec->file && (covers_all || (p->has_early_row && !covers_few))) {
         log_line(LOG_INFO, "data",
                  "no metrics are printed, since the counters may hold some of these rows' labels; "
                  "`mtps eval RUN FILE` measures them");
         return ST_OK;
     }
+    if (p->n_covered)
+        log_line(LOG_INFO, "data",
+                 "%s: the metrics leave out %" PRIu64 " of %" PRIu64 " rows, which are no later than the bundle's "
+                 "counters",
+                 spec->what, p->n_covered, p->n_rows);
     *out = results = mem_zeroed(s->n_scores, sizeof *results);
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
@@ -320,6 +348,24 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     TRY(evaluator_metric(s, s->n_scores, &p->metric, err));
     metric_set_named(p->metric, evaluator_n_named(s), s->n_scores);
     return ST_OK;
+}
+
+/* Lists the columns to keep. They include those of the rows' time, if rows are measured with counters that come from
+ * the bundle's states and may already hold some of them. */
+static enum status choose_kept(struct predicting *p, struct error *err)
+{
+    const struct from_bundle_spec *spec = p->spec;
+    const struct counter_past *past = spec->settings->data.counter_past;
+    const size_t n_written = spec->file ? spec->file->n_keep : 0;
+    if (p->metric && spec->model->counters.n && (spec->as_requests || (past && past->stand_in.allows_old_rows))) {
+        TRY(row_clock_open(spec, &p->clock, err));
+        TRY(expr_scratch_create(&p->scratch, err));
+    }
+    p->n_keep = n_written + p->clock.n_columns;
+    ARENA_ARRAY(&p->arena, p->keep, p->n_keep + 1);
+    for (size_t i = 0; p->keep && i < p->n_keep; i++)
+        p->keep[i] = i < n_written ? spec->file->keep[i] : p->clock.columns[i - n_written];
+    return arena_status(&p->arena, "scores", err);
 }
 
 static bool is_stored_command(const struct source_cfg *source, const char *bundle)
@@ -396,11 +442,14 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     if (!continued.joins_files) warn_of_own_tables(spec->model, spec->settings);
     TRY(continue_counters(&continued, &settings, err));
     enum status st = open_predicting(&p, err);
+    if (st == ST_OK) st = choose_kept(&p, err);
     if (st == ST_OK) st = spec->file ? score_file_make(spec->file, &source, err) : score_all(&p, err);
     if (st == ST_OK) warn_bad_rows(&p.bad);
     if (st == ST_OK) st = finish_metrics(&p, metrics, err);
     *rows = p.n_rows;
     metric_destroy(p.metric);
+    expr_scratch_destroy(p.scratch);
+    row_clock_close(&p.clock);
     arena_close(&p.arena);
     return st;
 }

@@ -31,7 +31,8 @@ struct from_bundle_spec {
 };
 
 /* Scores all rows. *metrics (mem_free) has settings->n_scores results. If a file of scores is written too, *metrics
- * is NULL if no row has a label, if the counters cover a row, or if that file has vectors or is standard output. */
+ * is NULL if no row has a label, if the counters cover many rows, or if that file has vectors or is standard output.
+ * The metrics leave out a few rows that the bundle's counters cover (bundle_past_covers_few()). */
 enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *rows, struct metric_result **metrics,
                               struct error *err) MUST_USE;
 

@@ -8,6 +8,7 @@
 #include "cli/config/idle_keys.h"
 #include "cli/job/job_device.h"
 #include "cli/job/lead.h"
+#include "cli/job/scoring.h"
 #include "cli/job/training/training.h"
 #include "cli/plan/memory_notice.h"
 #include "cli/retrain/promotion.h"
@@ -206,6 +207,8 @@ static enum status retry_if_due(struct retraining *r, struct error *err)
     json_decref(p->test);
     json_decref(p->comparison);
     p->test = p->comparison = NULL;
+    mem_free(p->metrics);
+    p->metrics = NULL;
     log_file(NULL); /* closes the log, since its run may be removed */
     TRY(job_agree(j, ST_OK, "--runs", err));
     TRY(job_agree(j, j->leader ? runs_begin_another(&r->runs, err) : ST_OK, "--runs", err));
@@ -261,6 +264,7 @@ static void print_json(const struct retraining *r)
 static void print_text(const struct retraining *r)
 {
     const struct promotion *p = &r->promotion;
+    if (p->metrics) scoring_print_metrics(r->settings, p->metrics, "");
     if (p->comparison) findings_print(p->comparison, p->options->publish);
     if (r->reissue) printf(REISSUED ".\n", r->runs.live, (unsigned long long)r->reissue);
     if (!r->reissue && p->outcome == PROMOTION_UNCHANGED)
@@ -328,6 +332,7 @@ int cmd_retrain(int argc, char **argv)
     int code = job_close(&r.job, st, &err);
     json_decref(r.promotion.test);
     json_decref(r.promotion.comparison);
+    mem_free(r.promotion.metrics);
     settings_destroy(r.settings);
     retrain_config_close(&r.config);
     buffer_close(&r.typed);

@@ -10,6 +10,7 @@
 #include "cli/job/scoring.h"
 #include "cli/retrain/candidate.h"
 #include "cli/retrain/counted.h"
+#include "cli/retrain/doubted_labels.h"
 #include "cli/retrain/reissue.h"
 #include "cli/retrain/stale_counts.h"
 #include "cli/retrain/survey.h"
@@ -36,6 +37,7 @@ struct work {
     struct source_cfg test;
     struct test_facts facts;
     struct label_signal *signals; /* [FACTS_TASKS] how well both models order each task's labels; leader only */
+    json_t *doubted_labels;       /* the result of doubted_labels_find() */
     struct publisher *publisher;  /* only the leader has one */
     bool fails_alone;             /* the other workers do not know of this worker's failure */
 };
@@ -164,12 +166,18 @@ static enum status measure_test(struct work *w, struct error *err)
                                       .what = w->test_file,
                                       .checkpoint = w->run->path,
                                       .step = w->step,
-                                      .json = &w->p->test};
+                                      .json = &w->p->test,
+                                      .metrics = &w->p->metrics};
     st = measure_rows(w->p->job, &spec, err);
     w->fails_alone = st != ST_OK;
     TRY(st);
     TRY(agree(w, leads(w->run) ? store_test(w, err) : ST_OK, err));
-    return crew_tell(w->run->spec->crew, &w->facts, sizeof w->facts, "the test", err);
+    TRY(crew_tell(w->run->spec->crew, &w->facts, sizeof w->facts, "the test", err));
+    if (!w->p->options->counts_test || w->p->options->force) return ST_OK;
+    struct job *j = w->p->job;
+    const struct scorer_spec scorer = {
+        .session = w->session, .data = w->session->eval, .client = j->client, .crew = &j->crew, .threads = j->threads};
+    return doubted_labels_find(&scorer, &w->facts, &w->doubted_labels, err);
 }
 
 static enum status test(struct work *w, struct error *err)
@@ -245,7 +253,7 @@ static void keep_for_inspection(const struct work *w)
  * version with these counts is published without another test. */
 static bool trusts_test_rows(const struct work *w)
 {
-    const char *task = findings_doubted_task(w->p->comparison);
+    const char *task = json_object_iter_key(json_object_iter(w->doubted_labels));
     if (task)
         log_line(LOG_WARN, "retrain",
                  "%s: the labels of task %s are far from the model's predictions, so --count-test "
@@ -395,6 +403,8 @@ static enum status store_verdict(struct work *w, enum status compared, struct er
     if (compared == ST_DATA && served_is_damaged && !*err->hint)
         error_hint(err, compared, "remove the damaged version's folder, or use --force to publish without comparing");
     TRY(compared);
+    if (w->doubted_labels && json_object_set(w->p->comparison, "doubted_labels", w->doubted_labels))
+        return mem_error(err, "the comparison", 0);
     warn_of_missing_states(w);
     findings_describe(w->p->comparison, w->p->options->publish, &text);
     TRY(write_file(w, "comparison.txt", &text, err));
@@ -461,6 +471,7 @@ static enum status run_promotion(void *promotion, struct train_run *r, uint64_t 
     memory_use_listen(p->memory_listener);
     p->status = promote(&w, &p->err);
     publisher_close(w.publisher);
+    json_decref(w.doubted_labels);
     if (p->status != ST_PEER && !w.fails_alone) return ST_OK;
     *err = p->err;
     return p->status;

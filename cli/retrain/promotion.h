@@ -13,6 +13,7 @@
 #include "cli/retrain/from_scratch.h"
 #include "cli/retrain/runs.h"
 #include "common/base/os/memory_use.h"
+#include "model/metrics/metric.h"
 #include "worker/run.h"
 
 enum promotion_outcome { PROMOTION_PUBLISHED, PROMOTION_UNCHANGED, PROMOTION_WORSE };
@@ -34,12 +35,13 @@ struct promotion {
     enum status status;
     struct error err;
 
-    /* The results, at the leader. The caller releases the JSON, which may be NULL. */
+    /* The results, at the leader. The caller releases the JSON and the metrics, which may be NULL. */
     enum promotion_outcome outcome;
     /* The model is worse, and training from scratch may help (from_scratch.h). */
     bool retries_from_scratch;
     uint64_t version; /* the version that is served in the end */
     json_t *test, *comparison;
+    struct metric_result *metrics; /* [n_scores] those of `test` */
 };
 
 struct run_sequel promotion_sequel(struct promotion *p);

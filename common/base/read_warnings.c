@@ -31,11 +31,16 @@ static bool is_first_time(uint64_t key, uint64_t count)
     return atomic_exchange(&logged[hash % SLOTS], mark) != mark;
 }
 
+static bool is_only_for_many(const struct collected_warning *w)
+{
+    return w->text[0] == WARNED_IF_MANY[0];
+}
+
 static void log_warning(const struct collected_warning *w)
 {
     char line[sizeof w->text + sizeof w->path] = "";
     size_t n = 0;
-    for (const char *at = w->text; *at && n < sizeof line; at++)
+    for (const char *at = w->text + is_only_for_many(w); *at && n < sizeof line; at++)
         if (*at == WARNED_PATH[0] && w->path[0])
             n += (size_t)snprintf(line + n, sizeof line - n, "%s", w->path);
         else if (*at == WARNED_COUNT[0] && w->count)
@@ -47,8 +52,11 @@ static void log_warning(const struct collected_warning *w)
 
 void read_warnings_log(const struct read_warnings *all)
 {
-    for (size_t i = 0; i < all->n; i++)
-        if (is_first_time(all->v[i].key, all->v[i].count)) log_warning(&all->v[i]);
+    for (size_t i = 0; i < all->n; i++) {
+        const struct collected_warning *w = &all->v[i];
+        if (is_only_for_many(w) && !(all->n_rows && read_warnings_are_many(w->count, all->n_rows))) continue;
+        if (is_first_time(w->key, w->count)) log_warning(w);
+    }
 }
 
 /* ---- collecting ---- */

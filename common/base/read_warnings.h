@@ -18,6 +18,14 @@
  * may grow. */
 #define WARNED_PATH "\001"
 #define WARNED_COUNT "\002"
+/* Begins the format of a warning that counts rows, and is needless if they are few (read_warnings_are_many()). */
+#define WARNED_IF_MANY "\003"
+
+/* Whether n is over 1 % of n_rows. */
+static inline bool read_warnings_are_many(uint64_t n, uint64_t n_rows)
+{
+    return n > n_rows / 100;
+}
 
 /* Describes a warning about input files. Every field may be 0. Warnings with the same format and subject become one
  * line, which has the first of their paths in alphabetical order and the sum of their counts. */
@@ -45,6 +53,7 @@ struct read_warnings {
     struct collected_warning *v;
     size_t n, capacity;
     bool failed; /* a warning was lost for lack of memory */
+    uint64_t n_rows; /* the rows that were read; while it is 0, no warning with WARNED_IF_MANY is logged */
     /* A callback that returns true for a file whose warnings are to be dropped, or NULL. Any thread may call it. */
     bool (*ignores)(const void *arg, const char *path);
     const void *arg;

@@ -1,5 +1,6 @@
 /* Statistics once they are known: transforms, and what they say. fit_compute.c makes
  * them, fit_arrays.c stores them. */
+#include <float.h>
 #include <math.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -191,7 +192,11 @@ bool fit_input_range(const struct fit *f, size_t k, double *low, double *high)
 bool fit_reaches_limit(const struct fit *f, size_t k, double low, double high)
 {
     const struct fit_column *c = &f->columns[k];
-    return c->has_range && (low <= (double)c->least || high >= (double)c->most);
+    if (!c->has_range) return false;
+    /* A limit has no effect on a side where the column's own transforms, such as `clip`, allow no more. */
+    const float lowest = (float)fit_transform_first(c, -FLT_MAX, c->cfg->n_transforms);
+    const float highest = (float)fit_transform_first(c, FLT_MAX, c->cfg->n_transforms);
+    return (low <= (double)c->least && lowest != c->least) || (high >= (double)c->most && highest != c->most);
 }
 
 bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out)

@@ -97,18 +97,35 @@ static enum status take_states(const struct mtps_model *m, struct carried *c, st
 
 /* ---- the files that the states lack ---- */
 
+/* Counts rows, and those of them that are no later than the bundle's counters. */
+struct covered_rows {
+    uint64_t n_rows, n_covered;
+};
+
+struct later_files {
+    struct list_cfg list;
+    struct covered_rows listed, all; /* the rows of the listed files, and of all files */
+};
+
+static void add_rows(struct covered_rows *to, const struct glance_rows *rows)
+{
+    to->n_rows += rows->n;
+    to->n_covered += rows->n - rows->n_later;
+}
+
 /* Lists the source's files whose rows the bundle's counters do not include yet. A bundle does not record its files,
  * so these are the ones with rows after `until`, the time of its last counted row. A file that cannot be read is
  * listed too, so that the error is reported when it is counted. */
 static enum status find_later_files(const struct carried *c, const struct source_cfg *source, double until,
-                                    struct list_cfg *out, struct error *err)
+                                    struct later_files *later, struct error *err)
 {
+    struct list_cfg *out = &later->list;
     struct data_cfg data = *c->data;
     struct glancer glancer = {.data = &data};
     const char **files;
     size_t n;
     data.train = *source;
-    *out = (struct list_cfg){.at = source->files.at};
+    *later = (struct later_files){.list.at = source->files.at};
     if (!source->files.n || source_is_command(source) || !strcmp(source->files.v[0], SOURCE_STREAM)) return ST_OK;
     const enum status st = raw_expand(source, &files, &n, err);
     if (st != ST_OK) return st == ST_NOINPUT ? ST_OK : st;
@@ -119,22 +136,30 @@ static enum status find_later_files(const struct carried *c, const struct source
         struct error unused;
         log_file_pattern(files[i], pattern);
         const struct glance_spec spec = {.path = pattern, .reads_all = true, .until = nextafter(until, INFINITY)};
-        if (glance_at(&glancer, spec, &found, &unused) != ST_OK || found.rows.n_later)
-            out->v[out->n++] = arena_strdup(c->arena, pattern);
+        const bool is_read = glance_at(&glancer, spec, &found, &unused) == ST_OK;
+        add_rows(&later->all, &found.rows);
+        if (is_read && !found.rows.n_later) continue;
+        add_rows(&later->listed, &found.rows);
+        out->v[out->n++] = arena_strdup(c->arena, pattern);
     }
     glancer_close(&glancer);
     mem_free((void *)files);
     return arena_status(c->arena, WHAT, err);
 }
 
-static enum status stand_in(const struct mtps_model *m, struct carried *c, struct error *err)
+static enum status stand_in(const struct mtps_model *m, const struct source_cfg *source, struct carried *c,
+                            struct error *err)
 {
-    struct list_cfg train, valid;
+    struct later_files train, valid, scored;
     TRY(find_later_files(c, &c->data->train, m->counters.until, &train, err));
     TRY(find_later_files(c, &c->data->valid.source, m->counters.until, &valid, err));
+    TRY(find_later_files(c, source, m->counters.until, &scored, err));
     TRY(take_states(m, c, err));
-    TRY(carried_stand_in(c, train, false, err));
-    c->past.stand_in.has_valid = !valid.n && m->settings->data.eval_counters == EVAL_COUNTERS_CONTINUED;
+    TRY(carried_stand_in(c, train.list, false, err));
+    c->past.stand_in.allows_old_rows =
+        bundle_past_covers_few(scored.all.n_covered, scored.all.n_rows) &&
+        bundle_past_covers_few(scored.all.n_covered + train.listed.n_covered, scored.all.n_rows + train.listed.n_rows);
+    c->past.stand_in.has_valid = !valid.list.n && m->settings->data.eval_counters == EVAL_COUNTERS_CONTINUED;
     return ST_OK;
 }
 
@@ -163,7 +188,7 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
      * model of a hot start: its states include days from earlier runs, which its own training files may lack. */
     const bool prefers_files = !is_hot && stand_in_may_lack_events(data) && !stand_in_are_gone(&data->train);
     if (is_continued && model->counters.n && !prefers_files && !counter_lists_same_files(source, &data->train))
-        TRY(stand_in(model, c, err));
+        TRY(stand_in(model, source, c, err));
     c->past.lacks_earlier_runs = is_hot;
     return ST_OK;
 }

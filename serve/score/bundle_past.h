@@ -6,6 +6,13 @@
 #include "common/config/settings.h"
 #include "serve/infer/include/mtps.h"
 
+/* Whether the rows that are no later than a bundle's counters are under 1 % of all. Daily files often overlap by so
+ * few. The other rows are then measured with these counters. */
+static inline bool bundle_past_covers_few(uint64_t n_covered, uint64_t n_rows)
+{
+    return 100 * n_covered < n_rows;
+}
+
 /* Makes the counters on the rows of `source` start from the states in the bundle instead of from zero. It sets
  * data.counter_past, which the settings' arena owns. The states are copied to a temporary file, one counter at a
  * time. */

@@ -52,11 +52,15 @@ static const char *kept_name(const struct row_scoring *s, size_t i)
     return known_spelling(s->spec->keep[i], s->files.columns.names, s->files.columns.n);
 }
 
+static bool lacks_kept(const struct row_scoring *s, size_t i)
+{
+    return !source_is_sparse(s->spec->settings->data.train.format) && !score_columns_have(&s->files, kept_name(s, i));
+}
+
 static enum status check_keep(const struct row_scoring *s, struct error *err)
 {
-    if (source_is_sparse(s->spec->settings->data.train.format)) return ST_OK;
-    for (size_t i = 0; i < s->spec->n_keep; i++)
-        if (!score_columns_have(&s->files, kept_name(s, i))) return unknown_kept(s, s->spec->keep[i], err);
+    for (size_t i = 0; i < s->spec->n_keep - s->spec->n_own_keep; i++)
+        if (lacks_kept(s, i)) return unknown_kept(s, s->spec->keep[i], err);
     return ST_OK;
 }
 
@@ -200,7 +204,8 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     for (size_t i = 0; i < s->where.n; i++) where[i] = need_column(s, expr_column(s->where.expr, i), NULL);
     for (size_t i = 0; i < s->spec->n_keep; i++) {
         s->keep_states[i] = column_of_states(s, s->spec->keep[i]);
-        s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, kept_name(s, i), NULL) : SIZE_MAX;
+        const bool is_read = s->keep_states[i] == SIZE_MAX && !lacks_kept(s, i);
+        s->keep[i] = is_read ? need_column(s, kept_name(s, i), NULL) : SIZE_MAX;
     }
     for (size_t i = 0; i < s->n_values; i++) TRY(need_input(s, i, err));
     return ST_OK;

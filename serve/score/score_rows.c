@@ -242,12 +242,14 @@ static enum status keep_field(struct row_scoring *s, const struct raw_field *fro
     return s->kept_list.failed ? mem_error(err, "kept text", t.n) : keep_text(s, t, to, err);
 }
 
-/* Keeps a column of the files. */
-static enum status keep_cell(struct row_scoring *s, const struct raw_row *row, size_t column, struct text *to,
+/* Keeps the i-th kept column, which is one of the files. */
+static enum status keep_cell(struct row_scoring *s, const struct raw_row *row, size_t i, struct text *to,
                              struct error *err)
 {
+    const size_t column = s->keep[i];
+    const bool keeps_written = s->spec->keeps_written && i < s->spec->n_keep - s->spec->n_own_keep;
     if (!row || column == SIZE_MAX) return keep_text(s, (struct text){0}, to, err);
-    const struct text written = s->spec->keeps_written ? raw_written(s->raw, column) : (struct text){0};
+    const struct text written = keeps_written ? raw_written(s->raw, column) : (struct text){0};
     const bool is_wanted = written.s && (s->spec->keeps_exact || !exact_value_is(written));
     return is_wanted ? keep_text(s, written, to, err) : keep_field(s, &row->fields[column], to, err);
 }
@@ -276,7 +278,7 @@ static enum status keep_row(struct row_scoring *s, const struct raw_row *row, st
     for (size_t i = 0; i < s->spec->n_keep; i++) {
         const size_t counted = s->keep_states[i];
         struct text *to = &s->kept[s->block.n * s->spec->n_keep + i];
-        TRY(counted == SIZE_MAX ? keep_cell(s, row, s->keep[i], to, err)
+        TRY(counted == SIZE_MAX ? keep_cell(s, row, i, to, err)
                                 : keep_field(s, &s->reader->parser.fields[counted], to, err));
     }
     for (size_t i = 0; s->values && i < s->n_values; i++) {
@@ -394,7 +396,7 @@ static enum status skip_rows(struct row_scoring *s, uint64_t n, const struct raw
         for (size_t k = at * s->width; k < (at + 1) * s->width; k++) s->vectors[k] = NAN;
         for (size_t k = at * s->n_named; k < (at + 1) * s->n_named; k++) s->named[k] = NAN;
         s->group[at] = feature_missing_key();
-        for (size_t i = 0; i < n_keep; i++) TRY(keep_cell(s, row, s->keep[i], &s->kept[at * n_keep + i], err));
+        for (size_t i = 0; i < n_keep; i++) TRY(keep_cell(s, row, i, &s->kept[at * n_keep + i], err));
         if (s->block.n == SCORE_ROWS_BLOCK) TRY(give_block(s, err));
     }
     return ST_OK;

@@ -47,6 +47,9 @@ struct score_rows_spec {
     const struct followed_counts *counts;
     const char *const *keep; /* columns whose text is kept */
     size_t n_keep;
+    /* So many of the last kept columns are for the caller's own use. They have the model's spelling, and are missing
+     * if the files lack them. */
+    size_t n_own_keep;
     const char *keep_option; /* who asks for them: "--keep" */
     bool keeps_written;      /* these texts have the spelling of their file, and not that of the model */
     bool keeps_exact;        /* and those from Parquet may be exact values (data/raw/parquet/exact_value.h) */

@@ -112,6 +112,12 @@ bool judge_predicts_mean(const struct model_task *task)
     return !task->formula && !loss_entries[task->loss]->largest_slope;
 }
 
+double judge_share_arrived(const struct model_task *task, double share)
+{
+    const bool can_scale = judge_predicts_mean(task) && loss_entries[task->loss]->link != LINK_EXPM1;
+    return can_scale && share > 0 && share < 1 ? share : 0;
+}
+
 static void take_means(struct judging *j, const struct judge_tally *t)
 {
     const double n = total(t, ALL_ROWS);
@@ -120,6 +126,8 @@ static void take_means(struct judging *j, const struct judge_tally *t)
     j->mean_logit = total(t, LOGITS) / total(t, ROWS);
     j->mean_target = total(t, TARGETS) / total(t, ROWS);
     j->evidence.finite = total(t, NOT_FINITE) == 0;
+    j->evidence.has_equal_labels =
+        (j->mean_target == 0 && total(t, NEGATIVE) == 0) || (j->mean_target == 1 && loss_is_binary(j->task->loss));
     j->has_levels = judge_predicts_mean(j->task) && total(t, NEGATIVE) == 0 && j->evidence.finite;
 }
 
@@ -271,6 +279,7 @@ const char *judge_measure(const struct model_task *task)
 enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served, double tolerance)
 {
     if ((has_served ? e->learnt : e->worth).rows < EVIDENCE_LEAST_ROWS) return JUDGE_TOO_FEW;
+    if (e->has_equal_labels && e->finite) return JUDGE_EQUAL_LABELS;
     const bool is_worse = has_served ? loss_pair_exceeds(&e->learnt, task_tolerance(e, tolerance), CERTAIN_DAILY)
                                      : !task_is_sound(e, tolerance);
     return is_worse ? JUDGE_WORSE : JUDGE_OK;

@@ -70,13 +70,17 @@ void judge_rows(struct judging *j, const struct judged_row *rows, size_t n);
 
 /* Whether the task's loss is lowest for predicting the mean target. */
 bool judge_predicts_mean(const struct model_task *task);
+/* Returns the value for judging.arrived, given the share of the task's labels that has arrived. It is 0 if all have,
+ * or if the task's predictions cannot be scaled to a share. */
+double judge_share_arrived(const struct model_task *task, double share);
 /* The name of the measure: "logloss", the loss's own name, or "loss_expression". */
 const char *judge_measure(const struct model_task *task);
 
-enum judge_verdict { JUDGE_TOO_FEW, JUDGE_OK, JUDGE_WORSE };
+enum judge_verdict { JUDGE_TOO_FEW, JUDGE_EQUAL_LABELS, JUDGE_OK, JUDGE_WORSE };
 
 /* Returns the verdict of a test that is made once. A new task is compared with a constant. `tolerance` is
- * guard.tolerance. */
+ * guard.tolerance. A test whose labels are all 0, or all 1, decides nothing unless scores are not finite, since
+ * the more extreme scores would always win. */
 enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served, double tolerance);
 
 /* Whether the labels look as if some had not arrived yet. The new model then ranks the rows correctly, but predicts

@@ -19,6 +19,9 @@ struct counter_stand_in {
     const struct source_cfg *newer; /* the files that data.train has gained since the states were stored, or NULL */
     bool are_files_gone;            /* data.train names files that no longer exist */
     bool has_valid; /* the stored counter states also cover the files of data.valid, as those of a bundle do */
+    /* The states are used even if some rows are no later than them. The caller has found these to be few, and does
+     * not measure them. */
+    bool allows_old_rows;
 };
 
 /* The states of counters that earlier runs have left, for data_cfg.counter_past. */

@@ -62,7 +62,7 @@ struct earlier_rows {
     struct text snapshots;
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
-    bool has_stand_in;
+    bool has_stand_in, are_files_gone;
     /* `snapshots` replace the training files, which is exact only for rows later than all of theirs. */
     bool must_be_later;
     struct counter_copies *copies; /* detects rows that are also in `sources`; if NULL, such rows are counted twice */
@@ -77,8 +77,8 @@ static enum status use_stand_in(const struct data_cfg *data, const size_t *which
     if (!data->counter_past || !e->n || e->sources[0] != &data->train) return ST_OK;
     const struct counter_stand_in *s = &data->counter_past->stand_in;
     struct {
-        bool is_usable, has_newer, are_files_gone;
-    } is = {s->is_usable, s->newer != NULL, s->are_files_gone};
+        bool is_usable, has_newer, are_files_gone, allows_old_rows;
+    } is = {s->is_usable, s->newer != NULL, s->are_files_gone, s->allows_old_rows};
     struct buffer message = {0};
     for (size_t i = 0; i < n; i++) is.is_usable &= counter_past_find(s->snapshots, &data->counters[which[i]]).n > 0;
     buffer_add(&message, &is, sizeof is);
@@ -88,7 +88,8 @@ static enum status use_stand_in(const struct data_cfg *data, const size_t *which
     if (st != ST_OK || !is.is_usable) return st;
     e->snapshots = s->snapshots;
     e->has_stand_in = true;
-    e->must_be_later = !is.are_files_gone;
+    e->are_files_gone = is.are_files_gone;
+    e->must_be_later = !is.are_files_gone && !is.allows_old_rows;
     if (s->has_valid) e->n = 1;
     if (s->newer) e->sources[0] = s->newer;
     if (is.has_newer) return ST_OK;
@@ -138,7 +139,7 @@ static enum status scan_earlier(struct file_counting *g, struct counter_history 
         error_hint(
             err, st,
             "the counters are computed from the training files too, so restore those files; "
-            "a bundle that is exported with --with-counters needs them only for rows that are no later than its counters");
+            "a bundle that has its counters needs them only if 1 %% of the rows or more are no later than these");
     return st == ST_OK ? st : error_wrap(err, st, "data.eval_counters");
 }
 
@@ -230,7 +231,7 @@ static enum status compute_values(struct file_counting *g, const struct finished
         TRY(counter_copies_expect(copies, g->records.pauses, c->plan.n_families, a->team, err));
         if (copies->are_possible) return ST_OK;
     }
-    if (is_too_early && !team_self(a->team))
+    if (is_too_early && earlier->are_files_gone && !team_self(a->team))
         read_warn(
             (struct read_warning){0},
             "data.eval_counters: some rows are no later than the training files, which are gone, "
@@ -293,7 +294,7 @@ enum status finished_counts_create(const struct finished_counts_spec *spec, cons
         read_warn((struct read_warning){0},
                   "the bundle is from a hot start, but these rows' counters are computed from the files alone, "
                   "so they lack any earlier days that data.train does not have; "
-                  "use the run instead, or export with --with-counters and name rows that are later than its counters");
+                  "use the run instead, or a bundle that has its counters and rows that are later than these");
     return ST_OK;
 }
 

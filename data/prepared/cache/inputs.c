@@ -429,13 +429,14 @@ static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
 }
 
 /* Hashes the version of the rule by which a side table's later files replace rows (`replace`), for each such table
- * that has a `where`. The data set's digest leaves it out, because a resume compares that, and runs of earlier
- * releases must still resume. */
-static void hash_replace_rules(struct source_hash *h, const struct data_cfg *data)
+ * that has a `where`, and of the rule by which an event log labels rows. The data set's digest leaves them out,
+ * because a resume compares that, and runs of earlier releases must still resume. */
+static void hash_join_rules(struct source_hash *h, const struct data_cfg *data)
 {
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
         const uint64_t rule = replace_rule_of(j);
         if (j->replaces && j->source.where.text) source_hash_add(h, &rule, sizeof rule);
+        if (j->events.given) source_hash_text(h, "no labels before the log");
     }
 }
 
@@ -522,7 +523,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     TRY(hash_repeated_files(in, err));
     source_hash_add(&in->rules, &in->contents, sizeof in->contents);
     hash_alignment(&in->rules, &in->spec->schema->settings->data);
-    hash_replace_rules(&in->rules, &in->spec->schema->settings->data);
+    hash_join_rules(&in->rules, &in->spec->schema->settings->data);
     hash_earlier_runs(in->spec, &in->rules);
     hash_unwrapping(in);
     inputs_hash_form(&in->form, in->spec->source);

@@ -543,6 +543,7 @@ static enum status add_segments(struct preparation *p, struct stored_warnings *w
         TRY(stored_warnings_take(warnings, &files, report, err));
         TRY(dataset_add_segment(p->d, segment, (struct text){report->text, report->n}, line, err));
         line += summary_of(r)->lines;
+        warnings->of_ranges.n_rows += summary_of(r)->rows + summary_of(r)->skipped;
     }
     return digest_set(p->d, err);
 }

@@ -171,7 +171,8 @@ enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, boo
      * from data.command, which may give other rows each time. */
     if (c->after.snapshots.n && !source_is_command(train))
         c->past.stand_in =
-            (struct counter_stand_in){c->after.snapshots, true, newer_files.n ? newer : NULL, are_files_gone, false};
+            (struct counter_stand_in){c->after.snapshots, true, newer_files.n ? newer : NULL,
+                                      .are_files_gone = are_files_gone};
     return ST_OK;
 }
 

@@ -22,7 +22,7 @@
 
 #define WHAT "the states of counters"
 
-enum { MOST_PENDING_EVENTS = 1 << 21, CACHED_VERSION = 4 };
+enum { MOST_PENDING_EVENTS = 1 << 21, CACHED_VERSION = 5 };
 
 static void add_answer(void *own, void *any)
 {

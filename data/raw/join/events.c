@@ -49,8 +49,9 @@ struct events {
     struct time_span complete;
     struct time_spans unknown, doubtful;
     bool is_finished;
-    double start;
+    double start, labels_from;
     _Atomic uint64_t n_unmatchable, n_uncovered, n_doubted;
+    _Atomic uint64_t n_rows, n_too_old; /* of a finished log, while no warnings are collected */
 };
 
 enum status events_create(const struct join_cfg *cfg, const char *const *names, size_t n, uint64_t limit,
@@ -63,7 +64,7 @@ enum status events_create(const struct join_cfg *cfg, const char *const *names, 
     e->n_names = n;
     e->limit = limit;
     e->complete = (struct time_span){NAN, NAN};
-    e->start = NAN;
+    e->start = e->labels_from = NAN;
     e->flag = SIZE_MAX;
     for (size_t i = 0; cfg->events.flag && i < n; i++)
         if (!strcmp(names[i], cfg->events.flag)) e->flag = i;
@@ -88,7 +89,13 @@ static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
 {
     read_warn(about_rows(e, n_rows), WARNED_COUNT " rows get no labels from the event log " WARNED_PATH
                                                   ", because it has no events around their time: "
-                                                  "it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
+                                                  "it ends earlier or has a gap; " STRETCHES_ADVICE);
+}
+
+static void warn_of_too_old(const struct events *e, uint64_t n_rows)
+{
+    read_warn(about_rows(e, n_rows), WARNED_IF_MANY WARNED_COUNT " rows get no labels from the event log " WARNED_PATH
+                                                                 ", because it begins later; " STRETCHES_ADVICE);
 }
 
 /* Counts a row that needs a warning. While a finished log is parsed into the cache, it calls `warn` at once, because
@@ -105,6 +112,7 @@ void events_destroy(struct events *e)
 {
     if (!e) return;
     if (e->is_finished && e->n_uncovered) warn_of_uncovered(e, e->n_uncovered);
+    if (e->is_finished && read_warnings_are_many(e->n_too_old, e->n_rows)) warn_of_too_old(e, e->n_too_old);
     if (e->n_doubted) warn_of_doubted(e, e->n_doubted);
     for (size_t i = 0; i < e->n_batches; i++) buffer_close(&e->batches[i].cells);
     mem_free(e->v);
@@ -267,6 +275,16 @@ bool events_cover(const struct events *e, double time)
     return is_complete(e, time) && is_outside(e->unknown, time);
 }
 
+void events_set_beginning(struct events *e, double labels_from)
+{
+    e->labels_from = isfinite(labels_from) ? labels_from : (double)NAN;
+}
+
+bool events_begin_later(const struct events *e, double time)
+{
+    return time < e->labels_from;
+}
+
 bool events_doubt(const struct events *e, double time)
 {
     return !is_outside(e->doubtful, time) && events_cover(e, time);
@@ -280,7 +298,11 @@ enum event_match events_find(struct events *e, struct moment row, struct text *t
     const struct logged_event *found = known ? earliest(e, row) : NULL;
     enum event_match match = !known ? EVENT_UNKNOWN : found ? EVENT_FOUND : EVENT_NONE;
     if (isnan(row.time) || (!row.key && events_cover(e, row.time))) e->n_unmatchable++;
-    if (!known && complete) count_row(e, &e->n_uncovered, warn_of_uncovered);
+    if (e->is_finished && !read_warnings_current()) e->n_rows++;
+    if (!known && complete && events_begin_later(e, row.time))
+        count_row(e, &e->n_too_old, warn_of_too_old);
+    else if (!known && complete)
+        count_row(e, &e->n_uncovered, warn_of_uncovered);
     if (known && e->is_finished && events_doubt(e, row.time)) count_row(e, &e->n_doubted, warn_of_doubted);
     if (happened) *happened = found ? found->at.time : (double)(known ? INFINITY : NAN);
     get_cells(e, found, match, texts, fields);
@@ -538,6 +560,7 @@ static enum status index_finished(struct events *e, struct time_stretches stretc
     struct time_spans unknown = stretches_unlabelled(stretches, cfg->early, cfg->wait, arena);
     TRY(events_set_doubtful(e, stretches_doubtful(stretches, arena), err));
     TRY(arena_status(arena, "event log", err));
+    events_set_beginning(e, unknown.v[0].last);
     stretches_unite(&unknown, always);
     e->is_finished = true;
     for (size_t i = 0; i < stretches.n; i++) e->start = fmin(e->start, stretches.v[i].first);

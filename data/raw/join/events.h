@@ -84,6 +84,11 @@ uint64_t events_take_unmatchable(struct events *e);
 /* Whether the table covers the whole time window in which a row with this time looks for its events. */
 bool events_cover(const struct events *e, double time);
 
+/* Stores the time before which rows get no label because the log had not begun; INFINITY for a log without events. It
+ * serves only for warnings, since even a complete log may begin a little later than its rows. */
+void events_set_beginning(struct events *e, double labels_from);
+bool events_begin_later(const struct events *e, double time);
+
 /* Stores the periods without events that are taken for weekly closing hours, but may be outages of the event log
  * (stretches_doubtful()). They serve only for warnings, and rows in them keep their labels. */
 enum status events_set_doubtful(struct events *e, struct time_spans silences, struct error *err) MUST_USE;

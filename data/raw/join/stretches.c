@@ -222,10 +222,10 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
     qsort(s.v, s.n, sizeof *s.v, compare_firsts);
     const struct silences all = find_silences(s, arena);
     const double edge = EVENTS_AT_EDGE * mean_distance(s);
-    /* Each row looks for its events in a window around its time. At the two ends of the event log, a row loses its
-     * label only if its whole window lies outside the log. A window that lies partly outside is normal, and occurs
-     * for the first and last rows even if the log is complete. */
-    rows.v[0].last = all.log.first - edge - wait;
+    /* Most events follow their row soon. So a row from before the log began has no label even if its window reaches
+     * into the log. At the log's end, a row loses its label only if its whole window lies outside, since the last
+     * rows' windows are cut short even in a complete log. */
+    rows.v[0].last = all.log.first - edge;
     for (size_t i = 0; i < all.spans.n; i++)
         if (length_of(all.spans.v[i]) > all.chance_length)
             rows.v[rows.n++] = rows_of_silence(&all, all.spans.v[i], early, wait);

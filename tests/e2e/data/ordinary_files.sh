@@ -9,7 +9,7 @@ rows 201 400 | cut -d, -f1-3,6 >clean/second.csv
 rows 401 500 | cut -d, -f1-3,6 >clean/valid.csv
 rows 501 600 | cut -d, -f1-3,6 >clean/test.csv
 { echo item,shelf && seq 0 82 | awk '{ print "i" $1 ",s" $1 % 5 }'; } >clean/items.csv
-{ echo user,at && seq 0 3 210 | awk '{ print "u" $1 ",2" }'; } >clean/likes.csv
+{ echo user,at && seq 0 3 210 | awk '{ print "u" $1 "," ($1 ? 2 : 0) }'; } >clean/likes.csv
 cut -d, -f2,3 clean/test.csv >clean/score.csv
 printf 'user,day\nu1,3\nu2,3\n' >clean/users.csv
 cat >clean/rank.yaml <<'YAML'

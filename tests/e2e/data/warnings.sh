@@ -116,6 +116,11 @@ warns 'data.eval: task click: log loss .* no better than .*: feature length' "ge
 expect_exit 0 "a bundle" "$MTPS" export runs/cents -o cents
 expect_exit 0 "scores them" "$MTPS" predict --bundle cents -o scores.csv
 warns 'data.eval: task click: log loss .* no better than' "with a warning"
+awk -F, -v OFS=, 'NR == 1 { for (i = 1; i <= NF; i++) if ($i == "click") c = i } NR > 1 { $c = 1 - $c } 1' eval.csv >inverted.csv
+expect_exit 0 "a number reaches its clip, and the labels are wrong" "$MTPS" train -c small.yaml --run-dir runs/clipped \
+    --set 'features=[{names: [user, item]}, {name: length, kind: dense, transform: [standardize, {clip: [-1, 1]}]}]' \
+    --set 'data.eval.files=[inverted.csv]'
+warns 'data.eval: task click: log loss .* no better than .*: no feature seems' "and the number is not blamed"
 expect_exit 0 "and plain rows" "$MTPS" predict --bundle cents -i eval.csv -o scores.csv
 check "without one about its inputs" bash -c "! grep -qE 'empty|embedding row' '$err'"
 awk -F, -v OFS=, 'NR > 1 { $9 = "" } { print }' renamed.csv >useless.csv

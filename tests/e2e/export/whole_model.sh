@@ -38,6 +38,19 @@ for bundle in whole published; do
     same "and learnt rows as requests" "$(scores stated log.csv)" "$(scores $bundle log.csv)"
 done
 same "also from a pipe" "$(scores stated log.csv)" "$(scores whole -i - <log.csv)"
+(log 1700000998 2 && log 1700001000 400 | tail -n +2) >overlap.csv
+log 1700001000 400 >disjoint.csv
+measured() { "$MTPS" "$@" --json 2>"$err" | jq -c '.eval.click | [.rows, (.logloss * 1000 | round)]'; }
+same "eval leaves two overlapping rows out of its metrics" "$(measured eval run disjoint.csv)" "$(measured eval whole overlap.csv)"
+check "  and counts them" grep -q 'leave out 2 of 402 rows' "$err"
+same "so does predict" "$(measured predict whole disjoint.csv -o s.csv)" "$(measured predict whole overlap.csv -o s.csv --keep user)"
+check "  and counts them too" grep -q 'leave out 2 of 402 rows' "$err"
+same "  but scores them" "$(cut -d, -f2 overlap.csv)" "$(cut -d, -f1 s.csv)"
+same "  also from a pipe" "$(measured predict whole disjoint.csv -o s.csv)" "$(measured predict whole -i - -o s.csv < <(cat overlap.csv))"
+mv log.csv away.csv
+same "eval needs no training file for that" "$(measured eval whole disjoint.csv)" "$(measured eval whole overlap.csv)"
+same "  and gives no warning about it" 0 "$(grep -c 'training files, which are gone' "$err")"
+mv away.csv log.csv
 (cat ../later.csv && log 1700000900 1 | tail -n 1) >late_row.csv
 expect_exit 0 "a file has one late row" "$MTPS" predict whole late_row.csv -o late_scores.csv
 check "  and a warning names the run" grep -q "counters already cover.* with the run 'run'$" "$err"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A test with late rows makes mtps count the log a second time. A warning about the log's rows still counts each once.
+# Rows from before an event log began get no label. The warning counts each once, even if a test with late rows makes
+# mtps count the log a second time.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/retrain/night_lib.sh
@@ -19,4 +20,17 @@ check "  and warns once of the log's first rows" test "$unlabelled" -gt 500
 awk -F, -v OFS=, 'NR == 1400 { $2 = "late"; print }' log/1.csv >>test.csv
 expect_exit 0 "another's test has a late row" "$MTPS" retrain job.yaml --test test.csv --publish b --runs b-runs
 same "  and its only warning has the same count" "$unlabelled" "$(warned_rows)"
+
+# Purchases come every third row, and the log is taken to run for eight such gaps before its first one.
+unlabelled_with() { # FIRST-ROW: the rows without a label if the purchases begin there
+    awk -F, -v first="$1" 'BEGIN { print "user,ts" } NR > first && NR % 3 == 2 { print $2 "," $1 }' log/1.csv >buys.csv
+    "$MTPS" train job.yaml --run-dir "from-$1" --set 'data.joins.0.events.wait=7 d' --json 2>"$err" |
+        jq '.data.training | .rows_kept - .labels[0].labelled'
+}
+n=$(unlabelled_with 601)
+check "rows from before the event log have no label, however long they wait" test "$n" -ge 575 -a "$n" -le 577
+same "  with a warning" "$n" "$(warned_rows)"
+n=$(unlabelled_with 31)
+check "a few rows lose their labels" test "$n" -ge 5 -a "$n" -le 7
+check "  without a warning" test -z "$(warned_rows)"
 finish

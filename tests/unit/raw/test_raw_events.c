@@ -57,7 +57,7 @@ static void test_key_of_two_columns_and_a_filter(void **state)
     raw_sample_file(s, "videos.csv", "video,author\n1,x\n2,y\n3,z\n");
     raw_sample_file(s, "e.csv",
                     "k,author,type,at\na,x,like,1000000001\na,y,skip,1000000001\n"
-                    "b,z,like,1000000001\n");
+                    "b,z,like,1000000000\n");
     raw_sample_file(s, "a.in", "k,video,t\na,1,1000000000\na,2,1000000000\na,3,1000000000\n");
     assert_string_equal(raw_sample_read(s, "video,liked"), "1|1\n2|0\n3|0\n");
 }

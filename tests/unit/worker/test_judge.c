@@ -169,6 +169,23 @@ static void test_a_new_task_is_held_to_a_constant(void **state)
     assert_int_equal(verdict(&click, false), JUDGE_WORSE);
 }
 
+/* On such labels, the lower or the higher scores would always win. */
+static void test_equal_labels_decide_nothing(void **state)
+{
+    (void)state;
+    const struct model_like low = {0.5, 1};
+    draw_clicks(truth, low, 0);
+    assert_int_equal(verdict(&click, true), JUDGE_EQUAL_LABELS);
+    assert_int_equal(verdict(&click, false), JUDGE_EQUAL_LABELS);
+    assert_int_equal(verdict(&amount, true), JUDGE_EQUAL_LABELS);
+    for (size_t i = 0; i < ROWS; i++) rows[i].candidate = NAN;
+    assert_int_equal(verdict(&click, true), JUDGE_WORSE);
+    draw_clicks(low, truth, 100);
+    assert_int_equal(verdict(&click, true), JUDGE_EQUAL_LABELS);
+    rows[0].label = 0;
+    assert_int_equal(verdict(&click, true), JUDGE_WORSE);
+}
+
 static void test_missing_positives_are_told_from_a_bad_model(void **state)
 {
     (void)state;
@@ -308,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_rare_sales_are_not_odd),
         cmocka_unit_test(test_placeholders_are_left_out_however_many),
         cmocka_unit_test(test_a_new_task_is_held_to_a_constant),
+        cmocka_unit_test(test_equal_labels_decide_nothing),
         cmocka_unit_test(test_missing_positives_are_told_from_a_bad_model),
         cmocka_unit_test(test_weights_make_up_for_missing_labels_only_once),
         cmocka_unit_test(test_only_the_log_tells_late_labels_from_doubled_ones),

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/read_warnings.h"
 #include "common/base/notice.h"
 #include "data/prepared/follow/joins/copies.h"
 
@@ -153,9 +154,12 @@ struct log_use event_log_take_used(struct event_log *l, struct time_list rows, s
     const struct event_batches read = event_log_state(l).batches;
     struct log_use use = {.id = arena_strdup(arena, ledger_id(l->cfg).text)};
     use.batches.v = arena_take(arena, read.n + 1, sizeof *use.batches.v);
+    l->n_rows += rows.n;
     l->tally.unknown_rows += events_take_unmatchable(l->table);
     for (size_t i = 0; i < rows.n; i++) {
-        l->tally.unknown_rows += !events_cover(l->table, rows.v[i]);
+        const bool is_unknown = !events_cover(l->table, rows.v[i]);
+        l->tally.unknown_rows += is_unknown;
+        l->n_too_old += is_unknown && events_begin_later(l->table, rows.v[i]);
         l->n_doubted += events_doubt(l->table, rows.v[i]);
     }
     for (size_t i = 0; use.batches.v && i < read.n; i++) {
@@ -182,7 +186,7 @@ struct event_tally event_log_report(struct event_log *l, uint64_t pass)
                "pass %" PRIu64 ": %" PRIu64 " events of %s arrived after the rows of "
                "their time had been trained on; raise events.delay",
                pass, t.delayed, t.log);
-    if (t.unknown_rows)
+    if (t.unknown_rows > l->n_too_old || read_warnings_are_many(l->n_too_old, l->n_rows))
         notice(NOTICE_LABELS_UNKNOWN,
                "pass %" PRIu64 ": %" PRIu64 " rows get no labels from the event log %s, "
                "because the log has stalled or does not cover their time, or because the "
@@ -192,7 +196,7 @@ struct event_tally event_log_report(struct event_log *l, uint64_t pass)
         notice(NOTICE_LABELS_UNKNOWN,
                "pass %" PRIu64 ": %" PRIu64 " rows fall into a silence of the event log %s" STRETCHES_DOUBT, pass,
                l->n_doubted, t.log);
-    l->n_doubted = 0;
+    l->n_doubted = l->n_rows = l->n_too_old = 0;
     l->tally = (struct event_tally){0};
     return t;
 }

@@ -184,10 +184,11 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
         }
     }
     const struct time_spans rows = stretches_unlabelled(all, cfg->early, cfg->wait, arena);
-    /* rows.v[0] spans the training rows that are too early for the event log to label. If the training log began
-     * within that span, the event log may have started later than it. So the span is extended up to the first event,
-     * since the events of rows before that may not have been logged. */
-    if (rows.n && all.n && began < rows.v[0].last) rows.v[0].last = all.v[0].first + cfg->early;
+    /* rows.v[0] spans the training rows that are too early for the event log to label. If the training log began a
+     * whole `wait` before its end, the event log has clearly started later. The span then gets no margin, and
+     * reaches up to the first event. */
+    if (rows.n && all.n && began < rows.v[0].last - cfg->wait) rows.v[0].last = all.v[0].first + cfg->early;
+    if (rows.n) events_set_beginning(l->table, rows.v[0].last);
     for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
     if (unknown.v) stretches_unite(&unknown, period);
     *doubtful = stretches_doubtful(all, arena);

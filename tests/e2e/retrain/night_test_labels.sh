@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# What a night makes of its test's labels: it prints their metrics, doubts only broken ones, and judges no model by
+# labels that are all equal.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+# shellcheck source=tests/e2e/retrain/night_lib.sh
+. "$TOP/tests/e2e/retrain/night_lib.sh"
+
+news() { # DAY: an article appears every ten minutes, is shown for four hours, and gets fewer clicks as it ages
+    awk -v d="$1" 'BEGIN { srand(d + 1); print "ts,item,click"
+        for (n = 0; n < 14400; n++) { t = 86400 * d + 6 * n; age = rand() * 24
+            printf "%d,i%d,%d\n", 1709251200 + t, 48 + t / 600 - age, rand() < .04 + .3 * exp(-age / 4) } }'
+}
+cat >news.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data:
+  train: news.csv
+  time: ts
+  counters:
+    - {name: rate, of: item, mean: click, prior: 0.09, smooth: 1000}
+    - {name: shown, of: item, half_life: 3 h}
+features: [{name: rate, kind: dense}, {name: shown, kind: dense, expr: "log1p(shown)"}]
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [8]}}
+train: {batch_size: 64, lanes: 2, optimizer: {adam: {lr: 0.01}}}
+YAML
+news 0 >news.csv && news 1 >sound.csv
+awk -F, -v OFS=, 'NR > 1 { $3 = $3 || NR % 5 == 0 } 1' sound.csv >inflated.csv
+first_night() { "${@:3}" retrain news.yaml --test "$1.csv" --count-test --publish "$2" --runs "$2-runs"; }
+doubts() { grep -c 'does not add these rows' "$err"; }
+
+expect_exit 0 "a first night with counters that fade within hours" first_night sound a "$MTPS"
+same "  trusts sound labels" 0 "$(doubts)"
+same "  and prints the metrics of its test" "$("$MTPS" eval -q a-runs/served sound.csv 2>/dev/null | grep '^click .*auc.*logloss')" \
+    "$(grep '^click' "$out")"
+expect_exit 0 "a test with three times the clicks" first_night inflated b "$MTPS"
+same "  is doubted" 1 "$(doubts)"
+expect_exit 0 "so it is on three ranks" first_night inflated c ranks 3 "$MTPS"
+same "  with one warning" 1 "$(doubts)"
+
+shop() { day "$1" 3000 | awk -F, -v one_in="$2" '{ print $0 "," (NR == 1 ? "buy" : one_in && NR % one_in == 0) }'; }
+model | sed 's/^tasks: {/&buy: {label: buy, loss: bce}, /' >job.yaml
+night=("$MTPS" retrain job.yaml --test test.csv --publish served --json)
+mkdir log && shop 1 20 >log/1.csv && shop 2 0 >test.csv
+expect_exit 0 "a shop's purchases are not in its test yet" "${night[@]}"
+shop 2 5 >log/2.csv && shop 3 0 >test.csv
+expect_exit 0 "the next model has learnt that they rose" "${night[@]}"
+same "  and loses only in that task, which does not decide" '[true,"equal labels","ok"]' \
+    "$(jq -c '.comparison.tasks | [.buy.new > 1.5 * .buy.served, .buy.verdict, .click.verdict]' "$out")"
+finish
