@@ -48,8 +48,8 @@ struct train_run {
     uint64_t factor_step;   /* the step at which the leader last measured the factors on the scores */
     struct odds_meter odds; /* at the leader, as is `amounts` */
     struct factor_meter amounts;
-    json_t *calibrated;     /* the metrics before and after calibration, or NULL */
-    bool *undefined;        /* [n_scores] scratch of early stopping */
+    json_t *calibrated; /* the metrics before and after calibration, or NULL */
+    bool *undefined;    /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
     bool looked;                     /* validation on data.valid is due at this step */
     bool hurries;                    /* a stop was requested, so no time is spent on calibration */

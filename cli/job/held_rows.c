@@ -28,8 +28,7 @@ static enum status search_slice(void *search, const struct page_slice *rows, str
     for (size_t i = 0; i < rows->n; i++) {
         s->out->first_found = fmin(s->out->first_found, f->times[i]);
         for (size_t k = 0; k < l->weights - l->labels; k++)
-            if (!isnan(page_label(rows->page, k, rows->rows[i])))
-                s->out->labelled_tasks |= learnt_task_bit(k);
+            if (!isnan(page_label(rows->page, k, rows->rows[i]))) s->out->labelled_tasks |= learnt_task_bit(k);
         if (key_set_find(&s->learnt, f->v[i]) == SET_NONE) {
             if (fingerprint_is_sampled(f->v[i], s->head->rate) && !(f->times[i] > s->head->usual_last)) {
                 s->out->n_unknown += 1 / (double)s->head->rate;

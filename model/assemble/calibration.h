@@ -46,7 +46,7 @@ struct calibration {
      * for a task that is not calibrated. */
     struct calibration_map **maps;
     struct calibration_hold *holds; /* [n_tasks] zeroed, except for maps that a training has inherited */
-    struct named_array *arrays; /* [n_arrays] views of the segments and maps, to be stored */
+    struct named_array *arrays;     /* [n_arrays] views of the segments and maps, to be stored */
     size_t n_arrays;
     struct arena arena;
 };

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import agreement
 from cases import ADAM, BASE, CASES, LARGE, ROWS, Case, write_rows
-from runs import CPU, STOPPED, Config, Program, Run, Tally, expect, merged
+from runs import CPU, STOPPED, Config, Program, Run, Skip, Tally, expect, merged
 
 # The largest difference of an array from the CPU's, as a share of what it has learnt (agreement.py).
 TOLERANCE, ROUGH_TOLERANCE = 0.1, 0.3

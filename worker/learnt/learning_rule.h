@@ -27,7 +27,7 @@ struct task_facts {
     uint64_t n_kept;             /* those that still have it */
     uint64_t n_new;              /* the rows that are new to it, with or without its label */
     double n_labels, n_positive; /* of those new rows */
-    double rate; /* the source's share of positive labels; NaN if the labels are not tested for a lacking class */
+    double rate;     /* the source's share of positive labels; NaN if the labels are not tested for a lacking class */
     bool has_masked; /* some new rows have its label with the weight 0, which only later steps of a funnel read */
 };
 

@@ -31,7 +31,8 @@ static enum status fill(struct batches *b, const struct session *session, const 
 static bool keeps_rows(const struct session *s, const struct stream_spec *spec)
 {
     const double most_bytes = 4e9;
-    if (s->spec.settings->train.device != DEVICE_CUDA || spec->lane_end - spec->lane_first < spec->n_lanes) return false;
+    if (s->spec.settings->train.device != DEVICE_CUDA || spec->lane_end - spec->lane_first < spec->n_lanes)
+        return false;
     double bytes = (double)((s->schema->n_dense + s->schema->n_one_hot) * sizeof(float));
     for (size_t id = 0; id < s->schema->n_ids; id++) bytes += fit_mean_per_row(s->fit, id) * (double)sizeof(uint64_t);
     return spec->shapes.now.sweeps > 1 && bytes * (double)dataset_rows(s->train) <= most_bytes;

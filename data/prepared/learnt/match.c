@@ -23,7 +23,7 @@ struct matching {
     uint64_t best_rank; /* in find_number(): the priority of the best recorded match so far for the current file */
     bool is_uncertain, is_strict;
     bool *is_whole; /* for each file: an earlier training has read the whole of this very file */
-    bool *is_kept; /* [record->n_files] */
+    bool *is_kept;  /* [record->n_files] */
 };
 
 static enum status compare_sides(struct matching *m, struct error *err)
