@@ -63,10 +63,8 @@ static void warn_of_late_labels(const char *task, const struct task_evidence *e,
 static bool add_task(json_t *result, const struct settings *s, const struct task_cfg *t, const struct task_finding *f,
                      const char *what)
 {
-    static const char *const names[] = {[JUDGE_TOO_FEW] = "too few",
-                                        [JUDGE_EQUAL_LABELS] = "equal labels",
-                                        [JUDGE_OK] = "ok",
-                                        [JUDGE_WORSE] = "worse"};
+    static const char *const names[] = {
+        [JUDGE_TOO_FEW] = "too few", [JUDGE_EQUAL_LABELS] = "equal labels", [JUDGE_OK] = "ok", [JUDGE_WORSE] = "worse"};
     const struct task_evidence *e = finding_evidence(f);
     const enum judge_verdict verdict = verdict_of(f, s->guard.tolerance);
     const bool is_ignored = settings_names_fit(&s->guard.ignore, t->name);

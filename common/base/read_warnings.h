@@ -52,7 +52,7 @@ struct collected_warning {
 struct read_warnings {
     struct collected_warning *v;
     size_t n, capacity;
-    bool failed; /* a warning was lost for lack of memory */
+    bool failed;     /* a warning was lost for lack of memory */
     uint64_t n_rows; /* the rows that were read; while it is 0, no warning with WARNED_IF_MANY is logged */
     /* A callback that returns true for a file whose warnings are to be dropped, or NULL. Any thread may call it. */
     bool (*ignores)(const void *arg, const char *path);

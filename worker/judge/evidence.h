@@ -31,9 +31,9 @@ struct task_evidence {
      * model's predictions (`before`), and of the new model's (`after`). `variance` is that of after - labels. All
      * are 0 if they were not measured. */
     double labels, before, after, variance;
-    double movement; /* how far the two models' scores differ, as the log loss that such noise would add */
+    double movement;       /* how far the two models' scores differ, as the log loss that such noise would add */
     bool has_equal_labels; /* all labels are 0, or all are 1 in a binary task; only judge.h measures it */
-    bool is_recall;  /* a retrieval task: the loss pairs hold recalls (loss_pair_add_recalls()) */
+    bool is_recall;        /* a retrieval task: the loss pairs hold recalls (loss_pair_add_recalls()) */
 };
 
 /* ---- losses ---- */

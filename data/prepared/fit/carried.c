@@ -170,9 +170,8 @@ enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, boo
     /* The saved counter states may be used in place of reading the training data again, but not if that data comes
      * from data.command, which may give other rows each time. */
     if (c->after.snapshots.n && !source_is_command(train))
-        c->past.stand_in =
-            (struct counter_stand_in){c->after.snapshots, true, newer_files.n ? newer : NULL,
-                                      .are_files_gone = are_files_gone};
+        c->past.stand_in = (struct counter_stand_in){c->after.snapshots, true, newer_files.n ? newer : NULL,
+                                                     .are_files_gone = are_files_gone};
     return ST_OK;
 }
 

@@ -39,7 +39,7 @@ struct event_log {
     struct error mismatch; /* the error from the last event file that lacked a configured column */
     struct events *table;
     struct event_tally tally;
-    uint64_t n_doubted; /* this pass's rows from times at which the event log may have had an outage */
+    uint64_t n_doubted;         /* this pass's rows from times at which the event log may have had an outage */
     uint64_t n_rows, n_too_old; /* this pass's rows, and those from before the event log began */
     struct arena arena;
 };
