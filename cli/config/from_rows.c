@@ -18,7 +18,7 @@
 #include "common/base/os/launcher.h"
 #include "common/config/config.h"
 #include "common/config/lists.h"
-#include "common/config/load/linear_defaults.h"
+#include "common/config/linear_defaults.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/vector_features.h"

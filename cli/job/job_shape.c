@@ -8,7 +8,7 @@
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/config/large_batch.h"
-#include "common/config/load/linear_defaults.h"
+#include "common/config/linear_defaults.h"
 #include "worker/session/session_shape.h"
 #include "worker/session/shape_history.h"
 

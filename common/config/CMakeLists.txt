@@ -1,7 +1,7 @@
 # The typed settings without a YAML library: what scoring needs.
 mtps_library(config_core
   SOURCES
-    auto_epochs.c auto_weight.c decisions.c device.c large_batch.c name_match.c names.c problems.c same_meaning.c settings.c shape.c small_batch.c stray_split.c unquoted_date.c
+    auto_epochs.c auto_weight.c decisions.c device.c large_batch.c linear_defaults.c name_match.c names.c problems.c same_meaning.c settings.c shape.c small_batch.c stray_split.c unquoted_date.c
     check/splits.c check/check_calibration.c table/option_calibration.c
     check/check.c check/check_bias.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
     check/check_vectors.c check/hot_words.c check/stop_rule.c
@@ -18,7 +18,7 @@ mtps_library(config
   SOURCES
     load/derived.c load/dims.c load/elements.c load/holdout.c load/include.c load/merge.c load/pretrain.c
     load/constants.c load/earlier_name.c load/open_keys.c load/short_forms.c presets/model_sizes.c
-    load/linear_defaults.c load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/yaml.c
+    load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/yaml.c
     load/hot_mode.c load/hot_stop.c load/kept_weights.c load/own_dim.c load/vector_features.c
     needs/conditions.c needs/unmet.c needs/writers.c
     print/diff.c print/docs.c print/docs_entries.c print/docs_schema.c print/flat.c print/print.c

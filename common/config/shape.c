@@ -7,7 +7,7 @@
 
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
-#include "common/config/load/linear_defaults.h"
+#include "common/config/linear_defaults.h"
 #include "common/kinds/loss.h"
 #include "common/kinds/optimizer.h"
 

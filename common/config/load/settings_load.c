@@ -5,10 +5,10 @@
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/config/device.h"
+#include "common/config/linear_defaults.h"
 #include "common/config/load/dims.h"
 #include "common/config/load/hot_mode.h"
 #include "common/config/load/hot_stop.h"
-#include "common/config/load/linear_defaults.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
@@ -184,7 +184,7 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
         if (!s->tree->written) return config_no_memory(err);
         TRY(open_keys_fill(s, root, NULL, err));
         TRY(retrieval_defaults_add(s->arena, root, NULL, INHERIT_RUN, err));
-        TRY(linear_defaults_add(s, root, NULL, err));
+        TRY(linear_defaults_add(s, root, NULL, open_keys_found_ids(s), err));
     }
     return settle(s, root, err);
 }
@@ -312,7 +312,7 @@ static enum status inherit_keys(struct settings *s, struct inherited from, enum 
     TRY(vector_features_inherit(s, root, earlier, how, err));
     TRY(open_keys_fill(s, root, earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, kept ? earlier : NULL, how, err));
-    TRY(linear_defaults_add(s, root, kept, err));
+    TRY(linear_defaults_add(s, root, kept, open_keys_found_ids(s), err));
     if (how == INHERIT_RUN) TRY(dims_keep(s->arena, root, earlier, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
     if (st != ST_OK) *s = before;

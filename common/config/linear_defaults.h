@@ -1,16 +1,17 @@
 /* The default optimisers of the models lr and fm, whose linear weights have no network to amplify them.
  *
- * They are added to the user's YAML tree like those of retrieval (retrieval_defaults.h), so a stored configuration
+ * They are added to the user's YAML tree like those of retrieval (load/retrieval_defaults.h), so a stored configuration
  * never depends on them. */
-#ifndef MTPS_CONFIG_LOAD_LINEAR_DEFAULTS_H
-#define MTPS_CONFIG_LOAD_LINEAR_DEFAULTS_H
+#ifndef MTPS_CONFIG_LINEAR_DEFAULTS_H
+#define MTPS_CONFIG_LINEAR_DEFAULTS_H
 
 #include "common/config/tree/node.h"
 
 /* Adds each optimiser that `root` leaves out. If `earlier`, the tree of a checkpoint's configuration or NULL, has a
- * model of the same type, its optimiser is added instead. `root` may still be invalid; that is reported later. */
+ * model of the same type, its optimiser is added instead. `root` may still be invalid; that is reported later.
+ * found_ids is the number of ids in a row, or 0 if no rows have told it. */
 enum status linear_defaults_add(const struct settings *s, struct node *root, const struct node *earlier,
-                                struct error *err) MUST_USE;
+                                size_t found_ids, struct error *err) MUST_USE;
 
 /* Whether a default rate depends on the ids in a row, which open_keys_note_ids() can tell. */
 bool linear_defaults_need_ids(const struct settings *s);

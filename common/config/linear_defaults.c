@@ -1,4 +1,4 @@
-#include "common/config/load/linear_defaults.h"
+#include "common/config/linear_defaults.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "common/config/load/open_keys.h"
 #include "common/config/shape.h"
 #include "common/config/tree/flow.h"
 
@@ -89,10 +88,10 @@ static size_t count_ids(const struct node *feature)
 }
 
 /* All new ids of a row take their large first steps together, so the rate falls with their number. */
-static double rate_of_ids(const struct settings *s, const struct node *root)
+static double rate_of_ids(const struct node *root, size_t found_ids)
 {
     const struct node *features = child(root, "features");
-    size_t n = open_keys_found_ids(s);
+    size_t n = found_ids;
     const bool is_found = n > 0;
     for (size_t i = 0; !is_found && features && features->kind == NODE_LIST && i < features->n; i++)
         n += count_ids(features->items[i]);
@@ -186,14 +185,15 @@ enum status linear_defaults_set_damping(struct settings *s, double damping, stru
 
 /* ---- adding ---- */
 
-static const char *text_of_default(const struct settings *s, const struct node *root, const struct linear_default *d)
+static const char *text_of_default(const struct settings *s, const struct node *root, size_t found_ids,
+                                   const struct linear_default *d)
 {
     if (!d->damping) return arena_printf(s->arena, "{%s: {lr: " NETWORK_RATE "}}", d->kind);
-    return arena_printf(s->arena, "{%s: {lr: %.2g, %s: %s}}", d->kind, rate_of_ids(s, root), d->damping,
+    return arena_printf(s->arena, "{%s: {lr: %.2g, %s: %s}}", d->kind, rate_of_ids(root, found_ids), d->damping,
                         damping_for(d, base_batch_in(root)).text);
 }
 
-static enum status add(const struct settings *s, struct node *root, const struct node *earlier,
+static enum status add(const struct settings *s, struct node *root, const struct node *earlier, size_t found_ids,
                        const struct linear_default *d, struct error *err)
 {
     struct arena *a = s->arena;
@@ -209,7 +209,7 @@ static enum status add(const struct settings *s, struct node *root, const struct
     if (!is_left_out(child(map, "optimizer"))) return ST_OK;
     const struct node *stored = child(owner_in(earlier, d), "optimizer");
     struct node *value = stored ? node_copy(a, stored) : NULL;
-    const char *text = stored ? NULL : text_of_default(s, root, d);
+    const char *text = stored ? NULL : text_of_default(s, root, found_ids, d);
     if (text) TRY(flow_parse(a, text, strlen(text), nowhere.file, &value, err));
     if (!value || !node_put(a, map, "optimizer", nowhere, value)) return config_no_memory(err);
     struct node *damping = damping_in(map, d);
@@ -220,9 +220,9 @@ static enum status add(const struct settings *s, struct node *root, const struct
 }
 
 enum status linear_defaults_add(const struct settings *s, struct node *root, const struct node *earlier,
-                                struct error *err)
+                                size_t found_ids, struct error *err)
 {
     for (const struct linear_default *d = linear_defaults; d < linear_defaults + N_DEFAULTS; d++)
-        if (has_type(root, d->type)) TRY(add(s, root, has_type(earlier, d->type) ? earlier : NULL, d, err));
+        if (has_type(root, d->type)) TRY(add(s, root, has_type(earlier, d->type) ? earlier : NULL, found_ids, d, err));
     return ST_OK;
 }
