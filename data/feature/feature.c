@@ -623,13 +623,26 @@ static enum status label_and_weight(const struct schema *s, size_t task,
     return ST_OK;
 }
 
+static bool has_weight_zero(const struct schema *s, size_t task, const struct raw_field *fields,
+                            struct feature_scratch *x)
+{
+    const struct schema_expr *e = &s->plan->tasks[task].weight;
+    const size_t bad_column = x->bad_column;
+    struct error ignored = {0};
+    float w = 1;
+    if (!e->expr || reads_absent(x, e)) return false;
+    const enum status st = expr_float(s, e, fields, s->settings->tasks[task].name, x, &w, &ignored);
+    x->bad_column = bad_column;
+    return st == ST_OK && w == 0;
+}
+
 enum status feature_label(const struct schema *s, size_t task,
                           const struct raw_field *fields, struct feature_scratch *x,
                           float *label, float *weight, struct error *err)
 {
     enum status st = label_and_weight(s, task, fields, x, label, weight, err);
-    if (st != ST_DATA || !s->plan->labels_optional) return st;
-    /* A row to be scored needs no label. */
+    /* A row to be scored needs no label, and one with the weight 0 may hold a placeholder, such as -1. */
+    if (st != ST_DATA || !(s->plan->labels_optional || has_weight_zero(s, task, fields, x))) return st;
     *label = LABEL_UNKNOWN;
     *weight = 0;
     return ST_OK;

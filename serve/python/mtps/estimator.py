@@ -118,14 +118,17 @@ class Estimator(Routing, Shorthands):
         tasks = {} if y is not None or self.label is None or self.config is None else hot.tasks_of(self.label)
         classes: Classes = {}
         if y is not None:
-            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of)
+            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, weights)
         if valid := validation.chosen(eval_set, X):
             valid = validation.labelled(valid, rows, y, tasks, classes)
         weighted, weight_column = inputs.with_weights(labelled, weights)
         folder, own = os.fspath(run_dir) if run_dir else None, {**self._seed(), **self._keys()}
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
-            start = self._drafted(labelled, tasks, classes, own, folder)
+            seen = labelled
+            if weights is not None and not weights.all():
+                seen = labels.masked(labelled, (tasks or hot.tasks_of(self.label or ())).values(), weights)
+            start = self._drafted(seen, tasks, classes, own, folder)
         else:
             changes = {}
             for name, label in tasks.items():
@@ -196,8 +199,9 @@ class Estimator(Routing, Shorthands):
             # The names of y said nothing in fit() if `label` replaced them, or if there were none.
             by_position = self.label is not None or all(re.fullmatch(r"y_*\d*", name) for name in self.tasks_)
             given: dict[str, list[Any]] = {} if y is None else labels.match(y, self._own_labels(), by_position)
-            labelled = self._with_labels(rows, given)
             weights = inputs.weights(sample_weight, rows)
+            valid = {x: labels.without_placeholders(given[x], self._classes[x], weights) for x in given}
+            labelled = self._with_labels(rows, valid)
             later = self._hot_start(rows, labelled, weights, None, {}, join, set, run_dir)
             later._warn_of_unused(X, rows, join or self.join, {}, unused.OF_HOT_START)
         vars(self).update(vars(later))
@@ -225,16 +229,15 @@ class Estimator(Routing, Shorthands):
         self._require_fit()
         old = self._labels
         rows = inputs.training_rows(X, y, self._columns)
-        labelled = self._with_labels(rows, {})
+        labelled, weights = self._with_labels(rows, {}), inputs.weights(sample_weight, rows)
         classes: Classes = {}
         if y is None:
             tasks = hot.tasks_of(label or ())
         else:
             if label is None and labels.split(y)[0] is None:
                 raise Error("add_task: y has no name", "name the new task, as in label='like'")
-            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of)
+            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of, weights)
             tasks = {name: column for name, column in tasks.items() if name not in old}
-        weights = inputs.weights(sample_weight, rows)
         added = self._hot_start(rows, labelled, weights, tasks, classes, join, set, run_dir, load)
         added._warn_of_unused(X, rows, join or self.join, {}, unused.OF_HOT_START)
         if self.label is not None:
@@ -559,7 +562,8 @@ class Estimator(Routing, Shorthands):
         scores = self._scores_of_log(table, given) if continue_counters else self._scores(X, False)
         results = []
         for i, name in enumerate(self.tasks_):
-            truth = labels.encode(name, given[name], self._classes[name]).to_numpy()
+            valid = labels.without_placeholders(given[name], self._classes[name], weights)
+            truth = labels.encode(name, valid, self._classes[name]).to_numpy()
             known, metric = truth == truth, roc_auc_score if self._classes[name] else r2_score
             results.append(
                 metric(truth[known], scores[known, i], sample_weight=None if weights is None else weights[known])

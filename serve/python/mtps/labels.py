@@ -124,6 +124,30 @@ def encode(name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -
     return import_pandas().Series(np.array(values, dtype=float))
 
 
+def without_placeholders(values: Sequence[Any], classes: Optional[Sequence[Any]], weights: Any) -> Sequence[Any]:
+    """Makes a value with the weight 0 missing, unless it is a valid label, which counters may read."""
+    if weights is None or len(weights) != len(values) or weights.all():
+        return values
+
+    def is_valid(value: Any) -> bool:
+        return value in classes if classes else isinstance(value, numbers.Number) and value not in _INFINITE
+
+    return [value if weight or is_valid(value) else None for value, weight in zip(values, weights)]  # noqa: B905
+
+
+def _telling(values: Sequence[Any], weights: Any) -> Sequence[Any]:
+    """The values that decide a label's classes: those with a weight, if they differ."""
+    if weights is None:
+        return values
+    weighted = [value for value, weight in zip(values, weights) if weight]  # noqa: B905 (Python 3.9)
+    return weighted if len({*weighted} - {None}) > 1 else values
+
+
+def masked(rows: Table, columns: Iterable[str], weights: Any) -> Table:
+    """The rows without the values of these columns that have the weight 0."""
+    return rows.with_columns({name: rows[name].where(weights > 0) for name in columns if name in rows.columns})
+
+
 def _encode_for(rows: Table, name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -> Any:
     if len(values) != len(rows):
         raise ValueError(f"X has {len(rows)} rows, but the label {name} has {len(values)}")
@@ -158,6 +182,7 @@ def attach(
     configured: Labels,
     known: Classes,
     choose: Callable[[str, Sequence[Any]], Optional[list[Any]]],
+    weights: Any,
 ) -> tuple[Table, dict[str, str], Classes]:
     """The rows with a column for each label, the column of each task, and its classes.
 
@@ -173,8 +198,10 @@ def attach(
         # Counters may read the configured column too.
         written = configured.get(task) or ""
         tasks[task] = written if written.isidentifier() or written == name else task
-        classes[task] = known[task] if task in known else choose(name, values)
-        encoded[tasks[task]] = _encode_for(rows, name, values, classes[task])
+        classes[task] = known[task] if task in known else choose(name, _telling(values, weights))
+        encoded[tasks[task]] = _encode_for(
+            rows, name, without_placeholders(values, classes[task], weights), classes[task]
+        )
     features = rows.select(column for column in rows.columns if column not in names)
     return features.with_columns(encoded), tasks, classes
 

@@ -183,6 +183,16 @@ def test_a_draft_of_ordinary_frames():
     assert "batch_size: 50" in model.config_.text
 
 
+def test_a_placeholder_with_the_weight_0_is_no_class():
+    rows, weights = day(0, 20, 600), 1.0 * (np.arange(600) % 3 > 0)
+    X, y = rows[["video"]], rows.click.where(weights > 0, -1)
+    model = mtps.Estimator(quick=True).fit(X, y, weights)
+    assert list(model.classes_) == [0, 1] and "loss: mse" not in model.config_.text
+    model.partial_fit(X.assign(video=(X.video + 2) % 20), y, sample_weight=weights)
+    assert auc(rows.click, model.predict_proba(X)[:, 1]) > 0.7
+    assert "loss: mse" not in mtps.Estimator(label="click", quick=True).fit(X.assign(click=y), None, weights).config_.text
+
+
 def test_every_training_names_unused_columns():
     rows = day(0, 20, 200).assign(id=1, site="web", trust=2, visitor=np.arange(200) % 9, slot=np.arange(200) % 3)
     X, tasks = rows.drop(columns=["click", "finish"]), {"click": {"label": "click", "row_weight": "trust"}}
@@ -346,5 +356,6 @@ test_advice_fits_the_caller()
 test_doubtful_arguments_get_a_warning()
 test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()
+test_a_placeholder_with_the_weight_0_is_no_class()
 test_counters_that_go_on()
 test_a_hot_start_names_an_absent_feature()
