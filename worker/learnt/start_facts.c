@@ -36,7 +36,7 @@ static bool is_comparable(const struct settings *now, size_t task, const struct 
     const struct task_cfg *t = &now->tasks[task], *old = source_task_of(now, t, then);
     if (!old || !schema_same_expression(task_condition(t), task_condition(old))) return false;
     const size_t before = follows_of(now, task), old_before = follows_of(then, (size_t)(old - then->tasks));
-    if (!before != !old_before || !schema_same_expression(t->row_weight.text, old->row_weight.text)) return false;
+    if (!before != !old_before) return false;
     if (before && source_task_of(now, &now->tasks[before - 1], then) != &then->tasks[old_before - 1]) return false;
     return t->loss == old->loss || (loss_outputs_label(t->loss) && loss_outputs_label(old->loss));
 }
@@ -56,14 +56,16 @@ double start_facts_recorded_rate(const struct learnt_slots *p, size_t task)
 }
 
 /* Gives a binary task the rate against which its new labels are tested. The source's statistics weigh each row, and
- * the counts of the new labels do not, so a task with a row_weight takes its rate from the record. */
-static enum status add_rate(const struct row_comparison *c, size_t task, struct task_facts *t, struct error *err)
+ * the counts of the new labels do not, so a task that has or had a row_weight takes its rate from the record. */
+static enum status add_rate(const struct row_comparison *c, const struct settings *then, size_t task,
+                            struct task_facts *t, struct error *err)
 {
     const struct session *s = c->session;
     const struct task_cfg *cfg = &s->spec.settings->tasks[task];
     double mean_positive = 1; /* a label between 0 and 1 counts partly as positive, partly as negative */
     if (!loss_is_binary(cfg->loss) || !(c->tally.tested & learnt_task_bit(task))) return ST_OK;
-    t->rate = cfg->row_weight.text ? start_facts_recorded_rate(&c->before, task) : source_task_rates(s, task)[1];
+    const bool is_weighted = cfg->row_weight.text || source_task_of(s->spec.settings, cfg, then)->row_weight.text;
+    t->rate = is_weighted ? start_facts_recorded_rate(&c->before, task) : source_task_rates(s, task)[1];
     if (learning_rule_lacking_class(t->rate, t->n_labels, t->n_positive) == FLAW_NO_NEGATIVES)
         TRY(soft_labels_mean(s->train, task, &mean_positive, err));
     t->n_positive *= mean_positive;
@@ -105,7 +107,7 @@ enum status start_facts_count(struct row_comparison *c, const struct settings *t
                                  .has_masked = v->masked_tasks & learnt_task_bit(k)};
         if (t->is_added || !then || !is_comparable(s, k, then)) continue;
         *comparable |= learnt_task_bit(k);
-        TRY(add_rate(c, k, t, err));
+        TRY(add_rate(c, then, k, t, err));
     }
     if (s->n_tasks <= MOST_RULED_TASKS) return ST_OK;
     TRY(comparison_judge(c, learnt_task_bit(MOST_RULED_TASKS), &c->partial, err));

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 #include "data/feature/funnel.h"
 #include "data/feature/schema_compare.h"
@@ -109,7 +110,7 @@ static bool means_the_same(const struct hot_changes *c, const struct view *now, 
     const struct task_cfg *a = &now->settings->tasks[now->task], *b = &then->settings->tasks[then->task];
     const bool has_same_loss = a->loss == b->loss || (loss_outputs_label(a->loss) && loss_outputs_label(b->loss));
     return has_same_loss && schema_same_expression(a->loss_expression.text, b->loss_expression.text) &&
-           !c->tasks[now->task].other_labels && !schema_other_examples(c->now, now->task, c->then, then->task) &&
+           !c->tasks[now->task].other_labels && schema_same_expression(task_condition(a), task_condition(b)) &&
            follows_same_steps(c, now, then);
 }
 
