@@ -150,31 +150,34 @@ enum status row_report_later_tasks(struct row_comparison *c, struct row_notes *n
 }
 
 /* Labels that arrive late make a sound job repeat its last days. So it is a warning only if the task repeats more rows
- * than it skips, and far more than are new. */
+ * than it skips, and far more than are new. Only the rows with its label count. */
 enum status row_report_changed_labels(struct row_comparison *c, const struct learning_facts *f,
                                       const struct learning_verdict *v, struct row_notes *notes, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
     if (c->plan->is_idle || s->split_by) return ST_OK;
     TRY(comparison_judge(c, 0, &c->partial, err));
-    const uint64_t n_known = c->partial.n_skipped, n_new = c->partial.n_rows - n_known;
     uint64_t n_again = 0;
     size_t task = 0;
     for (size_t k = 0; k < f->n_tasks; k++) {
         const struct task_facts *t = &f->tasks[k];
-        if (t->is_added || !t->is_active || v->tasks[k].flaw || t->n_new <= n_new + n_again) continue;
+        const uint64_t n_labels = (uint64_t)t->n_labels;
+        if (t->is_added || !t->is_active || v->tasks[k].flaw || n_labels <= c->partial.n_labelled[k] + n_again)
+            continue;
         if (isnan(start_facts_recorded_rate(&c->before, k))) continue; /* it has learnt no label yet */
-        n_again = t->n_new - n_new;
+        n_again = n_labels - c->partial.n_labelled[k];
         task = k;
     }
+    const uint64_t n_known = c->partial.n_skipped_labels[task], n_new = c->partial.n_labelled[task];
+    const char *what = s->tasks[task].row_weight.text ? "labels or weights" : "labels";
     if (2 * n_again > n_known && n_again > 2 * n_new)
         row_notes_add(s, notes,
-                      "labels of task %s have changed, so it learns %" PRIu64 " of the %" PRIu64
+                      "%s of task %s have changed, so it learns %" PRIu64 " of the %" PRIu64
                       " old rows again, and may overfit; if the files hold the whole log, train from scratch",
-                      s->tasks[task].name, n_again, n_known);
+                      what, s->tasks[task].name, n_again, n_known);
     else if (n_again && !team_self(c->session->team))
-        log_line(LOG_INFO, "hot", "hot start: labels of task %s have changed, so it learns %" PRIu64 " old rows again",
-                 s->tasks[task].name, n_again);
+        log_line(LOG_INFO, "hot", "hot start: %s of task %s have changed, so it learns %" PRIu64 " old rows again",
+                 what, s->tasks[task].name, n_again);
     return ST_OK;
 }
 

@@ -179,6 +179,24 @@ static double count_corrected(const struct row_selection *j, const struct group 
                 fmax(fabs(now.n - then.n), fabs(now.positive - then.positive)));
 }
 
+/* Notes in `corrected_tasks` the tasks whose learnt labels in the time span or file `g` have only got the weight 0.
+ * No checksum can prove that. It is assumed if neither class has grown, and the lost labels explain the difference of
+ * the sketches, which is a rough estimate. */
+static void find_masked(const struct row_selection *j, struct group *g)
+{
+    static const double MOST_ERROR = 8;
+    const uint64_t *old = lists_of_old_rows(j, g);
+    for (size_t k = 1; old && k < j->width && k < 64; k++) {
+        if (!selection_is_of_tasks(k, g->masked_tasks) || !old[k] || !was_learnt(j, g, k)) continue;
+        const size_t at = SLOT_SKETCH * j->width + k;
+        const struct labels then = labels_in(j, recorded_lists(j, g), k), now = labels_in(j, old, k);
+        const double n_lost = then.n - now.n, n_lost_positive = then.positive - now.positive;
+        if (n_lost > 0 && n_lost_positive >= 0 && n_lost_positive <= n_lost &&
+            sketch_distance(old[at], recorded_lists(j, g)[at]) <= MOST_ERROR * n_lost)
+            g->corrected_tasks |= learnt_task_bit(k - 1);
+    }
+}
+
 /* Finds the tasks for which so few labels were corrected in a learnt day or file that it is not learnt again, and
  * notes them in `corrected_tasks`. [first, end) are the time spans of that day or file. The corrections must be at
  * most the share FEW_LABELS of all labels, and also of the positive ones. For a rare label, the second limit is
@@ -327,6 +345,7 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
 {
     bool needs_periods = false, has_new_rows = false;
     for (const struct group *g = groups; g < groups + n; g++) has_new_rows |= g->is_fresh && !g->slot;
+    for (struct group *g = groups; g < groups + n; g++) find_masked(j, g);
     spare_slots(j, groups, n);
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);
@@ -356,6 +375,7 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows)
 {
     static const double LEAST_FACTOR = 2;
+    find_masked(j, g);
     if (has_new_rows) find_few_corrections(j, g, g + 1);
     g->skipped = find_learnt(j, g);
     for (size_t k = 1; g->skipped == TALLY_LISTED && k < j->width; k++) {

@@ -27,7 +27,7 @@ expect_exit 0 "a source" "$MTPS" train job.yaml --run-dir source
 # ---- the weight 0
 
 like_empty() { # SENTENCE FIRST-DAY LAST-DAY CONDITION train-option...: masks the labels where the condition holds
-    log "$2" "$3" "if ($4) { like = n % 2; spent = -1e6; w = 0 }" >masked.csv
+    log "$2" "$3" "if ($4) { like = n % 4 - 1; spent = -1e6; w = 0 }" >masked.csv
     log "$2" "$3" "if ($4) like = spent = \"\"" >empty.csv
     for kind in masked empty; do
         rm -rf $kind
@@ -50,6 +50,10 @@ log 0 1 >log.csv
 expect_exit 0 "labels that get a weight" "$MTPS" train --from waiting --run-dir arrived
 same "  are new to their task alone" "1000 0, 0 0" "$(task_rows arrived like), $(task_rows arrived click)"
 
+log 0 2 'if (day == 0 && n % 4) like = ""; else if (day == 0) like = !like' >log.csv
+expect_exit 0 "changed labels among missing ones" "$MTPS" train --from source --data log.csv --run-dir sparse
+check "  are counted without those" grep -q 'task like have changed, so it learns 250 old rows again' "$err"
+
 # ---- in a funnel
 
 funnel=(--set 'tasks={click: {label: click, row_weight: w}, like: like}' --set 'model.funnel=[click, like]')
@@ -67,9 +71,23 @@ same "a file without the weights has all labels" "1000 1000 $n_clicks" "$(counte
 
 for time in time null; do
     log 0 1 'w = .9 ^ (last - day)' >log.csv
-    run "$MTPS" train job.yaml --set data.train.files=log.csv --set data.time=$time --run-dir "first-$time"
+    run "$MTPS" train job.yaml --set data.train.files=log.csv --set data.time=$time --run-dir "first-$time" \
+        --set 'features=[item, {name: moment, column: time}]'
     log 0 2 'w = .9 ^ (last - day)' >log.csv
     expect_exit 0 "weights by age, with data.time $time" "$MTPS" train --from "first-$time" --run-dir "second-$time"
     check "  leave the old days learnt" jq -e '.task_rows.like.labels | . >= 1000 and . < 1200' "second-$time/result.json"
+    log 0 2 'if (i == 3) w = 0' >log.csv
+    expect_exit 0 "some learnt rows get the weight 0" "$MTPS" train --from "second-$time" --run-dir "third-$time"
+    same "  and nothing is learnt again" 0 "$(jq .steps "third-$time/result.json")"
+    log 0 2 'if (i == 3) w = 0; like = !like' >log.csv
+    expect_exit 0 "labels change as well" "$MTPS" train --from "second-$time" --run-dir "fourth-$time"
+    check "  and are learnt again" jq -e '.task_rows.like.labels > 2700' "fourth-$time/result.json"
+done
+
+log 0 2 >log.csv
+for change in click.row_weight=w like.row_weight=null; do
+    expect_exit 0 "an embedding start with $change" "$MTPS" train --from source --data log.csv --add-task share \
+        --load embeddings --set "tasks.$change" --run-dir "with-$change"
+    same "  learns the source's scores of the old rows" "1000 2000" "$(task_rows "with-$change" "${change%%.*}")"
 done
 finish
