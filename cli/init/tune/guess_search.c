@@ -673,15 +673,32 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe, struct 
 
 /* ---- the rules ---- */
 
+/* Returns the rate of the rarer class, in the most balanced task. */
+static double rate_of_events(const struct guess *g)
+{
+    double rate = 0;
+    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++) {
+        double n = (double)t->labelled, events = t->loss == LOSS_BCE ? fmin(t->sum, n - t->sum) : n / 2;
+        rate = fmax(rate, events / (double)g->rows_seen);
+    }
+    return rate;
+}
+
+/* Whether further epochs would memorise the few events by their ids. A small table, or one of numbers alone, needs
+ * all its epochs instead. */
+static bool would_memorise(const struct guess *g)
+{
+    const double rare = 0.05;
+    bool has_ids = false;
+    for (size_t i = 0; i < g->n_columns; i++) has_ids |= guess_is_embedded(g, &g->columns[i]);
+    return has_ids && g->rows >= LEAST_ROWS && rate_of_events(g) < rare;
+}
+
 static void plan_by_rules(struct guess *g, struct recipe *r)
 {
     enum { EVENTS_FOR_TASTE = 40, ROWS_FOR_TASTES = 200000 };
-    double rate = 0; /* the rate of the rarer class, in the most balanced task */
-    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++) {
-        double n = (double)t->labelled, events = t->loss == LOSS_BCE ? fmin(t->sum, n - t->sum) : n / 2;
-        r->weighs_tasks |= guess_task_weight(g, t) > 1;
-        rate = fmax(rate, events / (double)g->rows_seen);
-    }
+    const double rate = rate_of_events(g);
+    for (size_t k = 0; k < g->n_tasks; k++) r->weighs_tasks |= guess_task_weight(g, &g->tasks[k]) > 1;
     r->steady_rate = 0.06 / fmax(0.3, sqrt(rate * (1 - rate)));
     r->own_dim = r->weighs_tasks && has_rare_ids(g);
     r->list_weight = list_weights_by_rule(g);
@@ -730,8 +747,7 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0)) {
         g->plan.patience = 2 + epochs / 4;
-    } else if (guard) {
-        /* Nothing would notice when later epochs memorise the few labels. */
+    } else if (guard && would_memorise(g)) {
         recipe.most_epochs = 1;
         apply(g, &recipe, g->rows);
     }

@@ -211,6 +211,12 @@ awk -F, -v OFS=, 'NR > 1 { $5 = $5 && NR % 9 == 0 } 1' steps.csv >scarce.csv
 drafts "too few positives for validation" scarce --data scarce.csv --label y
 lacks "leave no early stopping" scarce early_stop
 has "and so one epoch" scarce '^  epochs: 1$'
+drafts "the same without ids" numbers --data scarce.csv --label y --drop shop --drop count
+has "keeps its epochs" numbers '^  epochs: 25$'
+head -n 121 steps.csv >brief.csv
+drafts "a small table" brief --data brief.csv --label y
+lacks "has no early stopping" brief early_stop
+has "but all epochs" brief '^  epochs: 25$'
 mkdir trials
 expect_exit 0 "with trials" env TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o tried.yaml
 check "each one is reported" grep -qE '^trial 3, .*AUC 0\.[5-9]' "$err"
