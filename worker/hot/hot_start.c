@@ -162,6 +162,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
     if (h->ckpt) stale_state_forget(h->ckpt);
     TRY(make_plan(h, s, m, err));
     TRY(check_table_names(h->plan, err));
+    TRY(kept_calibration_check(s, h->plan, err));
     const struct run_parts state = {.session = s, .plan = h->plan};
     h->state = (struct state_notes){.arena = h->plan->arena};
     if (!h->plan->then) return ST_OK;

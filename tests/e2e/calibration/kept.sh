@@ -33,8 +33,16 @@ holds "where the added task adds up to its labels" \
 hot file -c model.yaml --from old --set data.valid=null --set data.eval=null
 quiet
 keeps "and with a configuration that has no calibration" old file
+keyed=(-c model.yaml --set data.valid=null --set data.eval=null --set 'calibration={}')
+hot keyed "${keyed[@]}" --from old
+quiet
+keeps "or that has one, but no validation rows" old keyed
+hot unfitted "${keyed[@]}" --from old --data new.csv
+check "  where a task that learns is warned" grep -q 'calibration/click.*data.valid' "$err"
+expect_error 64 'calibration needs data.valid' "  and an uncalibrated source is refused" \
+    "$MTPS" train "${keyed[@]}" --from raw --run-dir none
 run "$MTPS" export file -o bundle
-same "whose bundle has the same scores" "$(scored --ckpt file eval.csv | checksum)" "$(scored --bundle bundle eval.csv | checksum)"
+same "a bundle without the key has the same scores" "$(scored --ckpt file eval.csv | checksum)" "$(scored --bundle bundle eval.csv | checksum)"
 hot again --from added --add-task 'dear=weight > 1' --data valid.csv --set 'hot_start.lr_scale={"*": 0}'
 keeps "a further task, with weights that the user freezes, changes nothing" old again
 hot renamed "${clicks[@]}" --from old --set data.valid=null --set tasks.click=null --set tasks.tap.label=click \

@@ -148,6 +148,10 @@ def test_counters_and_a_calibration():
     assert abs(added.predict_proba(new)[:, 0] - before).max() < 1e-6, "the new label alone keeps the calibration"
     assert model.add_task(new, later[["click", "like"]]).tasks_ == ["click", "like"]
 
+    model = mtps.Estimator(config(calibration={})).fit(X, rows.click, eval_set=[(X_later, later.click)])
+    moved = model.add_task(X_later, later.like).predict_proba(X)[:, 0] - model.predict_proba(X)[:, 1]
+    assert abs(moved).max() < 1e-6, "also one that was fitted on eval_set"
+
 
 def test_a_run_gets_a_task():
     base = mtps.train("small.yaml", set={"cluster.threads": 1}, progress=False)

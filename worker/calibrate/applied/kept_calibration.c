@@ -10,7 +10,20 @@
 #include "worker/learnt/task_rows.h"
 #include "worker/state/part_functions.h"
 
+/* Whether the run asks for a calibration, and has no rows to fit one on. */
+static bool lacks_rows(const struct session *s)
+{
+    return s->spec.settings->calibration.given && !s->spec.settings->data.valid.given && !session_follows(s);
+}
+
 /* ---- from the source ---- */
+
+enum status kept_calibration_check(const struct session *s, const struct hot_plan *plan, struct error *err)
+{
+    if (!lacks_rows(s) || (plan->then && ckpt_find_state(plan->ckpt, CALIBRATION_PREFIX "by"))) return ST_OK;
+    error_set(err, ST_USAGE, "calibration needs data.valid or --follow, because the hot start loads none to keep");
+    return error_hint(err, ST_USAGE, "set data.valid.files to rows that hot_start.from has not learnt");
+}
 
 /* Returns the new run's feature that gives rows the keys of the source's feature `old`, or SIZE_MAX. */
 static size_t same_feature(const struct session *s, size_t old)
@@ -90,14 +103,15 @@ void describe_calibration(const struct run_parts *state, struct state_notes *out
     const struct hot_note refitted = {.action = "refitted", .reason = "it belongs to the earlier model's scores"};
     const struct hot_note dropped = {.action = "dropped",
                                      .reason = "it belongs to the earlier model's scores; "
-                                               "set `calibration`, or run `mtps calibrate` after training",
+                                               "set `calibration` and data.valid, or run `mtps calibrate` afterwards",
                                      .warns = true};
     if (!ckpt_find_state(state->plan->ckpt, CALIBRATION_PREFIX "by")) return;
-    if (!s->calibration) state_note(out, "calibration", now->calibration.given ? refitted : dropped);
+    const bool is_fitted = now->calibration.given && !lacks_rows(s);
+    if (!s->calibration) state_note(out, "calibration", is_fitted ? refitted : dropped);
     for (size_t k = 0; s->calibration && k < now->n_tasks; k++) {
         if (!s->calibration->maps[k]) continue;
         const char *name = arena_printf(out->arena, "calibration/%s", now->tasks[k].name);
-        const bool is_covered = calibration_covers(now, k);
+        const bool is_covered = is_fitted && calibration_covers(now, k);
         if (kept_calibration_applies(s, k, true))
             state_note(out, name, note_loaded("the task does not learn"));
         else if (kept_calibration_applies(s, k, false))

@@ -12,6 +12,8 @@
 #include "model/assemble/calibration.h"
 #include "worker/session/session.h"
 
+/* ST_USAGE if the run asks for a calibration that it can neither fit nor find in its source. */
+enum status kept_calibration_check(const struct session *s, const struct hot_plan *plan, struct error *err) MUST_USE;
 /* Gives the session the source's maps, under the tasks and features of the new run. */
 enum status kept_calibration_inherit(struct session *s, const struct hot_plan *plan, struct error *err) MUST_USE;
 /* Gives up the maps of the tasks that have begun to learn by this step, although the run was planned to end before. */
