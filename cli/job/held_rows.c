@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/store/ckpt/ckpt_imported.h"
+#include "cli/job/import_traces.h"
 #include "data/counters/snapshots.h"
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/learnt/label_counts.h"
@@ -87,13 +87,6 @@ static bool can_tell(const struct learnt *l, const char *where)
     return !l->may_lack_rows;
 }
 
-static bool has_imported_vectors(struct ckpt *source)
-{
-    for (size_t i = 0; source && i < ckpt_n_tables(source); i++)
-        if (ckpt_table_got_vectors(source, ckpt_table(source, i)->name)) return true;
-    return false;
-}
-
 /* Whether the counters that the run has inherited hold rows from before this time. */
 static bool has_counted_before(const struct carried *c, double time)
 {
@@ -159,12 +152,11 @@ static enum status keeps_days(const struct session *s, bool *out, struct error *
     return st;
 }
 
-enum status held_rows_survey(const struct session *s, const struct held_rows_spec *spec, bool *out, struct error *err)
+static enum status survey_rows(const struct session *s, const struct held_rows_spec *spec, bool *out, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     struct found_rows rows;
-    *out = can_tell(s->learnt, settings->data.train.where.text) && trains_all_parts(s->schema) &&
-           !has_imported_vectors(s->hot);
+    *out = can_tell(s->learnt, settings->data.train.where.text) && trains_all_parts(s->schema);
     if (!*out) return ST_OK;
     if (spec->keeps_old_files) return survey_labels(s, false, spec, out, err);
     TRY(held_rows_find(s, false, &rows, err));
@@ -181,4 +173,13 @@ enum status held_rows_survey(const struct session *s, const struct held_rows_spe
         *out &= (rows.labelled_tasks & learnt_task_bit(k)) != 0;
     if (!*out) return ST_OK;
     return survey_labels(s, rows.n_inserted > 2 * n_missing, spec, out, err);
+}
+
+enum status held_rows_survey(const struct session *s, const struct held_rows_spec *spec, bool *out, struct error *err)
+{
+    bool has_imported = false;
+    TRY(survey_rows(s, spec, out, err));
+    if (*out) TRY(import_traces_find(s, &has_imported, err));
+    *out &= !has_imported;
+    return ST_OK;
 }

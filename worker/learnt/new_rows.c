@@ -78,9 +78,7 @@ static const char *find_handicap(const struct choice *c, const struct learning_f
     const struct settings *s = c->rows->session->spec.settings;
     const size_t task = learning_rule_broken_task(f);
     if (f->needs_old_labels) return "an added feature needs the learnt labels, on which loaded weights overfit";
-    /* Any other refusal of the plan stays, since it names a key that the user may have forgotten or mistyped. */
-    if (f->lacks_plan && strcmp(settings_model_name(s), settings_model_name(c->then)) != 0)
-        return "the source's weights do not fit this type of model";
+    if (f->lacks_plan) return "the source's weights do not fit the changed model";
     if (task == SIZE_MAX) return NULL;
     return arena_printf(s->arena, "task %s would not keep all its weights in the changed model", s->tasks[task].name);
 }
@@ -89,7 +87,8 @@ static const char *find_handicap(const struct choice *c, const struct learning_f
 static enum status review_remains(struct choice *c, struct error *err)
 {
     struct session *s = c->rows->session;
-    const bool may_give_way = hot_mode_may_give_way(s->spec.settings) && learning_rule_keeps_tasks(&c->facts) &&
+    const bool may_give_way = hot_mode_may_give_way(s->spec.settings, c->then) &&
+                              learning_rule_keeps_tasks(&c->facts) &&
                               !(c->rows->plan->new_tasks & learnt_task_bit(MOST_RULED_TASKS));
     if (is_surely_intact(c) || (!needs_plan(c) && !may_give_way)) return ST_OK;
     struct learning_facts planned = c->facts;

@@ -133,6 +133,7 @@ static enum status read_plan(struct session *trial, enum model_change change, st
     m.tensors = model_tensors(trial->model, &m.n_tensors);
     struct hot_plan *plan = NULL;
     enum status st = hot_plan_make(s, &m, trial->hot, ckpt_path(trial->hot), &plan, err);
+    f->lacks_plan = st == ST_MISMATCH;
     for (size_t k = 0; st == ST_OK && m.changes && k < f->n_tasks; k++)
         if (!f->tasks[k].is_added && m.changes->tasks[k].old != SIZE_MAX)
             st = hot_remains_of(plan, &m, change, k, &f->tasks[k].remains, err);
@@ -149,7 +150,6 @@ enum status start_facts_plan(const struct row_comparison *c, struct learning_fac
     enum status st =
         fit_compute_on_trial(trial.train, session_lane_rows(trial.spec.settings), &tasks, &trial.fit, &why);
     if (st == ST_OK) st = team_agree(trial.team, read_plan(&trial, c->change, f, &why), &why);
-    f->lacks_plan = st == ST_MISMATCH;
     model_destroy(trial.model);
     hot_changes_destroy(trial.changes);
     fit_destroy(trial.fit);

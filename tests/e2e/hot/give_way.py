@@ -1,11 +1,14 @@
 """Run by give_way.sh. The reference is always the same model, trained without a source."""
 
+import hashlib
 import itertools
 import json
 import os
 import random
 import subprocess
 from pathlib import Path
+
+import h5py
 
 CONFIG = {
     "data": {"train": ["1.csv", "2.csv"], "time": "ts"}, "features": ["user", "item"], "tasks": ["click"],
@@ -64,6 +67,9 @@ def changed_models_equal_those_without_a_source():
         (["features=[user, item, author]", GROWN], "added feature"),
         (["features=[user]"], "task click"),
         (["tasks.click.label=like"], "task click"),
+        (["tables.default.dim=12"], "do not fit"),
+        (["model.towers.layers=[6, 6]"], "hot start"),
+        ([CHANGED, "train.epochs=2", "train.optimizer={adam: {lr: 0.02}}"], "task click"),
         ([CHANGED, "data.train=joined.csv"], "task click"),
     ):
         cold = digest(train(*keys)[0])
@@ -100,6 +106,9 @@ def other_starts_stay_hot():
         [CHANGED, "--load=all"],
         [CHANGED, "hot_start.relearn=true"],
         [CHANGED, "train.max_steps=5"],
+        [CHANGED, "train.epochs=0.5"],
+        [CHANGED, "train.optimizer={adam: {lr: 0.00002}}"],
+        [CHANGED, "tables.user.optimizer={adagrad: {lr: 0.005}}"],
         [CHANGED, "--add-task=like"],
         [CHANGED, "data.train=[2.csv, 3.csv]"],
         ["features=[user, item, tab]", GROWN],
@@ -107,6 +116,8 @@ def other_starts_stay_hot():
         stays_hot(old, *keys)
     stays_hot(old, CHANGED, "--load=all", file=None)
     stays_hot(old, "model.experts.count=6", GROWN, file=None)
+    stays_hot(train("train.epochs=2")[0], CHANGED)
+    train(f"--from={old}", "tables.default.dim=12", "data.train=3.csv", code=78)
 
 
 def imported_vectors_are_never_lost():
@@ -116,6 +127,41 @@ def imported_vectors_are_never_lost():
     for source in ("imported", "vectors/"):
         heir, _ = train(f"--from={source}", GROWN)
         stays_hot(heir, CHANGED, GROWN)
+
+
+def import_without_marks(vectors, base, out):
+    """As releases up to 0.16.0 imported vectors with counts."""
+    mtps("ckpt", "import", vectors, base, "-o", out)
+    (state,) = Path(out).glob("checkpoints/step-*/train_state.h5")
+    with h5py.File(state, "r+") as file:
+        del file["state/imported"]
+    path = state.with_name("MANIFEST.json")
+    manifest = json.loads(path.read_text())
+    (entry,) = (f for f in manifest["files"] if f["role"] == "state")
+    entry.update(bytes=state.stat().st_size, sha256=hashlib.sha256(state.read_bytes()).hexdigest())
+    seal, tail = manifest.pop("sha256"), path.read_text().rpartition(",")[2]
+    body = json.dumps(manifest)[:-1]
+    path.write_text(body + "," + tail.replace(seal, hashlib.sha256(body.encode()).hexdigest()))
+    return out
+
+
+def unmarked_imports_are_known_by_their_traces():
+    mtps("ckpt", "dump", train("data.train=3.csv")[0], "--with-ids", "-o", "few/")
+    untrained = import_without_marks("few/", old, "untrained")
+    stays_hot(untrained, CHANGED)
+    stays_hot(train(f"--from={untrained}", "hot_start.relearn=true")[0], CHANGED)
+    # The heir trains all 50 users again, so only their counts tell.
+    users = "features=[user]"
+    mtps("ckpt", "dump", train(users, "train.epochs=10")[0], "--with-ids", "-o", "many/")
+    counted = import_without_marks("many/", train(users)[0], "counted")
+    stays_hot(train(f"--from={counted}", users, GROWN)[0], users, GROWN, CHANGED)
+
+
+def sources_without_imports_leave_no_traces():
+    heir, _ = train(f"--from={train('train.batch_size=512')[0]}", GROWN)
+    assert SAID in train(f"--from={heir}", GROWN, CHANGED)[1]
+    masked = "tasks.click.present=like == 1"
+    assert SAID in train(f"--from={train(masked)[0]}", masked, CHANGED)[1]
 
 
 def erasures_stay():
@@ -147,5 +193,7 @@ resumes_ranks_and_previews_agree()
 the_first_training_of_a_holdout_loads_nothing_either()
 other_starts_stay_hot()
 imported_vectors_are_never_lost()
+unmarked_imports_are_known_by_their_traces()
+sources_without_imports_leave_no_traces()
 erasures_stay()
 changed_labels_are_named()
