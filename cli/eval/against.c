@@ -143,6 +143,10 @@ static enum status check_times(const struct side *s, const char *whose, struct e
                  "%s: %zu of %zu rows are no later than the %s model's newest training row, "
                  "so it may have learnt them; `mtps eval RUN FILE` checks that",
                  s->spec.what, rows->early, rows->all, whose);
+    if (!may_know_outcomes && s->spec.as_requests && rows->covered)
+        log_line(LOG_INFO, "eval",
+                 "%s: the losses leave out %zu of %zu rows, which are no later than the %s model's counters",
+                 s->spec.what, rows->covered, rows->all, whose);
     if (!may_know_outcomes) return ST_OK;
     error_set(err, ST_DATA,
               "%s: %zu of %zu rows are no later than the newest row that the %s model has counted, "

@@ -15,6 +15,16 @@ static enum judge_verdict verdict_of(const struct task_finding *f, double tolera
     return same > own ? same : own;
 }
 
+/* Whether some task of both models decides between them, with labels that differ. */
+static bool has_deciding_task(const struct settings *s, const struct task_finding *findings)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (findings[k].has_served && !settings_names_fit(&s->guard.ignore, s->tasks[k].name) &&
+            verdict_of(&findings[k], s->guard.tolerance) >= JUDGE_OK)
+            return true;
+    return false;
+}
+
 /* ---- the result ---- */
 
 static json_t *figures_of(const struct task_evidence *e, bool has_served)
@@ -80,9 +90,13 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
 {
     json_t *result = json_pack("{s:b, s:{}}", "worse", false, "tasks");
     bool is_whole = result != NULL;
+    /* Equal labels are poor evidence, but without any, even a ruined model would replace the served one. */
+    const bool needs_equal_labels = !has_deciding_task(s, findings);
     for (size_t k = 0; is_whole && k < s->n_tasks; k++) {
-        const struct task_finding *f = &findings[k];
-        if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, rows->what);
+        struct task_finding f = findings[k];
+        if (needs_equal_labels && f.has_served)
+            f.evidence.has_equal_labels = f.scaled.has_equal_labels = f.same_tables.has_equal_labels = false;
+        if (*f.metric) is_whole = add_task(result, s, &s->tasks[k], &f, rows->what);
     }
     if (is_whole && rows->in_test)
         is_whole = put(result, "sample", "rows", json_integer((json_int_t)rows->in_sample)) &&

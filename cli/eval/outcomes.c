@@ -90,7 +90,11 @@ static enum status take_block(void *slice_work, const struct scored_block *b, st
         double time = time_of(w, b->kept + row * s->clock.n_columns);
         for (size_t k = 0; time <= s->limits.old_until && k < width; k++) out->v[out->rows.all * width + k].label = NAN;
         if (time > s->limits.log_end) continue;
-        out->rows.covered += time <= s->counted_until;
+        const bool is_covered = time <= s->counted_until;
+        /* The bundle's counters may hold this row's labels. Without a score, it is left out for both models. */
+        for (size_t k = 0; is_covered && s->spec->as_requests && k < width; k++)
+            out->v[out->rows.all * width + k] = (struct row_outcome){.label = NAN, .score = NAN};
+        out->rows.covered += is_covered;
         out->rows.early += time <= s->spec->model->learnt_until;
     }
     tell_progress(w, b->n);

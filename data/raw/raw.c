@@ -3,8 +3,11 @@
 
 #include <assert.h>
 #include <math.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "common/base/mem.h"
+#include "common/base/read_warnings.h"
 #include "data/raw/raw_impl.h"
 #include "data/raw/raw_range.h"
 
@@ -23,8 +26,7 @@ void raw_close(struct raw *r)
     if (!r->shared) counter_reader_destroy(r->counted.reader);
     if (!r->shared) finished_counts_destroy(r->counted.table);
     finished_counts_cursor_close(&r->counted.place);
-    for (size_t i = 0; r->counted.row.cells && i < r->counted.n; i++)
-        counter_cell_close(&r->counted.row.cells[i]);
+    for (size_t i = 0; r->counted.row.cells && i < r->counted.n; i++) counter_cell_close(&r->counted.row.cells[i]);
     arena_close(&r->arena);
     mem_free(r);
 }
@@ -54,15 +56,45 @@ static enum status read_sides(struct raw *r, struct error *err)
                                      .n = join->n,
                                      .limit = r->data->join_memory,
                                      .used = &r->join_bytes};
-        TRY(r->is_check ? raw_join_check(&spec, r->bad, err)
-                        : raw_join_create(&spec, r->bad, &join->table, err));
+        TRY(r->is_check ? raw_join_check(&spec, r->bad, err) : raw_join_create(&spec, r->bad, &join->table, err));
         for (size_t i = 0; i < join->n; i++) join->fields[i].v = &join->texts[i];
     }
     return ST_OK;
 }
 
-static enum status set_up(struct raw *r, const struct source_cfg *source,
-                          const char *const *columns,
+/* Even a complete event log begins later than its rows, by the shortest delay of its events. This reads the rows to
+ * find that delay. Their faults and warnings are left to the reading that follows. */
+static enum status allow_delay(struct raw *r, const struct source_cfg *source, const struct joined *join,
+                               struct error *err)
+{
+    struct bad_rows ignored = {.max = INFINITY}, *bad = r->bad;
+    struct read_warnings dropped = {0}, *before = read_warnings_collect(&dropped);
+    struct event_delays delays = {0};
+    struct error why;
+    r->bad = &ignored;
+    enum status st = raw_switch(r, source, &why);
+    if (st == ST_OK) st = raw_measure_delays(r, join, &delays, &why);
+    if (st == ST_OK) events_allow_delay(join->events, &delays);
+    raw_reader_close(r->main);
+    r->main = NULL;
+    r->bad = bad;
+    read_warnings_collect(before);
+    read_warnings_close(&dropped);
+    return st == ST_OK || st == ST_DATA || st == ST_USAGE ? ST_OK : error_set(err, st, "%s", why.text);
+}
+
+static bool can_read_twice(const struct source_cfg *source)
+{
+    struct stat file;
+    for (size_t i = 0; i < source->files.n; i++) {
+        const char *path = source->files.v[i];
+        if (!strcmp(path, SOURCE_STREAM)) return false;
+        if (!stat(path, &file) && !S_ISREG(file.st_mode) && !S_ISDIR(file.st_mode)) return false;
+    }
+    return source->files.n && !source_is_command(source);
+}
+
+static enum status set_up(struct raw *r, const struct source_cfg *source, const char *const *columns,
                           const struct list_cfg *const *missing, struct error *err)
 {
     bool sparse = source_is_sparse(source->format);
@@ -74,17 +106,16 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     raw_columns_close(&known);
     TRY(st);
     TRY(read_sides(r, err));
+    for (size_t j = 0; !r->followed && !r->is_check && j < r->data->n_joins; j++)
+        if (r->joins[j].events && can_read_twice(source)) TRY(allow_delay(r, source, &r->joins[j], err));
     return raw_switch(r, source, err);
 }
 
 enum status raw_switch(struct raw *r, const struct source_cfg *source, struct error *err)
 {
     struct raw_reader *main;
-    struct raw_wanted wanted = {.source = source,
-                                .slot = &r->data->slot,
-                                .names = r->names,
-                                .missing = r->missing,
-                                .n = r->n_main};
+    struct raw_wanted wanted = {
+        .source = source, .slot = &r->data->slot, .names = r->names, .missing = r->missing, .n = r->n_main};
     TRY(raw_reader_open(&wanted, r->bad, &main, err));
     if (r->plain) raw_reader_allow_plain(main);
     enum status st = r->uses ? raw_reader_set_uses(main, r->uses, r->n_main, err) : ST_OK;
@@ -95,8 +126,8 @@ enum status raw_switch(struct raw *r, const struct source_cfg *source, struct er
 
 static enum status create(const struct data_cfg *data, const struct raw_followed *followed,
                           const struct source_cfg *source, const char *const *columns,
-                          const struct list_cfg *const *missing, bool *absent, size_t n,
-                          struct bad_rows *bad, struct raw **out, struct error *err)
+                          const struct list_cfg *const *missing, bool *absent, size_t n, struct bad_rows *bad,
+                          struct raw **out, struct error *err)
 {
     struct raw *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw rows", sizeof *r);
@@ -115,23 +146,22 @@ static enum status create(const struct data_cfg *data, const struct raw_followed
     return ST_OK;
 }
 
-enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source,
-                               const char *const *columns, const struct list_cfg *const *missing,
-                               bool *absent, size_t n, struct bad_rows *bad, struct raw **out,
-                               struct error *err)
+enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source, const char *const *columns,
+                               const struct list_cfg *const *missing, bool *absent, size_t n, struct bad_rows *bad,
+                               struct raw **out, struct error *err)
 {
     return create(data, NULL, source, columns, missing, absent, n, bad, out, err);
 }
 
-enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source,
-                              const char *const *columns, const struct list_cfg *const *missing,
-                              size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source, const char *const *columns,
+                              const struct list_cfg *const *missing, size_t n, struct bad_rows *bad, struct raw **out,
+                              struct error *err)
 {
     return create(f->data, f, source, columns, missing, NULL, n, bad, out, err);
 }
 
-enum status raw_check(const struct data_cfg *data, const struct source_cfg *source,
-                      const char *const *columns, size_t n, struct error *err)
+enum status raw_check(const struct data_cfg *data, const struct source_cfg *source, const char *const *columns,
+                      size_t n, struct error *err)
 {
     struct bad_rows ignored = {.max = INFINITY};
     struct raw *r = mem_zeroed(1, sizeof *r);
@@ -147,19 +177,18 @@ bool raw_has_counters(const struct raw *r)
     return r->counted.n > 0 && !r->followed;
 }
 
-enum status raw_count(struct raw *r, const struct source_cfg *source,
-                      const struct raw_assignment *assignment, bool *cut, struct error *err)
+enum status raw_count(struct raw *r, const struct source_cfg *source, const struct raw_assignment *assignment,
+                      bool *cut, struct error *err)
 {
-    const struct finished_counts_spec spec = {r->data, source, r->counted.which, r->counted.n,
-                                           r->counted.uses};
+    const struct finished_counts_spec spec = {r->data, source, r->counted.which, r->counted.n, r->counted.uses};
     finished_counts_destroy(r->counted.table);
     r->counted.table = NULL;
     return finished_counts_create(&spec, assignment, cut, &r->counted.table, err);
 }
 
-enum status raw_open(const struct data_cfg *data, const struct source_cfg *source,
-                     const char *const *columns, const struct list_cfg *const *missing,
-                     size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+enum status raw_open(const struct data_cfg *data, const struct source_cfg *source, const char *const *columns,
+                     const struct list_cfg *const *missing, size_t n, struct bad_rows *bad, struct raw **out,
+                     struct error *err)
 {
     struct raw *r = NULL;
     TRY(raw_open_uncounted(data, source, columns, missing, NULL, n, bad, &r, err));
@@ -212,8 +241,7 @@ void raw_allow_plain(struct raw *r)
     if (r->plain) raw_reader_allow_plain(r->main);
 }
 
-enum status raw_share(const struct raw *r, struct bad_rows *bad, struct raw **out,
-                      struct error *err)
+enum status raw_share(const struct raw *r, struct bad_rows *bad, struct raw **out, struct error *err)
 {
     struct raw *v = mem_zeroed(1, sizeof *v);
     if (!v) return mem_error(err, "raw rows", sizeof *v);
@@ -234,8 +262,7 @@ enum status raw_share(const struct raw *r, struct bad_rows *bad, struct raw **ou
     return ST_OK;
 }
 
-enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range,
-                           struct error *err)
+enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range, struct error *err)
 {
     assert(r->shared);
     assert(!raw_has_counters(r) || r->counted.table);

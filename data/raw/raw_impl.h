@@ -106,5 +106,8 @@ enum status raw_plan(struct raw *r, const struct raw_columns *known, bool sparse
                      const struct list_cfg *const *missing, struct error *err) MUST_USE;
 /* Copies the result of raw_plan() to a reader for another thread, which gets arrays of its own. */
 enum status raw_plan_copy(struct raw *to, const struct raw *from, struct error *err) MUST_USE;
+/* Reads rows until the delays of a join's events are known. It skips bad rows. */
+enum status raw_measure_delays(struct raw *r, const struct joined *join, struct event_delays *out,
+                               struct error *err) MUST_USE;
 
 #endif

@@ -83,12 +83,29 @@ static void gather(struct raw *r, const struct raw_field *main, size_t first, si
     }
 }
 
+static enum status read_moments(struct raw *r, const struct raw_field *main, struct error *err)
+{
+    gather(r, main, r->n_asked, r->n - r->counted.n_columns);
+    return moments_read(&r->moments, r->fields + r->n_asked, &r->scratch, r->now, err);
+}
+
+enum status raw_measure_delays(struct raw *r, const struct joined *join, struct event_delays *out, struct error *err)
+{
+    for (bool got;;) {
+        struct error why;
+        TRY(raw_reader_next(r->main, &got, err));
+        if (!got) return ST_OK;
+        const struct raw_field *main = raw_reader_fields(r->main);
+        if (join_row(r, main, &why) != ST_OK || read_moments(r, main, &why) != ST_OK) continue;
+        if (!events_note_delay(join->events, r->now[join->way], out)) return ST_OK;
+    }
+}
+
 /* Looks up the row's late events in each event log, by the row's key and time. ST_DATA means a bad row. */
 static enum status join_moments(struct raw *r, const struct raw_field *main, struct error *err)
 {
     static const uint32_t sides[] = {[EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
-    gather(r, main, r->n_asked, r->n - r->counted.n_columns);
-    TRY(moments_read(&r->moments, r->fields + r->n_asked, &r->scratch, r->now, err));
+    TRY(read_moments(r, main, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
         if (join->events)

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/base/parallel.h"
+#include "common/base/read_warnings.h"
 #include "common/config/config.h"
 #include "data/feature/expr/expr.h"
 #include "data/raw/format/plain_row.h"
@@ -568,6 +569,16 @@ static enum status take_sample(struct sampler *x, struct error *err)
     return ST_OK;
 }
 
+/* An event log warns of its rows without labels when it is closed. Its counts would be wrong here, since a sample
+ * reads some rows twice and others never. */
+static void close_quietly(struct raw *source)
+{
+    struct read_warnings dropped = {0}, *before = read_warnings_collect(&dropped);
+    raw_close(source);
+    read_warnings_collect(before);
+    read_warnings_close(&dropped);
+}
+
 enum status row_sample_read(const struct data_cfg *data, struct row_sample *s, struct error *err)
 {
     struct sampler x = {.s = s, .patterns = data->train.files.v, .bad_sides = {.max = INFINITY}};
@@ -578,7 +589,7 @@ enum status row_sample_read(const struct data_cfg *data, struct row_sample *s, s
     cpu_account_mark(before);
     threads_destroy(x.pool);
     for (size_t i = 0; i < x.n_readers; i++) raw_close(x.readers[i].raw);
-    raw_close(x.source);
+    close_quietly(x.source);
     expr_scratch_destroy(x.filter.scratch);
     expr_destroy(x.filter.expr);
     mem_free(x.pieces);

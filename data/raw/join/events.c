@@ -18,7 +18,10 @@
 
 enum {
     EVENT_BYTES = 48, /* memory for each event, including its index and room for merging */
-    MISSING_CELL = UINT32_MAX
+    MISSING_CELL = UINT32_MAX,
+    SOON_S = 3600,       /* a log with so short a delay counts as having none */
+    LEAST_DELAYS = 20,   /* fewer delays do not show that a log is slow */
+    ENOUGH_DELAYS = 1000 /* of rows from the log's own time */
 };
 
 struct logged_event {
@@ -565,6 +568,29 @@ static enum status index_finished(struct events *e, struct time_stretches stretc
     e->is_finished = true;
     for (size_t i = 0; i < stretches.n; i++) e->start = fmin(e->start, stretches.v[i].first);
     return events_index(e, always, unknown, err);
+}
+
+bool events_note_delay(const struct events *e, struct moment row, struct event_delays *d)
+{
+    if (isnan(e->start)) return false;
+    if (row.key && !isnan(row.time)) {
+        const struct event_window window = late_event_window(&e->cfg->events, row.time);
+        const uint32_t i = first_from(e, row.key, window.first);
+        if (i < e->n && e->v[i].at.key == row.key && e->v[i].at.time <= window.last) {
+            const double delay = e->v[i].at.time - row.time;
+            d->shortest = d->n++ ? fmin(d->shortest, delay) : delay;
+            d->n_within_log += row.time >= e->start;
+        }
+    }
+    return !d->n || (d->shortest > SOON_S && d->n_within_log < ENOUGH_DELAYS);
+}
+
+void events_allow_delay(struct events *e, const struct event_delays *d)
+{
+    if (d->n < LEAST_DELAYS || d->shortest <= SOON_S) return;
+    /* The first span without labels is the time before the log, with any silences among its first events. */
+    e->unknown.v[0].last -= d->shortest;
+    e->labels_from -= d->shortest;
 }
 
 double events_start(const struct events *e)

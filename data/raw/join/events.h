@@ -57,6 +57,17 @@ enum status events_check(struct events *e, struct bad_rows *bad, struct error *e
 /* Reads an event log that is finished into an empty table, and indexes it. */
 enum status events_read_finished(struct events *e, struct bad_rows *bad, struct error *err) MUST_USE;
 
+/* The delays from rows to their events in a finished log. It starts zeroed. */
+struct event_delays {
+    double shortest;
+    uint64_t n, n_within_log; /* the rows with an event, and those of them that are not from before the log */
+};
+/* Adds a row's delay, if it has an event. Returns whether more rows are needed. */
+bool events_note_delay(const struct events *e, struct moment row, struct event_delays *d);
+/* Gives labels to the rows that lie at most the shortest delay before the log, since none of their events can have
+ * come before it began. */
+void events_allow_delay(struct events *e, const struct event_delays *d);
+
 /* Returns the time of a finished log's first row; NaN if it has none, or is not finished. */
 double events_start(const struct events *e);
 

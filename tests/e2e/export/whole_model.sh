@@ -43,6 +43,9 @@ log 1700001000 400 >disjoint.csv
 measured() { "$MTPS" "$@" --json 2>"$err" | jq -c '.eval.click | [.rows, (.logloss * 1000 | round)]'; }
 same "eval leaves two overlapping rows out of its metrics" "$(measured eval run disjoint.csv)" "$(measured eval whole overlap.csv)"
 check "  and counts them" grep -q 'leave out 2 of 402 rows' "$err"
+same "a comparison leaves them out too" 400 \
+    "$("$MTPS" eval whole overlap.csv --against whole --json 2>"$err" | jq '.. | .pairs? // empty')"
+check "  and counts them" grep -q 'leave out 2 of 402 rows' "$err"
 same "so does predict" "$(measured predict whole disjoint.csv -o s.csv)" "$(measured predict whole overlap.csv -o s.csv --keep user)"
 check "  and counts them too" grep -q 'leave out 2 of 402 rows' "$err"
 same "  but scores them" "$(cut -d, -f2 overlap.csv)" "$(cut -d, -f1 s.csv)"

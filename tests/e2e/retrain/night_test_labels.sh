@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What a night makes of its test's labels: it prints their metrics, doubts only broken ones, and judges no model by
-# labels that are all equal.
+# What a night makes of its test's labels: it prints their metrics, doubts only broken ones, and judges a model by
+# labels that are all equal only if it has no others.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/retrain/night_lib.sh
@@ -48,4 +48,7 @@ shop 2 5 >log/2.csv && shop 3 0 >test.csv
 expect_exit 0 "the next model has learnt that they rose" "${night[@]}"
 same "  and loses only in that task, which does not decide" '[true,"equal labels","ok"]' \
     "$(jq -c '.comparison.tasks | [.buy.new > 1.5 * .buy.served, .buy.verdict, .click.verdict]' "$out")"
+shop 3 2 >log/3.csv && shop 4 0 >test.csv
+expect_exit 1 "if no other task can decide, scores far from the labels are held back" "${night[@]}" --set 'guard.ignore=[click]'
+same "  by that task" worse "$(jq -r .comparison.tasks.buy.verdict "$out")"
 finish

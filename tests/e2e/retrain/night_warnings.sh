@@ -33,4 +33,21 @@ same "  with a warning" "$n" "$(warned_rows)"
 n=$(unlabelled_with 31)
 check "a few rows lose their labels" test "$n" -ge 5 -a "$n" -le 7
 check "  without a warning" test -z "$(warned_rows)"
+
+cat >defaults.yaml <<'YAML'
+data: {train: log, time: ts, joins: [{files: buys.csv, key: user, events: {wait: 1 min, flag: bought}}]}
+features: [user, item]
+tasks: {buy: bought}
+model: dnn
+cluster: {threads: 1}
+YAML
+sed -i 2,200d buys.csv
+expect_exit 0 "a job's defaults come from a sample of its rows" "$MTPS" train defaults.yaml --run-dir sampled --json
+same "  which adds no warning" "$(jq '.data.training | .rows_kept - .labels[0].labelled' "$out")" "$(warned_rows)"
+
+awk -F, -v OFS=, 'NR > 1 { $2 = "u" NR } 1' log/1.csv >own_users.csv
+awk -F, 'BEGIN { print "user,ts" } NR % 3 == 2 { print $2 "," $1 + 3 * 86400 }' own_users.csv >buys.csv
+expect_exit 0 "every purchase comes days after its row" "$MTPS" train job.yaml --run-dir slow --json \
+    --set 'data.joins.0.events.wait=7 d' --set 'data.train.files=[own_users.csv]'
+same "  and all rows have their labels" 1500 "$(jq '.data.training.labels[0].labelled' "$out")"
 finish
