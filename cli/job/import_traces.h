@@ -1,4 +1,4 @@
-/* Finds whether a hot start's source has imported vectors. Releases up to 0.16.0 did not mark those that came with
+/* Finds whether a hot start's source has imported vectors. Older checkpoints do not mark those that came with
  * counts (ckpt_imported.h), so the source's tables are also searched for what its training cannot have left. A table
  * whose optimiser state a hot start has reset may look imported too. */
 #ifndef MTPS_CLI_JOB_IMPORT_TRACES_H
