@@ -41,15 +41,20 @@ static enum status sample_lists(struct tally *t, double *ids, struct error *err)
     ARENA_ARRAY(&t->arena, t->names, p->n_columns);
     ARENA_ARRAY(&t->arena, t->column, p->n_columns);
     ARENA_ARRAY(&t->arena, t->fields, p->n_columns);
+    const struct list_cfg **missing = ARENA_ARRAY(&t->arena, missing, p->n_columns);
+    enum column_use *uses = ARENA_ARRAY(&t->arena, uses, p->n_columns + 1);
     TRY(arena_status(&t->arena, "sampled ids", err));
+    feature_uses(t->schema, uses);
     for (size_t c = 0; c < p->n_columns; c++) {
         if (schema_computes(t->schema, p->columns[c].name)) continue;
         t->names[t->n_names] = p->columns[c].name;
+        missing[t->n_names] = p->columns[c].missing;
+        uses[t->n_names] = uses[c];
         t->column[t->n_names++] = c;
     }
     TRY(feature_scratch_create(t->schema, &t->scratch, err));
     struct row_sample sample = {
-        MOST_ROWS, t->names, t->n_names, count_row, t, .filters = true, .skips_bad_files = true};
+        MOST_ROWS, t->names, t->n_names, count_row, t, missing, uses, .filters = true, .skips_bad_files = true};
     TRY(row_sample_read(&t->schema->settings->data, &sample, err));
     *ids = sample.n_rows ? *ids + t->in_lists / (double)sample.n_rows : 0;
     return ST_OK;

@@ -115,6 +115,14 @@ static enum status parse_filter(struct row_filter *f, const struct data_cfg *dat
     return st == ST_OK ? expr_scratch_create(&f->scratch, err) : st;
 }
 
+static enum status set_uses(struct sampler *x, struct error *err)
+{
+    enum column_use *uses = ARENA_ARRAY(&x->arena, uses, x->n_names);
+    TRY(arena_status(&x->arena, "sampled columns", err));
+    for (size_t i = 0; i < x->n_names; i++) uses[i] = i < x->s->n_columns ? x->s->uses[i] : COLUMN_TEXT;
+    return raw_set_uses(x->source, uses, err);
+}
+
 static enum status choose_columns(struct sampler *x, const struct data_cfg *data, struct error *err)
 {
     struct row_filter *f = &x->filter;
@@ -538,7 +546,12 @@ static enum status open_source(struct sampler *x, const struct data_cfg *data, s
     TRY(raw_convert_form(&data->train, x->files, x->n_files, &x->form, err));
     ARENA_ARRAY(&x->arena, x->sizes, x->n_files);
     TRY(choose_columns(x, data, err));
-    TRY(raw_open(data, &data->train, x->names, NULL, x->n_names, &x->bad_sides, &x->source, err));
+    const struct list_cfg **missing = ARENA_ARRAY(&x->arena, missing, x->n_names);
+    TRY(arena_status(&x->arena, "sampled columns", err));
+    for (size_t i = 0; x->s->missing && i < x->s->n_columns; i++) missing[i] = x->s->missing[i];
+    TRY(raw_open(data, &data->train, x->names, x->s->missing ? missing : NULL, x->n_names, &x->bad_sides, &x->source,
+                 err));
+    if (x->s->uses) TRY(set_uses(x, err));
     note_first_bad(x->s, &x->bad_sides);
     for (size_t i = 0; i < x->n_files; i++) {
         struct source_guard state = {0};

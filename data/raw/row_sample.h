@@ -10,6 +10,7 @@
 #ifndef MTPS_DATA_RAW_ROW_SAMPLE_H
 #define MTPS_DATA_RAW_ROW_SAMPLE_H
 
+#include "data/feature/feature_uses.h"
 #include "data/raw/row_block.h"
 
 #define ROW_SAMPLE_ALL UINT64_MAX
@@ -32,6 +33,8 @@ struct row_sample {
     size_t n_columns;
     enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
     void *arg;
+    const struct list_cfg *const *missing; /* [n_columns] as for raw_open(), or NULL */
+    const enum column_use *uses;           /* [n_columns] as for raw_set_uses(); NULL gives texts */
     /* Samples the first rows of up to 32 files, for patterns that show only in many consecutive rows. Each of
      * several files may give 1,000 rows, even beyond most_rows. */
     bool takes_first_rows;
