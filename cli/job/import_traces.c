@@ -63,8 +63,8 @@ static bool has_single_ids(const struct schema *now, const struct settings *then
     return n_readers == 1;
 }
 
-/* Gives a generous limit of the examples in all trainings of the source. The steps alone would not do, because an
- * earlier run may have had a larger batch. */
+/* Returns an upper bound on the examples that the source and its ancestors have trained on. Steps times the present
+ * batch could be too few, because an ancestor may have had a larger batch. */
 static enum status most_examples(const struct session *s, const struct settings *then, double *out, struct error *err)
 {
     struct train_state state;

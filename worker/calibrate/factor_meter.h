@@ -20,7 +20,7 @@
 #include "data/prepared/read/label_sample.h"
 #include "worker/eval/scorer.h"
 
-/* It is zero at first, and keeps its sample of the session's heavy rows until it is closed. */
+/* A zeroed struct is ready for use. It keeps its sample of the rows with large weights until it is closed. */
 struct factor_meter {
     struct label_sample heavy;
     struct arena arena;

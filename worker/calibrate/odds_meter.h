@@ -13,7 +13,7 @@
 #include "data/prepared/read/label_sample.h"
 #include "worker/eval/scorer.h"
 
-/* It is zero at first, and keeps its sample of the session's training rows until it is closed. */
+/* A zeroed struct is ready for use. It keeps its sample of the session's training rows until it is closed. */
 struct odds_meter {
     struct label_sample sample;
     /* These are [sampled rows, n_tasks]. A row that is not in a task's sample has the weight 0. */

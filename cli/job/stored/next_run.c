@@ -84,7 +84,7 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
      * them, so they go back to their defaults. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
-    /* The device comes from the checkpoint instead, so that the new run keeps its own when it resumes. */
+    /* The new run inherits the device (job_device.h). A written key would override its own last one on a resume. */
     if (config_given(stored, DEVICE_KEY)) key_changes_put(keys, DEVICE_KEY, "null");
     if (cannot_calibrate(stored, later)) key_changes_put(keys, "calibration", "null");
     reopen_chosen(run, stored, later, keys);
