@@ -177,6 +177,8 @@ def check_stored(archive):
             now |= outcome_of(Path("anew", name))
         if chose_smaller_batch(Path("anew", name)):
             then = {key: value for key, value in then.items() if key not in ("steps", "checkpoints")}
+        if (archive, name) == ("3", "fm"):  # its rate has changed, and no model ranks these clicks but by luck
+            del then["quality"]["click auc"]
         yield from differences(name, then, now)
 
 

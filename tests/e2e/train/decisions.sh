@@ -107,7 +107,7 @@ refused 66 hot_start.from "  also in a followed job" --fresh --follow --set hot_
 refused 66 absent "--fresh with a missing pretraining" --fresh --set 'pretrain={data: absent.csv, labels: {like: like}, features: [item]}'
 refused 73 publish "--fresh with a file for the versions" --fresh --publish log.csv/versions
 refused 64 table_memory "--fresh with too little memory for a table" --fresh --set train.table_memory=8
-misfit=(--fresh --set hot_start.from=held --set tables.default.dim=8)
+misfit=(--fresh --set hot_start.from=held --set hot_start.mode=all --set tables.default.dim=8)
 refused 78 dim "--fresh with tables that do not fit" "${misfit[@]}"
 refused 78 dim "  also in a followed job" "${misfit[@]}" --follow --set follow.stop_when_idle=0 --set follow.settle=0
 starter=(ranks 3 "$MTPS")
