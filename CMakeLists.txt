@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(mtps VERSION 0.16.0 LANGUAGES C DESCRIPTION "Parameter-server trainer for multi-task recommendation models")
+project(mtps VERSION 0.17.0 LANGUAGES C DESCRIPTION "Parameter-server trainer for multi-task recommendation models")
 
 set(CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)

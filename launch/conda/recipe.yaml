@@ -4,7 +4,7 @@
 #
 # CMAKE_OPTIONS in the environment is passed to CMake.
 context:
-  version: "0.16.0"
+  version: "0.17.0"
 
 recipe:
   name: mtps

@@ -24,5 +24,5 @@ from mtps.program import Error
 from mtps.run import Run, train
 from mtps.study import Study, compare
 
-__version__ = "0.16.0"
+__version__ = "0.17.0"
 __all__ = ["Config", "Error", "Estimator", "Regressor", "Run", "Study", "compare", "init", "train"]

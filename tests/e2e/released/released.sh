@@ -33,6 +33,9 @@
 # stored/15.tar.zst, by 0.15.0: a run whose task with log_mse has a factor; a paused hot start from it that adds a task, skips
 #   the learnt rows of early.csv and learns only the new label from late.csv; a run on imported vectors; a bundle with a decimal
 #   comma; two nights with an erasure between them; and a pickle. Its checkpoints have format 7, and its bundles 3 and 4.
+# stored/16.tar.zst, by 0.16.0: a run with factors on the odds and limited numbers, and its calibration; paused runs with their
+#   source's scores, with two lanes, and of lr; a run with weights of 0; two nights; and a pickle. Its checkpoints have format 8,
+#   and its bundles 5 and 6.
 # stored/defaults.tar.zst, by 0.8.0, 0.9.0 and 0.14.0: models whose defaults have changed, for released_defaults.sh.
 # stored/padded_lists.tar.zst, by 0.13.0: models whose list has `missing`, for released_lists.sh.
 # stored/readings.tar.zst, by 0.13.0: models with a decimal comma or JSON Lines, for released_readings.py.
@@ -324,7 +327,12 @@ two_nights() { # RELEASE OTHER-BUNDLE...
     mv later/day-4.csv log
     expect_exit 0 "$1: a third night" "${night[@]}" --test later/day-5.csv
     same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
-    scores_but_factors "  with the scores that the release reached" scores/bundle-third-night.csv runs/retrain/run-3 --bundle bundles/night --input test.csv
+    local expected=("  with the scores that the release reached" scores/bundle-third-night.csv)
+    if [ -n "$(factor_of runs/retrain/run-2 click)" ]; then
+        scores "${expected[@]}" bundles/night --data test.csv
+    else
+        scores_but_factors "${expected[@]}" runs/retrain/run-3 bundles/night --data test.csv
+    fi
 }
 
 unpack 11
@@ -383,12 +391,24 @@ expect_error 78 'knows ids of user_id that were erased' "0.15.0: its file ERASED
     "$MTPS" export runs/base -o bundles/night
 two_nights 0.15.0 base
 
+unpack 16
+for name in base calibrated lanes lr taught weighted; do
+    checkpoint "0.16.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done
+resumes 0.16.0 lanes 20
+resumes 0.16.0 lr 40
+resumes 0.16.0 taught 30 runs/taught
+two_nights 0.16.0 base calibrated
+expect_exit 0 "0.16.0, weighted: a hot start on one more day" "$MTPS" train --from runs/weighted --run-dir next
+same "  trains only its rows that have a weight" "$(awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i } NR > 1 && $at["weight"] > 0' log/day-4.csv | wc -l)" \
+    "$(jq .task_rows.click.labels next/result.json)"
+
 # ---- Python
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 python=$(python_with pandas pyarrow) || skip "no Python has pandas and pyarrow (launch/install.sh test)"
 if ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
     packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python:$TOP/tests/e2e/released" PYTHONDONTWRITEBYTECODE=1)
-    for release in 15 14 13 12 11 10 9; do
+    for release in 16 15 14 13 12 11 10 9; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: its pickles open, and the estimator learns on" "${packages[@]}" "$python" -c '
 import newer_pickles, runpy

@@ -40,6 +40,7 @@ STORED = {
     "13": ["base base.yaml", "grown grown.yaml --until 20", "two two.yaml"],
     "14": ["base base.yaml", "lines lines.yaml", "padded padded.yaml"],
     "15": ["base base.yaml", "imported base.yaml --from vectors/ --data next.csv"],
+    "16": ["base base.yaml", "lanes lanes.yaml --until 20", "lr lr.yaml --until 40", "weighted weighted.yaml"],
 }
 
 CONFIG = """version: 2
@@ -54,7 +55,7 @@ tasks:
 TRAIN = "train -c m.yaml --run-dir run"
 HOT = "train -c m.yaml --run-dir next --set 'hot_start={from: run, mode: all}'"
 DRAFT = "init --data clicks.csv --label click --quick -o draft.yaml"
-RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0"]
+RELEASES = [f"0.{minor}.0" for minor in range(6, 17)]
 
 
 def watch(keys):

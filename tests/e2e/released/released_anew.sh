@@ -9,7 +9,7 @@ need zstd
 python=$(python_with json) || skip "no Python"
 anew=("$python" -B "$TOP/tests/e2e/released/released_anew.py")
 
-for release in 2 3 4 5 6 7 8 9 10 11 12 13 14 15; do
+for release in 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
     unpack "$release"
     expect_exit 0 "0.$release.0: its stored runs are trained anew" "${anew[@]}" stored "$release"
 done
