@@ -1,5 +1,5 @@
 /* Writes each data set's list of segments, reads these lists back, and deletes the cached files that none of them
- * names. */
+ * names, and the results that are no longer used. */
 #include "data/prepared/cache/catalog.h"
 
 #include <errno.h>
@@ -18,6 +18,7 @@
 #include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/cached_results.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/upgrade/cache.h"
@@ -65,6 +66,7 @@ enum status catalog_enter(const char *folder, int *lock, struct error *err)
                             "so set data.cache to a folder of your own");
     }
     atomic_file_sweep(folder);
+    cached_results_limit(folder);
     return ST_OK;
 }
 
@@ -102,7 +104,7 @@ void catalog_add(struct dataset *d)
 struct cached_file {
     const char *name;
     uint64_t bytes;
-    time_t modified;
+    time_t used;
     size_t n_users; /* data sets that use the file */
 };
 
@@ -118,10 +120,9 @@ struct catalog_files {
 static bool is_ours(const char *name)
 {
     const char *hex = "0123456789abcdef";
-    if (upgrade_is_cache_file(name)) return true;
-    static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents", ".rows",
-                                           ".known",       ".lists",   ".h5",      ".sample",   ".statistics",
-                                           ".states",      ".sums",    ".hashes"};
+    if (upgrade_is_cache_file(name) || cached_results_is_name(name)) return true;
+    static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".contents",   ".rows",  ".known",
+                                           ".lists",       ".h5",      ".statistics", ".states"};
     const char *suffix = name + strspn(name, "0123456789abcdef-");
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
         if (!strcmp(suffix, suffixes[i])) return strspn(name, hex) == CACHE_NAME_HEX;
@@ -154,7 +155,8 @@ static enum status list_files(struct catalog *c, struct error *err)
             continue;
         }
         if (!S_ISREG(info.st_mode)) continue;
-        c->files->v[c->files->n++] = (struct cached_file){names[i], (uint64_t)info.st_size, info.st_mtime, 0};
+        const time_t used = cached_results_is_name(names[i]) ? cached_results_last_use(&info).tv_sec : info.st_mtime;
+        c->files->v[c->files->n++] = (struct cached_file){names[i], (uint64_t)info.st_size, used, 0};
         c->bytes += (uint64_t)info.st_size;
     }
     return ST_OK;
@@ -236,7 +238,7 @@ enum status catalog_read(const char *folder, struct catalog *out, struct error *
         const char *dot = strrchr(f->name, '.');
         if (!dot || strcmp(dot, SET_SUFFIX) != 0) continue;
         struct catalog_set *set = &out->sets[out->n_sets];
-        *set = (struct catalog_set){.name = f->name, .used = f->modified, .in_use = is_in_use(out, f->name)};
+        *set = (struct catalog_set){.name = f->name, .used = f->used, .in_use = is_in_use(out, f->name)};
         if (visit_set(out, set, count_use, set))
             out->n_sets++;
         else
@@ -284,13 +286,18 @@ static bool has_limits(const struct catalog_trim *trim)
     return trim->older_than_s > 0 || trim->max_bytes;
 }
 
+static bool is_too_old(const struct catalog_trim *trim, time_t used)
+{
+    return trim->older_than_s > 0 && clock_unix_seconds() - (double)used > trim->older_than_s;
+}
+
 /* Whether to delete something that was last used at this time. A trim without limits deletes all. Otherwise it deletes
  * while the cache is too large, and whatever is too old. */
 static bool must_go(const struct catalog_trim *trim, time_t used)
 {
     if (!has_limits(trim)) return true;
     if (trim->max_bytes && trim->left_bytes > trim->max_bytes) return true;
-    return trim->older_than_s > 0 && clock_unix_seconds() - (double)used > trim->older_than_s;
+    return is_too_old(trim, used);
 }
 
 /* Whether to keep a cached file that no data set lists. The hashes of raw files always stay: they are tiny, and save
@@ -304,7 +311,8 @@ static bool is_still_useful(const struct cached_file *f, bool busy)
 }
 
 /* Trims the cache to its limits of size and age. It first deletes files that belong to no data set, and then whole
- * data sets, the least recently used first. Data sets that a job is using stay. */
+ * data sets, the least recently used first. Data sets that a job is using stay. Last, it deletes those results of the
+ * remaining segments that are too old. */
 static void trim_catalog(struct trimming *t)
 {
     struct catalog *c = t->catalog;
@@ -314,13 +322,15 @@ static void trim_catalog(struct trimming *t)
     for (const struct cached_file *f = c->files->v; f < c->files->v + c->files->n; f++) {
         if (f->n_users) continue;
         if (!empties_cache && is_still_useful(f, busy)) continue;
-        if (must_go(t->trim, f->modified)) delete_file(t, f);
+        if (must_go(t->trim, f->used)) delete_file(t, f);
     }
     for (size_t i = c->n_sets; i-- > 0;) {
         if (!must_go(t->trim, c->sets[i].used)) continue;
         t->trim->n_in_use += c->sets[i].in_use;
         if (!c->sets[i].in_use) t->trim->n_deleted += visit_set(c, &c->sets[i], release, t);
     }
+    for (const struct cached_file *f = c->files->v; f < c->files->v + c->files->n; f++)
+        if (f->n_users && cached_results_is_name(f->name) && is_too_old(t->trim, f->used)) delete_file(t, f);
 }
 
 enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct error *err)

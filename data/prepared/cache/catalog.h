@@ -11,7 +11,7 @@
 #include "data/prepared/dataset.h"
 
 /* Creates the cache's folder, and takes the shared lock that a job holds while it prepares data. Closing *lock
- * releases it; it is -1 where the folder cannot be written. */
+ * releases it; it is -1 where the folder cannot be written. It also deletes surplus results (cached_results.h). */
 enum status catalog_enter(const char *folder, int *lock, struct error *err) MUST_USE;
 /* Enters a data set in the cache's catalog, or updates its time of last use, and locks it until it is closed. */
 void catalog_add(struct dataset *d);
@@ -47,7 +47,7 @@ struct catalog_trim {
     size_t n_deleted, n_in_use; /* the numbers of data sets that were deleted, and that are in use */
     uint64_t freed_bytes, left_bytes;
 };
-/* Deletes cached files as the limits ask, but never what a running job uses, or a file that mtps has not named.
+/* Deletes cached files as the limits ask, but never what a running job needs, or a file that mtps has not named.
  * ST_BUSY while a job is preparing data, or uses a data set whose list cannot be read. */
 enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct error *err) MUST_USE;
 

@@ -12,7 +12,7 @@
 #include "common/config/seen.h"
 #include "data/counters/finished/timeline.h"
 #include "data/feature/negatives.h"
-#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/cached_results.h"
 #include "data/prepared/read/survey.h"
 
 #define WHAT "the sample of learnt rows"
@@ -262,7 +262,7 @@ static enum status take_cached(const struct dataset *d, struct fingerprint_kind 
     const bool keeps_file = team_self(team) + 1 == team_size(team) && !d->segments[d->n_segments - 1].memory.s;
     char path[PATH_MAX];
     TRY(team_agree(team, find_path(d, kind, path, err), err));
-    if (keeps_file && !cache_file_read(path, packed)) buffer_clear(packed);
+    if (keeps_file && !cached_results_read(path, packed)) buffer_clear(packed);
     TRY(team_concatenate(team, packed, err));
     if (packed->n) {
         struct unpacker u = unpacker_of(packed);

@@ -11,7 +11,7 @@
 #include "common/base/parallel.h"
 #include "common/base/search.h"
 #include "common/config/seen.h"
-#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/cached_results.h"
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/pass/feed.h"
@@ -448,7 +448,7 @@ static enum status read_learnt(const struct reading *r, struct cursor *c, size_t
                             .chunk_level = r->spec->chunk_level};
     char path[PATH_MAX];
     survey_result_path(c, segment, r->key, "sums", path);
-    if (!c->d->spec.force && cache_file_read(path, plain)) return ST_OK;
+    if (!c->d->spec.force && cached_results_read(path, plain)) return ST_OK;
     buffer_clear(plain);
     TRY(read_rows(&t, c, segment, plain, err));
     TRY(packed_status(plain, WHAT, err));

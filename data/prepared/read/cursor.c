@@ -99,11 +99,17 @@ static enum status select_rows(struct cursor *c, struct error *err)
     return ST_OK;
 }
 
-enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *take, void *arg, struct error *err)
+bool cursor_skips_segment(const struct cursor *c, size_t segment)
 {
     const struct data_segment *s = &c->d->segments[segment];
     const uint64_t n_excluded = count_row_bits(c->filter.overrides.excluded, s->first_row, s->first_row + s->n_rows);
-    if (n_excluded && n_excluded == s->n_rows) return ST_OK;
+    return n_excluded && n_excluded == s->n_rows;
+}
+
+enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *take, void *arg, struct error *err)
+{
+    const struct data_segment *s = &c->d->segments[segment];
+    if (cursor_skips_segment(c, segment)) return ST_OK;
     TRY(open_segment(c, segment, err));
     for (size_t i = 0; i < c->reader.n_pages; i++) {
         TRY(dataset_check_stop(&c->d->spec, err));

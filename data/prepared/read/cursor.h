@@ -30,6 +30,9 @@ void cursor_close(struct cursor *c);
 enum status cursor_seek(struct cursor *c, uint64_t row, struct error *err) MUST_USE;
 enum status cursor_seek_skipped(struct cursor *c, uint64_t i, struct error *err) MUST_USE;
 
+/* Whether all rows of a segment are excluded, such as by having been learnt. A walk does not read such a segment. */
+bool cursor_skips_segment(const struct cursor *c, size_t segment);
+
 /* Receives some rows of one page from a cursor_walk function. There is at least one, and `s` is valid during the
  * call. */
 typedef enum status take_slice(void *arg, const struct page_slice *s, struct error *err);

@@ -7,7 +7,7 @@
 
 #include "common/base/parallel.h"
 #include "common/base/phase.h"
-#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/cached_results.h"
 
 struct survey_thread {
     struct cursor *cursor;
@@ -43,11 +43,11 @@ static enum status survey_segment(void *arg, size_t thread, size_t i, struct err
     char path[PATH_MAX];
     if (j->d->segments[i].owner != team_self(j->d->spec.team)) return ST_OK;
     if (!t->cursor) TRY(cursor_open(j->d, &t->cursor, err));
-    /* A result is cached if the survey has a key and the segment is a file of the
-     * cache. */
-    bool cached = s->key && !j->d->segments[i].memory.s;
+    /* A result is cached if the survey has a key and the segment is a file of the cache. A segment whose rows are all
+     * excluded is not even read, so caching would save nothing, and add files for the whole log in every hot start. */
+    bool cached = s->key && !j->d->segments[i].memory.s && !cursor_skips_segment(t->cursor, i);
     if (cached) survey_result_path(t->cursor, i, *s->key, j->kind, path);
-    if (!cached || j->d->spec.force || !cache_file_read(path, &t->result)) {
+    if (!cached || j->d->spec.force || !cached_results_read(path, &t->result)) {
         buffer_clear(&t->result);
         TRY(s->compute(s->arg, t->cursor, i, &t->result, err));
         TRY(packed_status(&t->result, "statistics", err));

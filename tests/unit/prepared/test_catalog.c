@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "data/prepared/cache/cached_results.h"
 #include "data/prepared/cache/catalog.h"
 #include "tests/unit/prepared/checks.h"
 
@@ -266,6 +267,47 @@ static void test_trimming_by_age(void **state)
     assert_int_equal(trim(s, (struct catalog_trim){.older_than_s = DAY}).freed_bytes, 0);
 }
 
+static void train_with_limit(struct data_sample *s, size_t limit)
+{
+    char where[64];
+    snprintf(where, sizeof where, "data.train.where=\"row < %zu\"", 1000 + limit);
+    data_sample_train(s, BODY, SETS(where));
+    data_sample_close(s);
+}
+
+/* The results of a filter that is no longer used go, although their segments stay. */
+static void test_old_results_are_trimmed(void **state)
+{
+    struct data_sample *s = *state;
+    write_days(s, 0, 2);
+    train_with_limit(s, 0);
+    const size_t n = count(s, "*.summary").n;
+    train_with_limit(s, 1);
+    assert_int_equal(count(s, "*.summary").n, 2 * n);
+    age_cache(s);
+    train_with_limit(s, 1);
+    const struct catalog_trim done = trim(s, (struct catalog_trim){.older_than_s = DAY});
+    const struct files left = count(s, "*.summary");
+    assert_true(left.n == n && left.n_untouched == n && count(s, "*.segment").n_untouched == 2);
+    assert_int_equal(done.left_bytes, count(s, "*").bytes);
+}
+
+/* One job's filter moves every night. It does not fill the cache, and another job keeps its results. */
+static void test_results_are_limited(void **state)
+{
+    struct data_sample *s = *state;
+    write_days(s, 0, 1);
+    train_with_limit(s, 0);
+    const size_t n = count(s, "*.summary").n;
+    age_cache(s);
+    for (size_t night = 1; night <= 2 * MOST_CACHED_RESULTS; night++) {
+        train_with_limit(s, night);
+        train_with_limit(s, 0);
+    }
+    const struct files left = count(s, "*.summary");
+    assert_true(left.n == MOST_CACHED_RESULTS && left.n_untouched == n);
+}
+
 static void test_trimming_by_size(void **state)
 {
     struct data_sample *s = *state;
@@ -347,6 +389,8 @@ int main(void)
                                        TEST(test_lost_files),
                                        TEST(test_listing),
                                        TEST(test_trimming_by_age),
+                                       TEST(test_old_results_are_trimmed),
+                                       TEST(test_results_are_limited),
                                        TEST(test_trimming_by_size),
                                        TEST(test_running_job_keeps_its_data),
                                        TEST(test_no_trimming_while_preparing),

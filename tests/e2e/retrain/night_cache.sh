@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# A hot night adds cache files only for its new rows, also in a cache that is never trimmed.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+# shellcheck source=tests/e2e/retrain/night_lib.sh
+. "$TOP/tests/e2e/retrain/night_lib.sh"
+
+cat >job.yaml <<'YAML'
+data: {train: log, time: ts, cache: shared}
+features: [user, item]
+tasks: [click]
+model: dnn
+cluster: {threads: 1}
+guard: {tolerance: 1}
+YAML
+mkdir log && day 0 400 >log/0.csv
+files=()
+for night in 1 2 3 4 5 6; do
+    day "$night" 400 >test.csv
+    expect_exit 0 "night $night" "$MTPS" retrain -q job.yaml --test test.csv --publish served --hot
+    files[night]=$(find shared -type f | wc -l)
+    mv test.csv "log/$night.csv"
+done
+check "the nights start hot" test -f runs/retrain/current/hot_start.json
+same "and each adds as many files to the cache" $((files[3] - files[2])) $((files[6] - files[5]))
+finish
