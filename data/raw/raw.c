@@ -3,8 +3,6 @@
 
 #include <assert.h>
 #include <math.h>
-#include <string.h>
-#include <sys/stat.h>
 
 #include "common/base/mem.h"
 #include "common/base/read_warnings.h"
@@ -83,17 +81,6 @@ static enum status allow_delay(struct raw *r, const struct source_cfg *source, c
     return st == ST_OK || st == ST_DATA || st == ST_USAGE ? ST_OK : error_set(err, st, "%s", why.text);
 }
 
-static bool can_read_twice(const struct source_cfg *source)
-{
-    struct stat file;
-    for (size_t i = 0; i < source->files.n; i++) {
-        const char *path = source->files.v[i];
-        if (!strcmp(path, SOURCE_STREAM)) return false;
-        if (!stat(path, &file) && !S_ISREG(file.st_mode) && !S_ISDIR(file.st_mode)) return false;
-    }
-    return source->files.n && !source_is_command(source);
-}
-
 static enum status set_up(struct raw *r, const struct source_cfg *source, const char *const *columns,
                           const struct list_cfg *const *missing, struct error *err)
 {
@@ -107,7 +94,7 @@ static enum status set_up(struct raw *r, const struct source_cfg *source, const 
     TRY(st);
     TRY(read_sides(r, err));
     for (size_t j = 0; !r->followed && !r->is_check && j < r->data->n_joins; j++)
-        if (r->joins[j].events && can_read_twice(source)) TRY(allow_delay(r, source, &r->joins[j], err));
+        if (r->joins[j].events && events_can_measure_delays(source)) TRY(allow_delay(r, source, &r->joins[j], err));
     return raw_switch(r, source, err);
 }
 

@@ -17,6 +17,7 @@
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_input.h"
 #include "data/counters/finished/history.h"
+#include "data/raw/join/events.h"
 #include "data/raw/join/replace_rule.h"
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/objects/object_tree.h"
@@ -293,6 +294,28 @@ enum status digest_meaning(const struct dataset_spec *spec, const struct former_
     return ST_OK;
 }
 
+/* Whether the source's rows are labelled by an event log whose delay is measured on them (events_allow_delay()). The
+ * labels of one file then depend on the other files. */
+static bool measures_delays(const struct dataset_spec *spec)
+{
+    const struct data_cfg *data = &spec->schema->settings->data;
+    for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++)
+        if (j->events.given && is_read(spec, j)) return events_can_measure_delays(spec->source);
+    return false;
+}
+
+/* Adds the source's own files to the hash that names cached rows, if a delay is measured on them. They stay out of
+ * the hash that checkpoints hold. With counters, hash_meaning() has added them already. */
+static enum status add_measured_files(const struct dataset_spec *spec, struct source_hash *anywhere, struct error *err)
+{
+    struct file_hashes h = {.anywhere = *anywhere};
+    bool parquet = false;
+    if (spec->one_pass || counters_read_earlier_rows(&spec->schema->settings->data)) return ST_OK;
+    if (measures_delays(spec)) TRY(add_files(spec, NULL, spec->source, &h, &parquet, err));
+    *anywhere = h.anywhere;
+    return ST_OK;
+}
+
 static enum status pack_list(const struct dataset_spec *spec, const struct raw_ranges *r, struct buffer *out,
                              struct error *err)
 {
@@ -311,6 +334,7 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     TRY(st);
     TRY(layout_choose_kept(spec->schema, spec->source, &spec->keep, out, err));
     TRY(hash_meaning(spec, NULL, &meaning, err));
+    TRY(add_measured_files(spec, &meaning.anywhere, err));
     pack(out, &meaning, sizeof meaning);
     return packed_status(out, "the list of input files", err);
 }
@@ -326,9 +350,9 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- hashing the source's files in advance ---- */
 
-/* The state of hashing large files on all workers in parallel. With counters, the name of every cached segment
- * depends on the hashes of all files (digest_meaning()). So each worker hashes the files that it will read next
- * anyway, and stores the hashes in the cache. The leader then hashes only the files that it does not find there. */
+/* The state of hashing large files on all workers in parallel. With counters or an event log, the name of every
+ * cached segment depends on the hashes of all files. So each worker hashes the files that it will read next anyway,
+ * and stores the hashes in the cache. The leader then hashes only the files that it does not find there. */
 struct early_hashing {
     const struct dataset_spec *spec;
     const char **paths;
@@ -337,7 +361,7 @@ struct early_hashing {
 static bool hashes_early(const struct dataset_spec *spec)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
-    return counters_read_earlier_rows(data) && !data->verify && !data->one_pass &&
+    return (counters_read_earlier_rows(data) || measures_delays(spec)) && !data->verify && !data->one_pass &&
            !raw_range_is_converted(spec->source);
 }
 
@@ -513,6 +537,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     if (shared_vectors_apply(&in->layout)) source_hash_text(&in->rules, "vectors shared by hash");
     hash_spelling(&in->rules, in->spec->source);
     if (in->spec->schema->plan->refuses_id_words) source_hash_text(&in->rules, "words are no numbers");
+    if (in->spec->schema->plan->row_weights) source_hash_text(&in->rules, "placeholders under the weight 0");
     /* Hashes whether rows of only nulls are skipped. With data.values: as_written, the schema's hash does not cover
      * that. */
     if (source_skips_null_rows(in->spec->source)) source_hash_text(&in->rules, "skip null rows");

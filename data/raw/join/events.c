@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
@@ -568,6 +569,17 @@ static enum status index_finished(struct events *e, struct time_stretches stretc
     e->is_finished = true;
     for (size_t i = 0; i < stretches.n; i++) e->start = fmin(e->start, stretches.v[i].first);
     return events_index(e, always, unknown, err);
+}
+
+bool events_can_measure_delays(const struct source_cfg *rows)
+{
+    struct stat file;
+    for (size_t i = 0; i < rows->files.n; i++) {
+        const char *path = rows->files.v[i];
+        if (!strcmp(path, SOURCE_STREAM)) return false;
+        if (!stat(path, &file) && !S_ISREG(file.st_mode) && !S_ISDIR(file.st_mode)) return false;
+    }
+    return rows->files.n && !source_is_command(rows);
 }
 
 bool events_note_delay(const struct events *e, struct moment row, struct event_delays *d)

@@ -62,6 +62,8 @@ struct event_delays {
     double shortest;
     uint64_t n, n_within_log; /* the rows with an event, and those of them that are not from before the log */
 };
+/* Whether the delays of a source's rows are measured, for which the source is read twice. */
+bool events_can_measure_delays(const struct source_cfg *rows);
 /* Adds a row's delay, if it has an event. Returns whether more rows are needed. */
 bool events_note_delay(const struct events *e, struct moment row, struct event_delays *d);
 /* Gives labels to the rows that lie at most the shortest delay before the log, since none of their events can have

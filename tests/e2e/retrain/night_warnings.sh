@@ -50,4 +50,16 @@ awk -F, 'BEGIN { print "user,ts" } NR % 3 == 2 { print $2 "," $1 + 3 * 86400 }' 
 expect_exit 0 "every purchase comes days after its row" "$MTPS" train job.yaml --run-dir slow --json \
     --set 'data.joins.0.events.wait=7 d' --set 'data.train.files=[own_users.csv]'
 same "  and all rows have their labels" 1500 "$(jq '.data.training.labels[0].labelled' "$out")"
+
+# The first rows alone are too few to show that delay, but beside the others they keep their labels.
+head -n 31 own_users.csv >first.csv && sed 2,31d own_users.csv >others.csv
+labelled_of() { # FILES
+    "$MTPS" train job.yaml --run-dir parts --fresh --json --set 'data.joins.0.events.wait=7 d' --set data.counters=null \
+        --set 'features=[user, item]' --set "data.train.files=[$1]" 2>"$err" | jq '.data.training.labels[0].labelled'
+}
+within_log=$((1700006400 + 4 * 86400 + 9000))
+printf '%s\n' ts,user,item,click "$within_log,u0,i1,0" "$within_log,u1499,i1,1" >last.csv
+same "a few rows do not show that the log is slow" 2 "$(labelled_of first.csv,last.csv)"
+same "  but their cached labels do not serve a job with more rows" 1500 "$(labelled_of first.csv,others.csv)"
+same "  nor the other way round" 2 "$(labelled_of first.csv,last.csv)"
 finish
