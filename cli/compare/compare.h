@@ -39,14 +39,14 @@ struct compare_args {
     const char *typed;       /* the command line, for hints */
     const char *const *sets; /* KEY=VALUE for every cell */
     size_t n_sets;
-    const char **files; /* configurations; more than one is a key of its own, "config" */
-    size_t n_files;     /* at least 1; with --from, that file may be NULL */
+    const char **files;   /* configurations; more than one is a key of its own, "config" */
+    size_t n_files;       /* at least 1; with --from, that file may be NULL */
     struct next_run from; /* its source is NULL without --from, and `loads` stand for its load */
     const char **loads;
     size_t n_loads;
     const char *metric;      /* NULL: each task's usual one */
     size_t workers, servers; /* of each run; 0: not given */
-    const char **vary; /* texts of --vary */
+    const char **vary;       /* texts of --vary */
     size_t n_vary;
     size_t draws;       /* --random; 0 = a grid */
     size_t seeds, jobs; /* jobs 0: as many as fit */
@@ -66,15 +66,15 @@ struct compare_cell {
     const struct next_run *start; /* with --from; else NULL */
     const char *typed_file;       /* of a start: its FILE, or NULL */
     size_t n_derived;             /* of a start: so many sets, from the first on, follow from its options */
-    struct widths widths; /* solved ones; n = 0: as configured */
-    const char *label;    /* the varied values, for people */
-    const char *id; /* names the folder: a label and a hash of all that makes the model */
-    const char *fingerprint; /* equal for cells that would train the same model */
-    size_t params;  /* dense */
-    double deviation; /* of params from the first cell's, relative; with equal_params:
+    struct widths widths;         /* solved ones; n = 0: as configured */
+    const char *label;            /* the varied values, for people */
+    const char *id;               /* names the folder: a label and a hash of all that makes the model */
+    const char *fingerprint;      /* equal for cells that would train the same model */
+    size_t params;                /* dense */
+    double deviation;             /* of params from the first cell's, relative; with equal_params:
                        * from the first with widths */
-    size_t threads;   /* as configured; 0 = auto */
-    uint64_t steps;   /* of a whole training */
+    size_t threads;               /* as configured; 0 = auto */
+    uint64_t steps;               /* of a whole training */
     uint64_t epoch_steps;
     const char **scores; /* [n_scores] names of the tasks' scores, as configured */
     size_t n_scores;
@@ -83,15 +83,7 @@ struct compare_cell {
 };
 
 /* PAUSED: at run.until, others decide whether it goes on. DROPPED: it does not. */
-enum run_state {
-    RUN_WAITING,
-    RUN_ACTIVE,
-    RUN_DONE,
-    RUN_STOPPED,
-    RUN_FAILED,
-    RUN_PAUSED,
-    RUN_DROPPED
-};
+enum run_state { RUN_WAITING, RUN_ACTIVE, RUN_DONE, RUN_STOPPED, RUN_FAILED, RUN_PAUSED, RUN_DROPPED };
 
 struct compare_run {
     size_t cell;
@@ -102,14 +94,14 @@ struct compare_run {
     const char *message; /* its error line */
     double train_s;
     double whole_s; /* of a start: its processes, without their curves */
-    uint64_t rows;  /* learnt, in all epochs */
+    uint64_t rows;  /* learnt; a row counts once, however many epochs have read it */
     uint64_t until; /* step at which training pauses; 0: its end */
     uint64_t steps;
-    json_t *metrics[N_ON]; /* {TASK: {METRIC: x}}; NULL when not measured */
+    json_t *metrics[N_ON];   /* {TASK: {METRIC: x}}; NULL when not measured */
     const char *notes[N_ON]; /* say that the model has learnt some of those rows, or are NULL */
-    json_t *lines;         /* metrics.jsonl, an array in order of steps */
-    json_t *valid_lines;   /* by curves_read_valid; with --halving only */
-    json_t *traced;        /* of a start: by curves_read_traced */
+    json_t *lines;           /* metrics.jsonl, an array in order of steps */
+    json_t *valid_lines;     /* by curves_read_valid; with --halving only */
+    json_t *traced;          /* of a start: by curves_read_traced */
 };
 
 struct compare {
@@ -132,8 +124,7 @@ struct compare {
 /* Reads the configurations, prepares every data set that they name, solves
  * widths. Cells that would train the same model are left out but for the first.
  * compare_close frees what there is, also after an error. */
-enum status compare_plan(const struct compare_args *args, struct compare *c,
-                         struct error *err) MUST_USE;
+enum status compare_plan(const struct compare_args *args, struct compare *c, struct error *err) MUST_USE;
 void compare_close(struct compare *c);
 
 /* Trains and measures what is not finished yet. Ends children and gives ST_STOPPED
@@ -142,20 +133,17 @@ void compare_close(struct compare *c);
 enum status compare_train(struct compare *c, struct error *err) MUST_USE;
 
 /* A run's files: result.json (training's own) and eval-SET.json. */
-const char *compare_run_file(struct compare *c, const struct compare_run *r,
-                             const char *name);
+const char *compare_run_file(struct compare *c, const struct compare_run *r, const char *name);
 /* Are finished runs measured on these rows? --halving needs data.valid, asked for or not. */
 bool compare_measures(const struct compare *c, enum compare_on on);
 /* Writes eval-valid.json of a trained run from its curve, if training has validated the
  * checkpoint that counts: no process then has to load and score it again. */
-enum status compare_reuse_valid(struct compare *c, const struct compare_run *r,
-                                struct error *err) MUST_USE;
+enum status compare_reuse_valid(struct compare *c, const struct compare_run *r, struct error *err) MUST_USE;
 /* True when everything that is asked of the run is there. */
 bool compare_is_finished(struct compare *c, const struct compare_run *r);
 
 /* Fill in metrics, train_s and steps of a finished run. */
-enum status compare_read_run(struct compare *c, struct compare_run *r,
-                             struct error *err) MUST_USE;
+enum status compare_read_run(struct compare *c, struct compare_run *r, struct error *err) MUST_USE;
 /* The same for all finished runs, and the lines of every run that has some. */
 enum status compare_read(struct compare *c, struct error *err) MUST_USE;
 

@@ -19,12 +19,13 @@ static enum status load_json(const char *path, json_t **out, struct error *err)
     json_decref(*out);
     *out = NULL;
     error_set(err, ST_NOINPUT, "%s: %s", path, *why.text ? why.text : "not a JSON object");
-    return error_hint(err, ST_NOINPUT, "delete the file and run the same command again to "
-                                       "recompute it");
+    return error_hint(err, ST_NOINPUT,
+                      "delete the file and run the same command again to "
+                      "recompute it");
 }
 
-static enum status read_eval(struct compare *c, struct compare_run *r, enum compare_on on,
-                             const char *file, json_t **whole, struct error *err)
+static enum status read_eval(struct compare *c, struct compare_run *r, enum compare_on on, const char *file,
+                             json_t **whole, struct error *err)
 {
     json_t *doc;
     const char *path = compare_run_file(c, r, file);
@@ -66,7 +67,9 @@ static enum status read_start(struct compare *c, struct compare_run *r, double a
     json_decref(r->traced);
     r->traced = NULL;
     TRY(curves_read_traced(tested_dir(c, r, path), &r->traced, err));
-    if (file_read_all(run_dir_path(path, r->dir, COMPARE_SECONDS), &text, &n, MOST_BYTES, &(struct error){0}) == ST_OK && n)
+    if (file_read_all(run_dir_path(path, r->dir, COMPARE_SECONDS), &text, &n, MOST_BYTES, &(struct error){0}) ==
+            ST_OK &&
+        n)
         for (const char *at = text; at; at = strchr(at + 1, '\n')) sum += strtod(at, NULL);
     mem_free(text);
     r->whole_s = fmax(sum, at_least);
@@ -97,7 +100,10 @@ enum status compare_read_run(struct compare *c, struct compare_run *r, struct er
     double rows = json_number_value(json_object_get(result, "rows"));
     r->train_s = speed > 0 ? rows / speed : 0;
     r->steps = (uint64_t)json_integer_value(json_object_get(result, "steps"));
-    r->rows = (uint64_t)rows;
+    const json_t *training = json_object_get(json_object_get(result, "data"), "training");
+    const json_t *epoch_rows = json_object_get(training, "rows_kept");
+    const bool repeats_rows = epoch_rows && json_number_value(json_object_get(result, "epochs")) > 1;
+    r->rows = (uint64_t)(repeats_rows ? json_number_value(epoch_rows) : rows);
     const double wall_s = json_number_value(json_object_get(result, "wall_s"));
     for (enum compare_on on = 0; on < N_ON; on++) {
         const json_t *learnt = json_object_get(json_object_get(result, "learnt"), compare_on_names[on]);
@@ -113,8 +119,7 @@ enum status compare_read_run(struct compare *c, struct compare_run *r, struct er
         TRY(read_eval(c, r, on, name, NULL, err));
     }
     if (r->metrics[c->on[0]]) return ST_OK;
-    return error_set(err, ST_NOINPUT, "%s: the run has no metrics on data.%s", r->dir,
-                     compare_on_names[c->on[0]]);
+    return error_set(err, ST_NOINPUT, "%s: the run has no metrics on data.%s", r->dir, compare_on_names[c->on[0]]);
 }
 
 enum status compare_read(struct compare *c, struct error *err)
@@ -184,8 +189,7 @@ static json_t *in_order(const struct compare_cell *cell, const json_t *tasks)
     for (size_t k = 0; k < cell->n_scores; k++) {
         json_t *from = json_object_get(tasks, cell->scores[k]), *to = json_object(), *zero;
         const char *name;
-        json_object_foreach(order, name, zero)
-        {
+        json_object_foreach (order, name, zero) {
             json_t *value = json_object_get(from, name);
             if (value) json_object_set(to, name, value);
         }
@@ -196,29 +200,25 @@ static json_t *in_order(const struct compare_cell *cell, const json_t *tasks)
     return all;
 }
 
-static enum status write_valid(struct compare *c, const struct compare_run *r,
-                               const json_t *tasks, struct error *err)
+static enum status write_valid(struct compare *c, const struct compare_run *r, const json_t *tasks, struct error *err)
 {
     const char *path = compare_run_file(c, r, "eval-valid.json");
     json_t *doc = json_pack("{s:o}", "eval", in_order(&c->cells[r->cell], tasks));
     char *text = json_dumps(doc, JSON_COMPACT | JSON_REAL_PRECISION(12));
-    enum status st = path && text ? file_write_atomic(path, text, strlen(text), err)
-                                  : mem_error(err, "metrics", 1);
+    enum status st = path && text ? file_write_atomic(path, text, strlen(text), err) : mem_error(err, "metrics", 1);
     free(text);
     json_decref(doc);
     return st;
 }
 
-enum status compare_reuse_valid(struct compare *c, const struct compare_run *r,
-                                struct error *err)
+enum status compare_reuse_valid(struct compare *c, const struct compare_run *r, struct error *err)
 {
     json_t *lines, *line;
     TRY(curves_read_valid(r->dir, &lines, err));
     json_int_t step = result_step(r);
     enum status st = ST_OK;
     size_t i;
-    json_array_foreach(lines, i, line)
-    {
+    json_array_foreach (lines, i, line) {
         if (json_integer_value(json_object_get(line, "step")) == step)
             st = write_valid(c, r, json_object_get(line, "tasks"), err);
     }

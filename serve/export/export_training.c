@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/config/check/hot_words.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/run_log.h"
 #include "common/store/sha256.h"
@@ -113,9 +114,10 @@ void export_card_training(const struct export *e, struct buffer *b)
     if (hot->given && hot->from) {
         buffer_puts(b, "| hot start from | ");
         export_put_code(b, hot->from);
-        buffer_printf(b, ", mode %s |\n", hot_mode_name(hot->mode));
+        buffer_printf(b, ", mode %s |\n", hot_words_of(e->settings));
     }
-    buffer_printf(b, "| seed, lanes | %" PRIu64 ", %" PRIu64 " |\n| configuration | SHA-256 %s |\n", m->seed, m->lanes, hex);
+    buffer_printf(b, "| seed, lanes | %" PRIu64 ", %" PRIu64 " |\n| configuration | SHA-256 %s |\n", m->seed, m->lanes,
+                  hex);
     buffer_printf(b, "| prepared data | %s |\n| run | %s |\n", m->data_digest, m->run_uuid);
 }
 
@@ -185,7 +187,7 @@ static void put_metrics(struct buffer *b, json_t *results)
     const char *name, *separator = "";
     json_t *value;
     if (!json_object_size(results)) buffer_puts(b, "none, because no row has a label");
-    json_object_foreach(results, name, value) {
+    json_object_foreach (results, name, value) {
         char text[64] = "";
         if (!json_is_number(value)) continue;
         json_dumpb(value, text, sizeof text - 1, JSON_ENCODE_ANY | JSON_REAL_PRECISION(13));

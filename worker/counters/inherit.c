@@ -283,7 +283,7 @@ static struct hot_note describe_counter(const struct hot_plan *p, const struct s
     if (p->settings->pretrain.settings && !s->continues_job) return note_restarted("pretraining has other data", false);
     if (!fate.earlier) return note_restarted(why_restarted(p, cfg, fate), true);
     if (s->continues_job) return note_loaded("");
-    if (p->settings->hot_start.mode == HOT_COLD) return note_restarted("mode cold", false);
+    if (p->settings->hot_start.mode == HOT_COLD) return note_restarted("mode none", false);
     if (is_excluded(p->settings, cfg)) return note_restarted("in hot_start.exclude", false);
     return describe_snapshots(p, s->spec.carried, cfg);
 }

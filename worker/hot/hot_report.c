@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/row_bytes.h"
+#include "common/config/check/hot_words.h"
 #include "model/blocks/block.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_source.h"
@@ -19,11 +20,6 @@ static const char *epoch_note(const struct hot_plan *p, const struct hot_target 
 {
     bool restores = t->is_table && rates_epoch_start(p, t) == EPOCH_RESTORES;
     return restores ? "trained rows begin each epoch as loaded" : NULL;
-}
-
-static const char *mode_name(const struct hot_start *h)
-{
-    return hot_mode_name(h->plan->settings->hot_start.mode);
 }
 
 static const char *state_name(const struct hot_target *t)
@@ -62,8 +58,9 @@ static json_t *own_json(const struct hot_plan *p, const struct hot_coverage *c)
         const struct task_cfg *t = &p->settings->tasks[k];
         const struct own_size size = own_size_of(p, c, k);
         if (size.tables)
-            json_object_set_new(tasks, t->name, json_pack("{s:I, s:I, s:I}", "dim", (json_int_t)t->own_dim, "rows",
-                                                          (json_int_t)size.rows, "bytes", (json_int_t)size.bytes));
+            json_object_set_new(tasks, t->name,
+                                json_pack("{s:I, s:I, s:I}", "dim", (json_int_t)t->own_dim, "rows",
+                                          (json_int_t)size.rows, "bytes", (json_int_t)size.bytes));
     }
     return tasks;
 }
@@ -74,8 +71,8 @@ static bool own_line(const struct hot_plan *p, const struct hot_coverage *c, siz
     const struct task_cfg *t = &p->settings->tasks[task];
     const struct own_size size = own_size_of(p, c, task);
     if (!size.tables) return false;
-    snprintf(out, HOT_NAME, "task %s has embeddings of its own (own_dim: %zu): %s%llu rows, %.2f MB", t->name, t->own_dim,
-             c->sampled ? "at least " : "", (unsigned long long)size.rows, (double)size.bytes / 1e6);
+    snprintf(out, HOT_NAME, "task %s has embeddings of its own (own_dim: %zu): %s%llu rows, %.2f MB", t->name,
+             t->own_dim, c->sampled ? "at least " : "", (unsigned long long)size.rows, (double)size.bytes / 1e6);
     return true;
 }
 
@@ -88,9 +85,8 @@ static json_t *shape_json(size_t rows, size_t cols)
 
 static json_t *target_json(const struct hot_target *t, size_t rows)
 {
-    json_t *o = json_pack("{s:s, s:s, s:s, s:s}", "name", t->name, "kind",
-                          t->is_table ? "table" : "tensor", "action", hot_action_name(t->action),
-                          "reason", t->reason);
+    json_t *o = json_pack("{s:s, s:s, s:s, s:s}", "name", t->name, "kind", t->is_table ? "table" : "tensor", "action",
+                          hot_action_name(t->action), "reason", t->reason);
     if (t->block) {
         json_object_set_new(o, "block", json_string(t->block->name));
         json_object_set_new(o, "block_kind", json_string(t->block->kind->name));
@@ -100,16 +96,15 @@ static json_t *target_json(const struct hot_target *t, size_t rows)
         json_object_set_new(o, "source", json_string(t->source));
         json_object_set_new(o, "source_shape", shape_json(t->source_rows, t->source_cols));
     }
-    if (t->action == HOT_LOADED)
-        json_object_set_new(o, "state", json_string(state_name(t)));
+    if (t->action == HOT_LOADED) json_object_set_new(o, "state", json_string(state_name(t)));
     return o;
 }
 
 static json_t *share_json(const struct hot_share *s)
 {
     return json_pack("{s:I, s:I, s:I, s:I}", "distinct", (json_int_t)s->distinct, "distinct_found",
-                     (json_int_t)s->distinct_found, "lookups", (json_int_t)s->lookups,
-                     "lookups_found", (json_int_t)s->lookups_found);
+                     (json_int_t)s->distinct_found, "lookups", (json_int_t)s->lookups, "lookups_found",
+                     (json_int_t)s->lookups_found);
 }
 
 static json_t *coverage_json(const struct hot_coverage *c)
@@ -135,8 +130,8 @@ static json_t *notes_json(const struct hot_note *notes, size_t n)
 {
     json_t *changes = json_array();
     for (size_t i = 0; i < n; i++)
-        json_array_append_new(changes, json_pack("{s:s, s:s, s:s}", "name", notes[i].name, "action",
-                                                 notes[i].action, "reason", notes[i].reason));
+        json_array_append_new(changes, json_pack("{s:s, s:s, s:s}", "name", notes[i].name, "action", notes[i].action,
+                                                 "reason", notes[i].reason));
     return changes;
 }
 
@@ -159,8 +154,9 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
         if (is_table_of_new_task(p, i)) json_object_set_new(target, "of_new_task", json_true());
         json_array_append_new(targets, target);
     }
-    json_t *doc = json_pack("{s:s, s:s, s:I, s:o}", "from", p->path, "mode", mode_name(h),
-                            "loaded", (json_int_t)p->n_loaded, "targets", targets);
+    json_t *doc =
+        json_pack("{s:s, s:s, s:s, s:I, s:o}", "from", p->path, "mode", hot_mode_name(p->settings->hot_start.mode),
+                  "load", hot_words_of(p->settings), "loaded", (json_int_t)p->n_loaded, "targets", targets);
     if (doc && h->ckpt) hot_source_describe(h->ckpt, doc);
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
@@ -195,8 +191,7 @@ static void put_source(FILE *f, const struct hot_target *t, size_t unit)
     if (n != unit || strncmp(t->source, t->name, n) != 0) fprintf(f, "  from %.*s", (int)n, t->source);
 }
 
-static void put_tables_shape(FILE *f, const struct hot_target *t, const struct hot_coverage *c,
-                             size_t i)
+static void put_tables_shape(FILE *f, const struct hot_target *t, const struct hot_coverage *c, size_t i)
 {
     if (t->action == HOT_LOADED && c && c->rows[i] != t->source_rows)
         fprintf(f, "  %llu of %zu rows", (unsigned long long)c->rows[i], t->source_rows);
@@ -234,16 +229,15 @@ static size_t put_line(FILE *f, const struct hot_plan *p, const struct hot_cover
 
 static void put_notes(FILE *f, const struct hot_note *notes, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        fprintf(f, "%-12s %-32s  %s\n", notes[i].action, notes[i].name, notes[i].reason);
+    for (size_t i = 0; i < n; i++) fprintf(f, "%-12s %-32s  %s\n", notes[i].action, notes[i].name, notes[i].reason);
 }
 
 static void put_share(FILE *f, const char *kind, const struct hot_share *s)
 {
     double distinct = s->distinct ? 100.0 * (double)s->distinct_found / (double)s->distinct : 0;
     double lookups = s->lookups ? 100.0 * (double)s->lookups_found / (double)s->lookups : 0;
-    fprintf(f, "%-8s %-24s  %6.2f %% of %llu ids  %6.2f %% of %llu lookups\n", kind, s->name,
-            distinct, (unsigned long long)s->distinct, lookups, (unsigned long long)s->lookups);
+    fprintf(f, "%-8s %-24s  %6.2f %% of %llu ids  %6.2f %% of %llu lookups\n", kind, s->name, distinct,
+            (unsigned long long)s->distinct, lookups, (unsigned long long)s->lookups);
 }
 
 static void put_coverage(FILE *f, const struct hot_coverage *c)
@@ -257,15 +251,15 @@ static void put_coverage(FILE *f, const struct hot_coverage *c)
         if (!model_tables_is_of_task(c->tables[i].name)) put_share(f, "table", &c->tables[i]);
 }
 
-enum status hot_report_text(const struct hot_start *h, const struct hot_coverage *coverage,
-                            char **out, struct error *err)
+enum status hot_report_text(const struct hot_start *h, const struct hot_coverage *coverage, char **out,
+                            struct error *err)
 {
     const struct hot_plan *p = h->plan;
     char *text = NULL;
     size_t size = 0;
     FILE *f = open_memstream(&text, &size);
     if (!f) return mem_error(err, "report of the hot start", 0);
-    fprintf(f, "mode %s%s%s", mode_name(h), h->ckpt ? " from " : "", p->path);
+    fprintf(f, "mode %s%s%s", hot_words_of(p->settings), h->ckpt ? " from " : "", p->path);
     if (h->ckpt) fprintf(f, ", step %llu", (unsigned long long)ckpt_meta(h->ckpt)->step);
     fprintf(f, ": %zu of %zu tables and tensors loaded\n", p->n_loaded, p->n_tables + p->n_tensors);
     put_notes(f, p->notes, p->n_notes);
@@ -285,8 +279,7 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
 
 /* ---- at the start of a training ---- */
 
-static void write_file(const struct hot_start *h, const struct hot_coverage *coverage,
-                       const char *run_dir)
+static void write_file(const struct hot_start *h, const struct hot_coverage *coverage, const char *run_dir)
 {
     char path[4200];
     struct error err;
@@ -311,8 +304,8 @@ static void log_notes(const struct hot_note *notes, size_t n_notes)
 {
     for (const struct hot_note *n = notes; n_notes--; n++)
         if (n->warns || !strcmp(n->action, "frozen"))
-            log_line(n->warns ? LOG_WARN : LOG_INFO, "hot", "hot start: %s %s %s: %s", n->name, verb_of(n),
-                     n->action, n->reason);
+            log_line(n->warns ? LOG_WARN : LOG_INFO, "hot", "hot start: %s %s %s: %s", n->name, verb_of(n), n->action,
+                     n->reason);
 }
 
 static size_t count_loaded(const struct hot_target *targets, size_t n)
@@ -335,8 +328,8 @@ static void log_lowest_coverage(const struct hot_plan *p, const struct hot_cover
         if (!lowest || found_share(s) < found_share(lowest)) lowest = s;
     }
     if (lowest && found_share(lowest) < 1)
-        log_line(LOG_BRIEF, "hot", "the loaded embeddings cover %s least: %.1f %% of its lookups",
-                 lowest->name, 100 * found_share(lowest));
+        log_line(LOG_BRIEF, "hot", "the loaded embeddings cover %s least: %.1f %% of its lookups", lowest->name,
+                 100 * found_share(lowest));
 }
 
 static void log_summary(const struct hot_start *h, const struct hot_coverage *coverage)
@@ -347,8 +340,8 @@ static void log_summary(const struct hot_start *h, const struct hot_coverage *co
     for (size_t i = 0; i < p->n_tables; i++) n_tables += !is_table_of_new_task(p, i);
     for (size_t k = 0; p->n_loaded && p->new_task && k < p->settings->n_tasks; k++)
         if (p->new_task[k]) buffer_printf(&tasks, "%s%s", tasks.n ? ", " : "; new tasks: ", p->settings->tasks[k].name);
-    log_line(LOG_BRIEF, "hot", "hot_start.mode=%s loads %zu of %zu tables and %zu of %zu dense tensors%s", mode_name(h),
-             count_loaded(p->targets, p->n_tables), n_tables,
+    log_line(LOG_BRIEF, "hot", "the start '%s' loads %zu of %zu tables and %zu of %zu dense tensors%s",
+             hot_words_of(p->settings), count_loaded(p->targets, p->n_tables), n_tables,
              count_loaded(p->targets + p->n_tables, p->n_tensors), p->n_tensors, tasks.n ? tasks.text : "");
     buffer_close(&tasks);
     char line[HOT_NAME];
@@ -358,14 +351,13 @@ static void log_summary(const struct hot_start *h, const struct hot_coverage *co
     if (coverage) log_lowest_coverage(p, coverage);
 }
 
-enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
-                           const char *run_dir, struct error *err)
+enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage, const char *run_dir,
+                           struct error *err)
 {
     char *text;
     TRY(hot_report_text(h, coverage, &text, err));
     char *rest = text;
-    for (char *line; (line = strsep(&rest, "\n")) && *line;)
-        log_line(LOG_DETAIL, "hot", "%s", line);
+    for (char *line; (line = strsep(&rest, "\n")) && *line;) log_line(LOG_DETAIL, "hot", "%s", line);
     mem_free(text);
     if (!h->plan->settings->split_by) log_summary(h, coverage); /* the run itself follows */
     log_notes(h->plan->notes, h->plan->n_notes);
@@ -374,8 +366,8 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     return ST_OK;
 }
 
-enum status hot_report_start(const struct hot_start *h, const struct session *s,
-                             struct transport *net, struct error *err)
+enum status hot_report_start(const struct hot_start *h, const struct session *s, struct transport *net,
+                             struct error *err)
 {
     struct hot_coverage *coverage = NULL;
     if (h->plan->n_loaded) TRY(hot_coverage_make(h, s, net, &coverage, err));

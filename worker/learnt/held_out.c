@@ -473,7 +473,7 @@ void describe_learnt(const struct run_parts *state, struct state_notes *out)
     struct hot_note note = note_loaded(arena_printf(out->arena, "%zu file%s%s", n, n == 1 ? "" : "s",
                                                     s->learnt->is_incomplete ? "; older ones are unknown" : ""));
     if (!ckpt_find_state(s->hot, LEARNT_ARRAY)) note = note_restarted("the checkpoint does not list them", false);
-    if (!source_record_loads_weights(s->spec.settings)) note = note_restarted("mode cold", false);
+    if (!source_record_loads_weights(s->spec.settings)) note = note_restarted("mode none", false);
     state_note(out, "learnt files", note);
     describe_renamed_tasks(s, state->plan->then, out);
 }

@@ -74,12 +74,16 @@ static void record_boost(const struct settings *s, const struct fit *fit, size_t
     const struct task_cfg *t = &s->tasks[k];
     const double boost = task_boost(fit, k);
     const char *when = s->train.epochs > 1 && !task_boost_lasts(s) ? " at first" : "";
-    const char *why = loss_is_binary(t->loss) ? "is rare" : "was scaled down to a rare task";
+    const bool is_rare = loss_is_binary(t->loss);
+    const char *why = is_rare ? "is rare"
+                              : "has its loss scaled down so as not to drown out the rarest binary task; "
+                                "that task's loss is now raised";
     const struct decision d = {"tasks.*.boost", DECIDED_NUMBER(boost), .of = t->name, .key = "tasks.*.weight"};
     if (boost == 1) return;
-    decisions_put(s, d, "the task %s, so its loss counts this many times%s", why, when);
-    log_line(LOG_INFO, "data", "task %s %s, so `weight: auto` multiplies its loss by %.2g%s", t->name, why, boost,
-             when);
+    decisions_put(s, d, "the task %s, so %s loss counts this many times%s", why, is_rare ? "its" : "this task's", when);
+    log_line(LOG_INFO, "data", "task %s %s, so `weight: auto` multiplies %s by %.2g%s%s", t->name, why,
+             is_rare ? "its loss" : "this one too,", boost, when,
+             is_rare ? "" : "; the two stay in balance, and scores keep the label's unit");
 }
 
 static void record_placeholders(const struct settings *s, const struct fit *fit, size_t k)

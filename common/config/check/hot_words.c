@@ -26,6 +26,16 @@ static bool has_pattern(const struct list_cfg *patterns, const char *pattern)
     return false;
 }
 
+const char *hot_words_of(const struct settings *s)
+{
+    const struct hot_start_cfg *h = &s->hot_start;
+    if (h->mode == HOT_COLD) return hot_words[WORD_NONE];
+    if (h->mode == HOT_SPARSE)
+        return hot_words[has_pattern(&h->include, preset_experts_pattern(&s->model)) ? WORD_EXPERTS : WORD_EMBEDDINGS];
+    if (h->mode == HOT_ALL && has_pattern(&h->exclude, ALL_TABLES)) return hot_words[WORD_NETWORK];
+    return hot_words[h->mode];
+}
+
 /* Appends to the list hot_start.KEY. */
 static enum status add_pattern(struct settings *s, const char *key, struct list_cfg *patterns, const char *pattern,
                                struct error *err)

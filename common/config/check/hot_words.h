@@ -13,6 +13,9 @@ extern const char *const hot_words[];
 /* The mode's own name for a word that only names a mode, such as "sparse" for "embeddings"; otherwise the word. */
 const char *hot_words_plain(const char *word);
 
+/* Returns the word of `--load` for what resolved settings load, which is how messages name a start. */
+const char *hot_words_of(const struct settings *s);
+
 /* Replaces a shorthand in hot_start.mode, such as `embeddings`, by its mode and patterns. Call it before any check
  * that reads the mode. */
 enum status hot_words_resolve(struct settings *s, struct error *err) MUST_USE;

@@ -83,6 +83,8 @@ expect_error 64 "data.group is not set" "a GAUC without groups" "$MTPS" compare 
 
 is_trained_by six none --from base "${like[@]}" --load cold --seed 43
 is_trained_by six embeddings+experts --from base "${like[@]}" --set hot_start.mode=embeddings+experts --seed 43
+check "  which the log names" grep -q "the start 'embeddings+experts' loads" "$err"
+same "  and never by its mode" 0 "$(cat "$err" alone/logs/*.log | grep -c 'mode.sparse')"
 is_trained_by six none job.yaml --set data.train=new.csv --set 'tasks.like={label: like}' --seed 43 \
     --set 'hot_start={from: base, mode: none}'
 for load in embeddings sparse; do run "$MTPS" train --from base "${like[@]}" --load $load; done
@@ -92,6 +94,9 @@ compare grid --from base "${like[@]}" --load sparse,all --vary tasks.like.own_di
 has_starts grid "load=sparse own_dim=1,load=sparse own_dim=4,load=all own_dim=1,load=all own_dim=4"
 
 # ---- other sources and rows ----
+
+compare epochs --from base "${like[@]}" --load none --set train.epochs=3
+holds epochs "counts a row once in three epochs" '.runs[0] | .rows == 900 and .steps > 40'
 
 train linear job.yaml --set 'model={type: lr}' --set model.experts=null --set model.towers=null --set train.batch_size=null
 compare two --from linear "${like[@]}" --add-task watch=seconds

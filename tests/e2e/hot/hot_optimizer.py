@@ -248,7 +248,7 @@ def the_default_mode_tells_what_all_adds():
     day = {**LIKE, "train.max_steps": 0}
     sparse, whole = hot(train(), day, {"hot_start.mode": "sparse"}), hot(train(), day)
     # The bottom has a weight for each of two features and a bias, and each tower has two layers.
-    if "all would also load 7 of the 16 dense tensors (bottom, tower)" not in sparse["log"] or "advice" in whole:
+    if "'all' would also load 7 of the 16 dense tensors (bottom, tower)" not in sparse["log"] or "advice" in whole:
         yield f"the advice is: {sparse.get('advice')}"
 
 

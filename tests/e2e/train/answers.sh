@@ -69,7 +69,7 @@ rows 5001 8000 >new.csv
 hot=(--set hot_start.from=alone --set hot_start.mode=sparse --set data.train=new.csv --set 'tasks.long={label: play > 10}')
 watched "a hot start" 29 "${train[@]}" "${hot[@]}" --run-dir hot
 check "  sums its plan up" grep -qE 'loads 4 of [0-9]+ tables and 0 of [0-9]+ dense tensors; new tasks: long' "$out"
-check "  keeps the advice" grep -q '^hot_start.mode=all would also load' "$out"
+check "  keeps the advice" grep -q "^the start 'all' would also load" "$out"
 check "  and logs the whole plan" grep -qE ' hot +loaded +table/user ' hot/logs/rank-000.worker.log
 piped "a hot start into pipes" 25 "${train[@]}" "${hot[@]}" --run-dir hot2
 

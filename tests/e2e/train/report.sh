@@ -161,7 +161,7 @@ expect_exit 0 "a hot start" "$MTPS" train named.yaml --set hot_start.from=runs/o
 change=$(awk '$5 == "click" && $6 == "auc" && NF == 9 { print $7, $8, $9 }' "$err")
 browse "file://$work/runs/hot/report.html"
 check "is named with its source and what it loaded" grep -qE \
-    'was hot-started from [^ ]*runs/one/checkpoints/step-[0-9]+, in the mode sparse. It loaded ([1-9]) of \1 embedding tables and 0 of [1-9]' "$out"
+    'was hot-started from [^ ]*runs/one/checkpoints/step-[0-9]+, in the mode embeddings. It loaded ([1-9]) of \1 embedding tables and 0 of [1-9]' "$out"
 same "  and has the terminal's figures from before and after" "$change" \
     "$(sed -E 's/(<[^>]*>)+/ /g' "$out" | grep -oP 'before +after +change .*?click auc \K\S+ \S+ \S+')"
 

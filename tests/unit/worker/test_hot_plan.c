@@ -61,8 +61,7 @@ static void is(const struct pair *p, const char *name, enum hot_action action, c
         fail_msg("%s: %s, '%s'", name, hot_action_name(t->action), t->reason);
 }
 
-static void refused(const char *const *old_sets, const char *const *new_sets, const char *text,
-                    const char *hint)
+static void refused(const char *const *old_sets, const char *const *new_sets, const char *text, const char *hint)
 {
     struct pair p;
     pair_open(&p, old_sets, new_sets);
@@ -83,14 +82,14 @@ static void modes_load_what_they_say(void **state)
     (void)state;
     struct pair p;
     pair_open(&p, NULL, SETS(FROM, "hot_start.mode=cold"));
-    is(&p, "table/user", HOT_INITIALISED, "mode cold");
-    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "mode cold");
+    is(&p, "table/user", HOT_INITIALISED, "mode none");
+    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "mode none");
     assert_int_equal(p.hot.plan->n_loaded, 0);
     pair_close(&p);
     pair_open(&p, NULL, SETS(SPARSE));
     is(&p, "table/user", HOT_LOADED, "");
     assert_true(find(&p, "table/user")->keep_state);
-    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "mode sparse");
+    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "mode embeddings");
     pair_close(&p);
     pair_open(&p, NULL, SETS(FROM, "hot_start.mode=sparse+shared"));
     is(&p, "expert/level0/shared/0/layer0/b", HOT_LOADED, "");
@@ -108,13 +107,14 @@ static void patterns_refine_the_mode(void **state)
 {
     (void)state;
     struct pair p;
-    pair_open(&p, NULL, SETS(FROM, "hot_start.include=[bottom, tower/click]",
-                             "hot_start.exclude=[table/item, '*/layer0/b']", "model.type=share_bottom"));
+    pair_open(&p, NULL,
+              SETS(FROM, "hot_start.include=[bottom, tower/click]", "hot_start.exclude=[table/item, '*/layer0/b']",
+                   "model.type=share_bottom"));
     is(&p, "table/user", HOT_LOADED, "");
     is(&p, "table/item", HOT_INITIALISED, "excluded by 'table/item'");
     is(&p, "tower/click/layer1/b", HOT_LOADED, "");
     is(&p, "tower/click/layer0/b", HOT_INITIALISED, "excluded by '*/layer0/b'");
-    is(&p, "tower/like/layer1/b", HOT_INITIALISED, "mode sparse");
+    is(&p, "tower/like/layer1/b", HOT_INITIALISED, "mode embeddings+experts");
     pair_close(&p);
 }
 
@@ -197,18 +197,17 @@ static void columns_follow_in_other_widths(void **state)
     struct pair p;
     const char *ple = "model.type=ple", *levels = "model.experts.levels=3";
     const int want[] = {0, HOT_CLOSED, 1, 2, 3};
-    pair_open(&p, SETS(ple, levels), SETS(ALL, BUY, ple, levels, "model.experts.layers=[12]",
-                                          "tables.default.dim=6", "hot_start.resize=pad"));
+    pair_open(&p, SETS(ple, levels),
+              SETS(ALL, BUY, ple, levels, "model.experts.layers=[12]", "tables.default.dim=6", "hot_start.resize=pad"));
     columns_are(&p, "gate/level1/shared/layer0/w", want, 5);
     columns_are(&p, "gate/level0/shared/layer0/w/user", want, 5);
     is(&p, "gate/level1/like/layer0/w", HOT_LOADED, "padded");
     pair_close(&p);
-    pair_open(&p, SETS(ple, levels), SETS(ALL, BUY, ple, levels, "model.experts.layers=[6]",
-                                          "hot_start.resize=cut"));
+    pair_open(&p, SETS(ple, levels), SETS(ALL, BUY, ple, levels, "model.experts.layers=[6]", "hot_start.resize=cut"));
     columns_are(&p, "gate/level1/shared/layer0/w", want, 5);
     pair_close(&p);
-    refused(SETS(ple, levels), SETS(ALL, BUY, ple, levels, "tables.default.dim=6",
-                                    "hot_start.exclude=['table/*', 'expert/*/w/*']"),
+    refused(SETS(ple, levels),
+            SETS(ALL, BUY, ple, levels, "tables.default.dim=6", "hot_start.exclude=['table/*', 'expert/*/w/*']"),
             "gate/level0/click/layer0/w/item: shape is [6, 3]", "hot_start.resize");
 }
 
@@ -217,8 +216,7 @@ static void hidden_layers_of_gates_are_plain(void **state)
 {
     (void)state;
     struct pair p;
-    pair_open(&p, SETS("model.gates.layers=[6]"),
-              SETS(ALL, "model.gates.layers=[6]", "model.experts.own=2"));
+    pair_open(&p, SETS("model.gates.layers=[6]"), SETS(ALL, "model.gates.layers=[6]", "model.experts.own=2"));
     assert_null(find(&p, "gate/level0/click/layer0/b")->columns);
     columns_are(&p, "gate/level0/click/layer1/w", (const int[]){0, HOT_CLOSED, 1, 2}, 4);
     pair_close(&p);
@@ -283,8 +281,7 @@ static void renamed_parts_are_found(void **state)
               SETS(ALL, "tasks={tap: {label: click}, like: {label: like}}", "features.user.table=who",
                    "hot_start.rename={task/tap: task/click, table/who: table/user}"));
     assert_string_equal(find(&p, "tower/tap/layer0/b")->source, "tower/click/layer0/b");
-    assert_string_equal(find(&p, "gate/level0/tap/layer0/w/age")->source,
-                        "gate/level0/click/layer0/w/age");
+    assert_string_equal(find(&p, "gate/level0/tap/layer0/w/age")->source, "gate/level0/click/layer0/w/age");
     columns_are(&p, "gate/level0/tap/layer0/b", (const int[]){0, 1, 2}, 3);
     assert_string_equal(find(&p, "table/who")->source, "table/user");
     assert_false(p.hot.plan->new_task[0]);
@@ -322,13 +319,12 @@ static void patterns_must_fit(void **state)
     (void)state;
     refused(NULL, SETS(ALL, "hot_start.exclude=[tower/clik]"),
             "hot_start.exclude: 'tower/clik' matches nothing in this model", "'tower/click'");
-    refused(NULL, SETS(ALL, "hot_start.include=[table/usr]"), "hot_start.include: 'table/usr'",
-            "'table/user'");
-    refused(NULL, SETS(ALL, "hot_start.perturb={task/clck: {shrink: 0.5}}"),
-            "hot_start.perturb: 'task/clck'", "'task/click'");
+    refused(NULL, SETS(ALL, "hot_start.include=[table/usr]"), "hot_start.include: 'table/usr'", "'table/user'");
+    refused(NULL, SETS(ALL, "hot_start.perturb={task/clck: {shrink: 0.5}}"), "hot_start.perturb: 'task/clck'",
+            "'task/click'");
     refused(NULL, SETS(ALL, "hot_start.lr_scale={gates: 0.5}"), "hot_start.lr_scale: 'gates'", "");
-    refused(NULL, SETS(ALL, "hot_start.freeze=[{names: [feature/usr]}]"),
-            "hot_start.freeze: 'feature/usr'", "'feature/user'");
+    refused(NULL, SETS(ALL, "hot_start.freeze=[{names: [feature/usr]}]"), "hot_start.freeze: 'feature/usr'",
+            "'feature/user'");
     refused(NULL, SETS(ALL, "hot_start.rename={tower/x: tower/click}"),
             "hot_start.rename: 'tower/x' matches nothing in this model", "");
     refused(NULL, SETS(ALL, "hot_start.rename={tower/click: tower/clik}"),
@@ -341,8 +337,7 @@ static void patterns_must_fit(void **state)
 static void two_sources_are_refused(void **state)
 {
     (void)state;
-    refused(NULL,
-            SETS(ALL, "hot_start.rename={task/like: task/click, tower/like: tower/like}"),
+    refused(NULL, SETS(ALL, "hot_start.rename={task/like: task/click, tower/like: tower/like}"),
             "two entries apply to tower/like/layer0/w: 'tower/like: tower/like' and "
             "'task/like: task/click'",
             "remove one");
@@ -383,7 +378,7 @@ static void nothing_loaded_is_refused(void **state)
     hot_sample_open(&dir, SETS("hot_start.mode=cold"), NULL, &s);
     assert_int_equal(hot_start_plan(&hot, s.session, &err), ST_OK);
     assert_int_equal(hot.plan->n_loaded, 0);
-    assert_string_equal(hot.plan->targets[0].reason, "mode cold");
+    assert_string_equal(hot.plan->targets[0].reason, "mode none");
     hot_start_close(&hot);
     hot_sample_close(&s);
 }
@@ -539,12 +534,14 @@ static void buckets_keep_their_boundaries_or_lose_their_rows(void **state)
     static const struct {
         const char *expr;
         bool stay;
-    } drifts[] = {{"age + 0.5", true}, {"age - 0.5", true}, {"age + 4", true}, {"age + 20", false}, {"age - 20", false}};
+    } drifts[] = {
+        {"age + 0.5", true}, {"age - 0.5", true}, {"age + 4", true}, {"age + 20", false}, {"age - 20", false}};
     for (size_t i = 0; i < sizeof drifts / sizeof *drifts; i++) {
         struct pair p;
         char now[80];
         snprintf(now, sizeof now, "features.age={expr: '%s', bucketize: 8}", drifts[i].expr);
-        pair_open(&p, SETS("features.age={bucketize: 8}"), SETS(SPARSE, now, "hot_start.rename={feature/age: feature/age}"));
+        pair_open(&p, SETS("features.age={bucketize: 8}"),
+                  SETS(SPARSE, now, "hot_start.rename={feature/age: feature/age}"));
         bool same = !memcmp(boundaries_of_age(&p.old), boundaries_of_age(&p.new), 7 * sizeof(float));
         assert_int_equal(same, drifts[i].stay);
         assert_int_equal(find(&p, "table/age")->action, same ? HOT_LOADED : HOT_INITIALISED);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/check/hot_words.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_imported.h"
@@ -62,21 +63,19 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
 {
     struct hot_plan *p = pl->p;
     struct hot_side *side = &pl->now;
-    *side = (struct hot_side){.names = arena_take(p->arena, m->n_tables + m->n_tensors + 1,
-                                                  sizeof *side->names),
+    *side = (struct hot_side){.names = arena_take(p->arena, m->n_tables + m->n_tensors + 1, sizeof *side->names),
                               .n_tables = m->n_tables,
                               .settings = p->settings,
                               .features = &p->features};
     if (!side->names) return hot_no_memory(pl);
     for (size_t i = 0; i < m->n_tables; i++) {
         struct hot_target *t = &p->targets[p->n++];
-        *t = (struct hot_target){.name = arena_printf(p->arena, "table/%s", m->tables[i]),
-                                 .is_table = true, .cols = m->dims[i]};
+        *t = (struct hot_target){
+            .name = arena_printf(p->arena, "table/%s", m->tables[i]), .is_table = true, .cols = m->dims[i]};
     }
     for (size_t i = 0; i < m->n_tensors; i++)
-        p->targets[p->n++] = (struct hot_target){.name = m->tensors[i].name,
-                                                 .rows = m->tensors[i].rows,
-                                                 .cols = m->tensors[i].cols};
+        p->targets[p->n++] =
+            (struct hot_target){.name = m->tensors[i].name, .rows = m->tensors[i].rows, .cols = m->tensors[i].cols};
     for (; side->n < p->n; side->n++) {
         struct hot_target *t = &p->targets[side->n];
         if (!t->name) return hot_no_memory(pl);
@@ -111,7 +110,9 @@ static enum status list_then(struct planning *pl)
     struct hot_side *side = &pl->then;
     size_t tables = ckpt_n_tables(pl->ckpt), n = tables + ckpt_n_tensors(pl->ckpt);
     *side = (struct hot_side){.names = arena_take(a, n + 1, sizeof *side->names),
-                              .n = n, .n_tables = tables, .settings = pl->p->then,
+                              .n = n,
+                              .n_tables = tables,
+                              .settings = pl->p->then,
                               .features = &pl->old_features};
     pl->taken = arena_take(a, n + 1, sizeof *pl->taken);
     if (!side->names || !pl->taken) return hot_no_memory(pl);
@@ -129,8 +130,7 @@ static enum status list_then(struct planning *pl)
 
 static enum status read_settings(struct planning *pl)
 {
-    enum status st = settings_parse(ckpt_meta(pl->ckpt)->config, pl->p->path, NULL, 0,
-                                    &pl->p->then, pl->err);
+    enum status st = settings_parse(ckpt_meta(pl->ckpt)->config, pl->p->path, NULL, 0, &pl->p->then, pl->err);
     if (st == ST_OK || st == ST_NOMEM) return st;
     return error_wrap(pl->err, ST_MISMATCH, "hot_start.from");
 }
@@ -158,10 +158,9 @@ static bool weighs_loaded_products(const struct planning *pl, const struct hot_t
 /* The mode, then include, then exclude; *reason when it is not loaded. */
 static bool is_wanted(struct planning *pl, const char *name, bool is_sparse, const char **reason)
 {
-    static const char *const by_mode[] = {"mode cold", "mode sparse", NULL, NULL};
     const struct hot_start_cfg *h = pl->h;
     bool wanted = h->mode >= (is_sparse ? HOT_SPARSE : HOT_SPARSE_SHARED);
-    *reason = wanted ? NULL : by_mode[h->mode];
+    *reason = wanted ? NULL : arena_printf(pl->p->arena, "mode %s", hot_words_of(pl->p->settings));
     for (size_t i = 0; i < h->include.n; i++)
         wanted |= hot_fits(h->include.v[i], name, pl->now.settings, pl->now.features);
     const char *pattern = excluded_by(pl, name);
@@ -222,9 +221,12 @@ static void choose_perturb(struct planning *pl, struct hot_target *t)
 
 static enum status other_dim_of_vectors(struct planning *pl, const struct hot_target *t, size_t dim, size_t old)
 {
-    error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but its imported vectors have dim %zu", t->name, dim, old);
-    return error_hint(pl->err, ST_MISMATCH, "remove the table's own dim, so that the vectors give it, or set "
-                      "hot_start.resize=%s", dim < old ? "cut" : "pad");
+    error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but its imported vectors have dim %zu", t->name, dim,
+              old);
+    return error_hint(pl->err, ST_MISMATCH,
+                      "remove the table's own dim, so that the vectors give it, or set "
+                      "hot_start.resize=%s",
+                      dim < old ? "cut" : "pad");
 }
 
 static enum status other_shape(struct planning *pl, const struct hot_target *t)
@@ -233,18 +235,18 @@ static enum status other_shape(struct planning *pl, const struct hot_target *t)
     if (t->members != t->source_members)
         error_set(pl->err, ST_MISMATCH,
                   "hot_start: %s: model.members is %zu with dim %zu, but the checkpoint has %zu "
-                  "members with dim %zu", t->name, t->members, dim, t->source_members, old);
+                  "members with dim %zu",
+                  t->name, t->members, dim, t->source_members, old);
     else if (t->is_table && hot_is_imported(pl->ckpt))
         return other_dim_of_vectors(pl, t, dim, old);
     else if (t->is_table)
-        error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but the checkpoint has dim %zu",
-                  t->name, dim, old);
+        error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but the checkpoint has dim %zu", t->name, dim, old);
     else
-        error_set(pl->err, ST_MISMATCH,
-                  "hot_start: %s: shape is [%zu, %zu], but the checkpoint has shape [%zu, %zu]",
+        error_set(pl->err, ST_MISMATCH, "hot_start: %s: shape is [%zu, %zu], but the checkpoint has shape [%zu, %zu]",
                   t->name, t->rows, t->cols, t->source_rows, t->source_cols);
-    return error_hint(pl->err, ST_MISMATCH,
-                      "set hot_start.resize=pad to enlarge it or hot_start.resize=cut to shrink it, or list it in hot_start.exclude");
+    return error_hint(
+        pl->err, ST_MISMATCH,
+        "set hot_start.resize=pad to enlarge it or hot_start.resize=cut to shrink it, or list it in hot_start.exclude");
 }
 
 /* Rows and columns that follow names or levels are of no number. */
@@ -321,7 +323,8 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     }
     /* A dump has its model's wide tables too, with a weight for each of that model's tasks. */
     const bool is_wide = !strncmp(t->name, "table/wide/", strlen("table/wide/"));
-    if (is_wide && hot_is_imported(pl->ckpt) && t->source_cols != t->cols && t->source_cols * members_of(&pl->now) != t->cols) {
+    if (is_wide && hot_is_imported(pl->ckpt) && t->source_cols != t->cols &&
+        t->source_cols * members_of(&pl->now) != t->cols) {
         t->reason = "its imported weights are for another number of tasks";
         return ST_OK;
     }
@@ -389,8 +392,7 @@ static enum status plan_shape(struct planning *pl, struct hot_target *t)
     if (!gate) return ST_OK;
     size_t closed = 0;
     for (size_t j = 0; j < t->cols; j++) closed += t->columns[j] == HOT_CLOSED;
-    if (closed && t->action == HOT_LOADED) t->reason =
-        "new experts start with a gate weight of zero";
+    if (closed && t->action == HOT_LOADED) t->reason = "new experts start with a gate weight of zero";
     return ST_OK;
 }
 
@@ -406,8 +408,8 @@ static bool reads_empty_own_table(struct planning *pl, const struct hot_target *
     if (!hot_is_own(t->name)) return false;
     const struct graph_feature *f = pl->now.graph.graph->features;
     while (strcmp(f->name, t->tensor->of_rows.feature) != 0) f++;
-    return !is_loaded(pl, hot_text(pl, "table/" MODEL_OWN_PREFIX "%s/%s", pl->now.settings->tasks[t->task].name,
-                                   f->table));
+    return !is_loaded(pl,
+                      hot_text(pl, "table/" MODEL_OWN_PREFIX "%s/%s", pl->now.settings->tasks[t->task].name, f->table));
 }
 
 /* A new feature's weights into what is loaded: zeros leave it as it was. The names of what
@@ -419,11 +421,10 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     char bias[HOT_NAME];
     if (t->action != HOT_INITIALISED || t->source || t->zero) return;
     size_t n = hot_features(t->name, pl->now.features, p);
-    if (!n || p[0].at[-3] != '/') return; /* vector/F and attention/F feed no layer */
+    if (!n || p[0].at[-3] != '/') return;          /* vector/F and attention/F feed no layer */
     size_t stem = (size_t)(p[0].at - t->name) - 2; /* before "w/" */
     char kind = t->name[stem];
-    snprintf(bias, sizeof bias, "%.*sb%s%s", (int)stem, t->name, n == 2 ? "/" : "",
-             n == 2 ? p[1].at : "");
+    snprintf(bias, sizeof bias, "%.*sb%s%s", (int)stem, t->name, n == 2 ? "/" : "", n == 2 ? p[1].at : "");
     bool zero = kind == 'v' ? text_set_find(&pl->loaded, (struct text){t->name, stem + 2}) != SET_NONE
                             : kind == 'w' && is_loaded(pl, bias);
     if (!zero || reads_empty_own_table(pl, t)) return;
@@ -544,8 +545,7 @@ static enum status check_loaded(struct planning *pl)
     const struct hot_target *t = first_unloaded(p);
     error_set(pl->err, ST_MISMATCH, "hot_start: no table or tensor of %s would be loaded (%s: %s)", p->path, t->name,
               t->reason);
-    return error_hint(pl->err, ST_MISMATCH,
-                      "set hot_start.mode=none to train from scratch; %s",
+    return error_hint(pl->err, ST_MISMATCH, "set hot_start.mode=none to train from scratch; %s",
                       t->is_table ? "hot_start.rename loads a table under another name (docs/spec/hot-start-rules.md)"
                                   : "hot_start.mode=all loads the dense tensors that both models have");
 }
@@ -590,7 +590,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     if (!p->targets || !p->new_task || !p->is_learner) return hot_no_memory(pl);
     TRY(list_now(pl, m));
     if (!pl->ckpt) {
-        for (size_t i = 0; i < p->n; i++) p->targets[i].reason = "mode cold";
+        for (size_t i = 0; i < p->n; i++) p->targets[i].reason = "mode none";
         return hot_check_patterns(pl);
     }
     TRY(read_settings(pl));
@@ -616,9 +616,8 @@ static enum status make(struct planning *pl, const struct hot_model *m)
 }
 
 /* `trial` replaces s->hot_start, unless it is NULL. */
-static enum status make_plan(const struct settings *s, const struct hot_start_cfg *trial,
-                             const struct hot_model *m, struct ckpt *ckpt, const char *path,
-                             struct hot_plan **out, struct error *err)
+static enum status make_plan(const struct settings *s, const struct hot_start_cfg *trial, const struct hot_model *m,
+                             struct ckpt *ckpt, const char *path, struct hot_plan **out, struct error *err)
 {
     struct hot_plan *p = mem_zeroed(1, sizeof *p);
     if (!p) return mem_error(err, "plan of the hot start", sizeof *p);
@@ -628,8 +627,12 @@ static enum status make_plan(const struct settings *s, const struct hot_start_cf
         p->ckpt = ckpt;
         p->only_new = shape_steps(&s->train, s->hot_start.new_task.only_new);
         p->path = arena_strdup(p->arena, path ? path : "");
-        struct planning pl = {.p = p, .h = trial ? trial : &s->hot_start, .ckpt = ckpt,
-                              .changes = m->changes, .is_trial = trial != NULL, .err = err};
+        struct planning pl = {.p = p,
+                              .h = trial ? trial : &s->hot_start,
+                              .ckpt = ckpt,
+                              .changes = m->changes,
+                              .is_trial = trial != NULL,
+                              .err = err};
         st = p->path ? make(&pl, m) : hot_no_memory(&pl);
         hot_side_close(&pl.now);
         hot_side_close(&pl.then);
@@ -670,10 +673,13 @@ static const char *what_all_adds(const struct hot_plan *p, const struct hot_plan
     }
     text_set_close(&stems);
     if (!n || !list) return NULL;
-    return arena_printf(p->arena, "hot_start.mode=all would also load %zu of the %zu dense tensors (%s), "
-                        "which now start untrained%s", n, p->n_tensors, list,
+    return arena_printf(p->arena,
+                        "the start 'all' would also load %zu of the %zu dense tensors (%s), "
+                        "which now start untrained%s",
+                        n, p->n_tensors, list,
                         has_misfits ? "; others have another shape, and would need hot_start.resize "
-                                      "or hot_start.exclude" : "");
+                                      "or hot_start.exclude"
+                                    : "");
 }
 
 /* The network of a pretraining is meant to be discarded. If `all` would be refused, there is no advice. */
@@ -684,8 +690,7 @@ static void advise(struct hot_plan *p, const struct hot_model *m)
     struct error unused;
     if (h.mode != HOT_SPARSE || !p->ckpt || !m->changes || hot_is_pretrained(p)) return;
     h.mode = HOT_ALL;
-    if (make_plan(p->settings, &h, m, p->ckpt, p->path, &all, &unused) == ST_OK)
-        p->advice = what_all_adds(p, all);
+    if (make_plan(p->settings, &h, m, p->ckpt, p->path, &all, &unused) == ST_OK) p->advice = what_all_adds(p, all);
     hot_plan_destroy(all);
 }
 
@@ -701,8 +706,8 @@ bool hot_is_pretrained(const struct hot_plan *p)
     return p->settings->pretrain.given && !p->then->pretrain.given;
 }
 
-enum status hot_plan_make(const struct settings *s, const struct hot_model *m, struct ckpt *ckpt,
-                          const char *path, struct hot_plan **out, struct error *err)
+enum status hot_plan_make(const struct settings *s, const struct hot_model *m, struct ckpt *ckpt, const char *path,
+                          struct hot_plan **out, struct error *err)
 {
     TRY(make_plan(s, NULL, m, ckpt, path, out, err));
     advise(*out, m);
