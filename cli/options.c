@@ -302,8 +302,6 @@ static struct argp_option add_row(struct parser *p, const struct cli_option *row
     assert(p->n_rows < MAX_ROWS);
     p->rows[p->n_rows++] = row;
     int flags = (row->help ? 0 : OPTION_HIDDEN) | (row->value_optional ? OPTION_ARG_OPTIONAL : 0);
-    /* An alias without a letter has argp's key of the option above it. */
-    if (row->type == CLI_ALIAS) return (struct argp_option){.name = row->name, .flags = flags | OPTION_ALIAS};
     return (struct argp_option){row->name, key_of(p, p->n_rows - 1), row->value, flags, row->help, group};
 }
 

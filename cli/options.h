@@ -44,7 +44,6 @@ struct cli_parser {
 
 enum cli_type {
     CLI_END,
-    CLI_ALIAS,
     CLI_FLAG,
     CLI_TEXT,
     CLI_WHOLE,
@@ -108,8 +107,6 @@ struct cli_option {
 #define AS_KEY(path) .type = CLI_KEY, .what = (path)
 /* A function of the command checks and stores the value. */
 #define AS_CUSTOM(function) .type = CLI_CUSTOM, .read = (function)
-/* Another name for the option above it in the table, which the help does not show. */
-#define AS_ALIAS .type = CLI_ALIAS
 /* An entry for positional arguments: one that ends with .yaml or .yml is the configuration. */
 #define CONFIG_WORD .type = CLI_CONFIG
 

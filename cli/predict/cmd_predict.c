@@ -54,7 +54,6 @@ static const struct cli_option options[] = {
     {"data", 'i', "FILE...", INPUT_FILES,
      .help = "files to score (default: data.eval), or - for standard input; labels are optional; file "
              "arguments work without '--data'"},
-    {"input", AS_ALIAS},
     {"where", 'w', "EXPR", AS_TEXT(where), .needs = "data",
      .help = "score only the rows of --data for which this expression is true"},
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),

@@ -100,7 +100,6 @@ static const struct cli_option options[] = {
     {"data", 'i', "FILE...", INPUT_FILES,
      .help = "files with a row for each user and any columns of the context, or - for "
              "standard input"},
-    {"input", AS_ALIAS},
     {"top-k", 0, "N", AS_WHOLE(file.query.top_k, 1, MAX_TOP_K), .help = "number of items for each user (default: 20)"},
     {"by", 0, "SCORE", AS_TEXT(file.query.by),
      .help = "task or named score to rank by (default: the first named score, otherwise "

@@ -95,7 +95,7 @@ def try_seed(seed: int, work: str) -> bool:
     run, scores = f"{work}/{seed}", f"{work}/scores.csv"
     mtps("train", "-c", "configs/kuairand-ranking.yaml", f"--seed={seed}", f"--run-dir={run}", f"--set=data.cache={work}/cache")
     result = json.loads(mtps("weights", run, "--baseline=click", "--maximize=like", f"--require=click>={BOUND}", "--json"))
-    mtps("predict", f"--ckpt={run}", f"--input={LOG}", "--keep=user_id,date,is_click,is_like", "-o", scores)
+    mtps("predict", f"--ckpt={run}", f"--data={LOG}", "--keep=user_id,date,is_click,is_like", "-o", scores)
     with open(scores) as file:
         rows = list(csv.DictReader(file))
     valid, later = Days(rows, 20220502, 20220503), Days(rows, 20220504, 20220505)

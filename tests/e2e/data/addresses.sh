@@ -21,7 +21,7 @@ refused train -c including.yaml
 refused compare -c job.yaml --set data.eval=log.csv --vary data.train=dbfs:/1.csv,dbfs:/2.csv
 refused eval --ckpt ./a://run --set data.eval=http://b/log.csv
 refused eval --ckpt ./a://run -c job.yaml --set data.eval=log.csv --set data.cache=s3://b/cache
-refused predict --ckpt ./a://run --input log.csv -o gs://b/scores.csv
+refused predict --ckpt ./a://run --data log.csv -o gs://b/scores.csv
 refused serve --port 0 --bundle video=versions --cache s3://b/cache
 refused init --data http://b/log.csv
 refused ckpt verify file:///runs/a
@@ -36,7 +36,7 @@ for address in s3://key:hunter2@b/x s3://key:a/hunter2@b/x gs://hunter2@b/x 'az:
     secret train -c job.yaml --set "data.train='$address'"
 done
 secret init --data s3://key:hunter2@b/x
-secret predict --ckpt ./a://run --input log.csv -o s3://key:hunter2@b/x
+secret predict --ckpt ./a://run --data log.csv -o s3://key:hunter2@b/x
 secret launch --hosts localhost train -c job.yaml --set data.train=s3://key:hunter2@b/x
 expect_error 64 'needs the program rclone' "an address without the client" "$MTPS" data head -c job.yaml --set data.train=s3://b/x
 same "nothing was created" "$(find . | sort)" "$before"

@@ -74,10 +74,10 @@ expect_error 73 '/proc/run' "a run directory on a file system that takes none" \
     "$MTPS" train -c small.yaml --run-dir /proc/run
 expect_exit 0 "a small run" "$MTPS" train -c small.yaml --set train.max_steps=10 --set data.eval=null
 kept=$(digest runs/small)
-expect_error 66 'pipe.*regular file' "rows to score from a pipe" at_once "$MTPS" predict --ckpt runs/small --input pipe -o scores.csv
+expect_error 66 'pipe.*regular file' "rows to score from a pipe" at_once "$MTPS" predict --ckpt runs/small --data pipe -o scores.csv
 expect_error 65 'data\.eval.*row' "an evaluation of no rows" \
     "$MTPS" eval --ckpt runs/small --set 'data.eval={files: [eval.csv], where: "day > 1000"}'
-for command in "eval --ckpt runs/small --set data.eval.files=[eval.csv]" "predict --ckpt runs/small --input eval.csv -o scores.csv"; do
+for command in "eval --ckpt runs/small --set data.eval.files=[eval.csv]" "predict --ckpt runs/small --data eval.csv -o scores.csv"; do
     # shellcheck disable=SC2086
     expect_exit 0 "-q: $command" "$MTPS" $command -q
     check "says nothing but warnings and errors" test ! -s "$err"

@@ -32,7 +32,7 @@ for name in odd plain; do
     expect_exit 0 "$name: it is exported" "$MTPS" export --ckpt runs/$name -o $name.bundle
     cut -d, -f1-4 $name.csv >unlabelled.csv
     expect_exit 0 "$name: rows without a label are scored" \
-        "$MTPS" predict --bundle $name.bundle --input unlabelled.csv -o $name.scores
+        "$MTPS" predict --bundle $name.bundle --data unlabelled.csv -o $name.scores
 done
 check "the scores differ between rows" [ "$(sort -u plain.scores | wc -l)" -gt 20 ]
 check "the names do not change them" cmp odd.scores plain.scores

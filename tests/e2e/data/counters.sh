@@ -61,11 +61,11 @@ expect_exit 0 "scores of the bundle" "$MTPS" predict --bundle bundles "${keep[@]
 check "are the same" cmp want.csv got.csv
 # want.csv has the counters: a file of rows as requests carry them, in another order.
 { head -n 1 want.csv; tail -n +2 want.csv | sort -r; } >values.csv
-expect_exit 0 "rows that bring their counters" "$MTPS" predict --bundle bundles "${keep[@]}" --input values.csv -o brought.csv
+expect_exit 0 "rows that bring their counters" "$MTPS" predict --bundle bundles "${keep[@]}" --data values.csv -o brought.csv
 same "have the same scores" "$(sort want.csv | checksum)" "$(sort brought.csv | checksum)"
 cut -d, -f1,2 want.csv >bare.csv
 expect_error 64 "data.counters, now: .*no column" "rows with neither times nor counters are refused" \
-    "$MTPS" predict --bundle bundles --input bare.csv -o none.csv
+    "$MTPS" predict --bundle bundles --data bare.csv -o none.csv
 check "with what to do" grep -q "^hint: .*provide the counter's values as a column named" "$err"
 
 # A file of several ranges, which the workers share. In cut.csv a range begins inside a cell.

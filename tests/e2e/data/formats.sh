@@ -24,8 +24,8 @@ same "to the same AUC" "$auc" "$(json auc <"$out")"
 same "and the same model" "$(digest runs/small)" "$(digest runs/json)"
 
 expect_exit 0 "a bundle of it" "$MTPS" export --ckpt runs/json -o bundle
-expect_exit 0 "scores JSON Lines" "$MTPS" predict --bundle bundle --input eval.jsonl.gz --keep user -o bundle.csv
-expect_exit 0 "as the checkpoint does" "$MTPS" predict --ckpt runs/small --input eval.csv --keep user -o ckpt.csv
+expect_exit 0 "scores JSON Lines" "$MTPS" predict --bundle bundle --data eval.jsonl.gz --keep user -o bundle.csv
+expect_exit 0 "as the checkpoint does" "$MTPS" predict --ckpt runs/small --data eval.csv --keep user -o ckpt.csv
 check "to the bit" cmp bundle.csv ckpt.csv
 
 # Members of inner objects have the names of both; a list is a list.

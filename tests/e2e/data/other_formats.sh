@@ -69,7 +69,7 @@ check "mappings as lists" grep -q 'name: item, split: ",", weight_split: ":"' dr
 check "and what few rows have" grep -q 'names: \[coupon\]' draft.yaml
 expect_exit 0 "rows without it are scored" "$MTPS" predict runs/rows.jsonl some.jsonl -o some.scores
 expect_exit 0 "a bundle is made" "$MTPS" export runs/rows.jsonl -o some.bundle
-expect_exit 0 "and scores them" "$MTPS" predict --bundle some.bundle --input some.jsonl -o bundle.scores
+expect_exit 0 "and scores them" "$MTPS" predict --bundle some.bundle --data some.jsonl -o bundle.scores
 check "alike" cmp some.scores bundle.scores
 sed 's/"item"/"itme"/' some.jsonl >wrong.jsonl
 expect_exit 64 "a wrong name is found" "$MTPS" predict runs/rows.jsonl wrong.jsonl

@@ -108,9 +108,9 @@ expect_exit 0 "a configuration is checked" "$MTPS" config check -c small.yaml "$
 expect_exit 0 "a model is exported" "$MTPS" export --ckpt runs/command -o bundle
 check "  without its command" test ! -e calls
 expect_error 64 "reads these rows with a command .\./rows.sh.; for safety, it is not run" "that of a bundle is never run" \
-    "$MTPS" predict --bundle bundle --input eval.csv -o scores.csv
+    "$MTPS" predict --bundle bundle --data eval.csv -o scores.csv
 check "  indeed" test ! -e calls
-expect_exit 0 "unless it is said again" "$MTPS" predict --bundle bundle --input eval.csv -o scores.csv "${each[@]}"
+expect_exit 0 "unless it is said again" "$MTPS" predict --bundle bundle --data eval.csv -o scores.csv "${each[@]}"
 # The hint names the key of the source that has the command, wherever it was written.
 follows_hint() { # WHAT OPTION...: of the training
     local hinted

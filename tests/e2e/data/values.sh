@@ -33,7 +33,7 @@ printf 'item,brand\n0,x\n1,y\n2,z\n' >items.csv
 
 score() { # a row's cells as csv
     printf '%s\n%b\n' "$head" "$1" >row.csv
-    "$MTPS" predict -q --bundle bundle --input row.csv -o - 2>"$err" | tail -n +2
+    "$MTPS" predict -q --bundle bundle --data row.csv -o - 2>"$err" | tail -n +2
 }
 want=$(score '1005,2,1,Köln,a|b5,2026-01-05 21:10:00,20240301120000000001,5.5,1')
 forms=(
@@ -46,9 +46,9 @@ same "missing values are the same" "$(score ',,,,,,,,')" "$(score 'NaN,NULL,None
 check "another id is another score" [ "$want" != "$(score '1006,2,1,Köln,a|b5,2026-01-05 21:10:00,20240301120000000001,5.5,1')" ]
 check "an order's last digit counts" [ "$want" != "$(score '1005,2,1,Köln,a|b5,2026-01-05 21:10:00,20240301120000000002,5.5,1')" ]
 printf '%s\n1,0,1,Köln,a,05/01/2026,1,5.5,1\n' $head >day.csv
-expect_error 65 'ambiguous date: set data.dates' "a date that can be two is refused" "$MTPS" predict --bundle bundle --input day.csv -o -
-"$MTPS" predict -q --ckpt run --input row.csv -o ckpt.csv 2>"$err"
-same "a checkpoint scores as its bundle" "$(tail -n +2 ckpt.csv)" "$("$MTPS" predict -q --bundle bundle --input row.csv -o - | tail -n +2)"
+expect_error 65 'ambiguous date: set data.dates' "a date that can be two is refused" "$MTPS" predict --bundle bundle --data day.csv -o -
+"$MTPS" predict -q --ckpt run --data row.csv -o ckpt.csv 2>"$err"
+same "a checkpoint scores as its bundle" "$(tail -n +2 ckpt.csv)" "$("$MTPS" predict -q --bundle bundle --data row.csv -o - | tail -n +2)"
 
 need_server
 in_background "$MTPS" serve --bundle m=bundle --port 0

@@ -28,7 +28,7 @@ YAML
 scores() { # NAME INPUT [OPTION...]: trains, exports, and scores the input with the bundle
     "$MTPS" train -q -c v.yaml --run-dir "$1" --set "data.train=$2" "${@:3}" >/dev/null &&
         "$MTPS" export --ckpt "$1" -o "$1.bundle" --with-joins >/dev/null &&
-        "$MTPS" predict -q --bundle "$1.bundle" --input "$2" -o - | tail -n +2
+        "$MTPS" predict -q --bundle "$1.bundle" --data "$2" -o - | tail -n +2
 }
 want=$(scores columns columns.csv \
     --set 'features=[{names: [a, b, c], kind: dense, transform: standardize, default: mean}]')

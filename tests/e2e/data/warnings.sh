@@ -17,7 +17,7 @@ quiet "without a warning"
 awk -F, -v OFS=, 'NR > 1 { $2 = "u-" $2 } { print }' eval.csv >renamed.csv
 expect_exit 0 "users written otherwise are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[renamed.csv]'
 warns 'data.eval: feature user: only 0 of [0-9]+ values were seen in training; if the ids are new.*formatted' "and are warned of"
-expect_exit 0 "also in predictions" "$MTPS" predict --ckpt runs/small --input renamed.csv -o scores.csv
+expect_exit 0 "also in predictions" "$MTPS" predict --ckpt runs/small --data renamed.csv -o scores.csv
 warns '--data: feature user: only 0 of [0-9]+ values were seen in training' "are they warned of"
 
 expect_exit 0 "a table that admits nobody" "$MTPS" train -c small.yaml --run-dir runs/few --set tables.user.admit.min_count=1000
@@ -43,14 +43,14 @@ warns 'data.eval: task click: all [0-9]+ labels are 0' "and are warned of"
 
 # A row that cannot be scored has a line all the same, in the place where it stood.
 awk -F, -v OFS=, 'NR == 4 { $5 = "cheap" } NR == 1001 { $0 = "cut,off" } { print }' eval.csv >spoilt.csv
-expect_exit 0 "whole rows are scored" "$MTPS" predict --ckpt runs/small --input eval.csv --keep user,price -o whole.csv
-expect_exit 0 "among rows that cannot be read" "$MTPS" predict --ckpt runs/small --input spoilt.csv --keep user,price -o spoilt-scores.csv
+expect_exit 0 "whole rows are scored" "$MTPS" predict --ckpt runs/small --data eval.csv --keep user,price -o whole.csv
+expect_exit 0 "among rows that cannot be read" "$MTPS" predict --ckpt runs/small --data spoilt.csv --keep user,price -o spoilt-scores.csv
 same "every row has a line" "$(wc -l <eval.csv)" "$(wc -l <spoilt-scores.csv)"
 same "those that cannot be read have empty scores" "$(sed -n 4p eval.csv | cut -d, -f2),cheap,,, ,,,," \
     "$(sed -n 4p spoilt-scores.csv) $(sed -n 1001p spoilt-scores.csv)"
 same "the others keep theirs" "$(sed '4d;1001d' whole.csv | checksum)" "$(sed '4d;1001d' spoilt-scores.csv | checksum)"
 expect_exit 0 "a bundle of it" "$MTPS" export --ckpt runs/small -o bundle
-expect_exit 0 "scores them" "$MTPS" predict --bundle bundle --input spoilt.csv --keep user,price -o bundle-scores.csv
+expect_exit 0 "scores them" "$MTPS" predict --bundle bundle --data spoilt.csv --keep user,price -o bundle-scores.csv
 check "alike" cmp spoilt-scores.csv bundle-scores.csv
 
 # A side table whose keys are written otherwise.

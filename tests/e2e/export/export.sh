@@ -51,7 +51,7 @@ rm -r alone
 same "no file of an unfinished export stays" "$step" "$(ls -A bundles)"
 expect_exit 0 "(a checkpoint of step 0)" "$MTPS" train -c small.yaml --set data.eval=null --set train.max_steps=0 --run-dir runs/step0 -q
 expect_exit 0 "its export" "$MTPS" export --ckpt runs/step0 -o b/step0
-expect_exit 0 "is found in its folder" "$MTPS" predict --bundle b/step0 --input eval.csv -o step0.csv -q
+expect_exit 0 "is found in its folder" "$MTPS" predict --bundle b/step0 --data eval.csv -o step0.csv -q
 
 # ---- the same scores
 "$MTPS" predict --ckpt runs/small --keep user,item -o want.csv 2>/dev/null >/dev/null
@@ -64,27 +64,27 @@ expect_exit 0 "without the training data" bash -c \
     "mkdir away && cp eval.csv away && cd away && '$MTPS' predict --bundle ../bundles/$step/model.mtps --keep user,item -o got.csv"
 check "too" cmp want.csv away/got.csv
 cut -d, -f1-5 eval.csv >plain.csv
-expect_exit 0 "rows without labels" "$MTPS" predict --bundle bundles --input plain.csv --keep user,item -o got.csv --json
+expect_exit 0 "rows without labels" "$MTPS" predict --bundle bundles --data plain.csv --keep user,item -o got.csv --json
 check "have the same scores" cmp want.csv got.csv
 same "and no metrics" '{"rows":1000}' "$(cat "$out")"
-expect_exit 0 "a condition" "$MTPS" predict --bundle bundles --input plain.csv --where 'item == "i5" or price > 10' -o some.csv
-"$MTPS" predict --ckpt runs/small --input plain.csv --where 'item == "i5" or price > 10' -o want_some.csv >/dev/null 2>&1
+expect_exit 0 "a condition" "$MTPS" predict --bundle bundles --data plain.csv --where 'item == "i5" or price > 10' -o some.csv
+"$MTPS" predict --ckpt runs/small --data plain.csv --where 'item == "i5" or price > 10' -o want_some.csv >/dev/null 2>&1
 check "selects the same rows" cmp want_some.csv some.csv
 { cat plain.csv; echo '12,u1,i1,t1,cheap'; echo '12,u1,i1,t1'; echo '12,u9999,i9999,t1 never,3'; } >bad.csv
-"$MTPS" predict --ckpt runs/small --input bad.csv --set data.bad_rows.max=5 -o want_bad.csv >/dev/null 2>&1
-expect_exit 0 "bad rows are left out" "$MTPS" predict --bundle bundles --input bad.csv --set data.bad_rows.max=5 -o bad_got.csv
+"$MTPS" predict --ckpt runs/small --data bad.csv --set data.bad_rows.max=5 -o want_bad.csv >/dev/null 2>&1
+expect_exit 0 "bad rows are left out" "$MTPS" predict --bundle bundles --data bad.csv --set data.bad_rows.max=5 -o bad_got.csv
 check "the same ones, and unknown ids are scored" cmp want_bad.csv bad_got.csv
 same "each is shown with its place" 2 "$(grep -c 'bad.csv:100[23]:' "$err")"
 expect_exit 0 "tsv" "$MTPS" predict --bundle bundles --keep user -o - --format tsv
 same "with a header" "$(printf 'user\tclick\tlike\tfinish')" "$(head -n 1 "$out")"
 head -n 30 plain.csv | sed '2,$s/,[^,]*$/,cheap/' >none.csv
 for form in csv tsv; do
-    expect_error 65 'are bad' "rows that cannot be used" "$MTPS" predict --bundle bundles --input none.csv -o - --format $form
+    expect_error 65 'are bad' "rows that cannot be used" "$MTPS" predict --bundle bundles --data none.csv -o - --format $form
     check "leave nothing on standard output" test ! -s "$out"
 done
-check "nor a file" bash -c "! '$MTPS' predict --bundle bundles --input none.csv -o none.out && ! ls none.out* 2>/dev/null"
+check "nor a file" bash -c "! '$MTPS' predict --bundle bundles --data none.csv -o none.out && ! ls none.out* 2>/dev/null"
 head -n 1 plain.csv >nobody.csv
-expect_exit 0 "no rows" "$MTPS" predict --bundle bundles --input nobody.csv -o -
+expect_exit 0 "no rows" "$MTPS" predict --bundle bundles --data nobody.csv -o -
 same "are a header alone" "click,like,finish" "$(cat "$out")"
 expect_exit 0 "JSON lines" "$MTPS" predict --bundle bundles --format jsonl -o got.jsonl
 same "one for each row" 1000 "$(grep -c '"click":' got.jsonl)"
@@ -177,12 +177,12 @@ same "and the metrics of eval" "$(sed 's/^{//; s/,"health":.*/}/' want.json)" "$
 expect_exit 0 "verify-export, too" "$MTPS" verify-export --ckpt runs/sides --bundle b/sides --json
 same "finds no row that differs" 0 "$(json different <"$out")"
 cp plain.csv alone
-"$MTPS" predict --ckpt runs/sides --input plain.csv -o want.out >/dev/null 2>&1
+"$MTPS" predict --ckpt runs/sides --data plain.csv -o want.out >/dev/null 2>&1
 expect_exit 0 "without the side tables' files rows without labels" \
-    bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input plain.csv -o got.out"
+    bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --data plain.csv -o got.out"
 check "have the same scores" cmp want.out alone/got.out
 check "without a warning" bash -c "! grep -qi warn '$err'"
-expect_exit 0 "rows with labels" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input eval.csv -o got.out"
+expect_exit 0 "rows with labels" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --data eval.csv -o got.out"
 check "get a warning of what is left out" \
     grep -q 'items.csv was not found.*: the label of long, the label of seconds, data.group, shelf;' "$err"
 check "and the metrics of the others" grep -q '^click .*auc' "$out"
@@ -190,7 +190,7 @@ expect_error 64 'tasks.long.label: .*no column' "rows of data.eval, whose labels
     bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --set data.eval.where=null -o x.csv"
 check "say which file is missed" grep -q '^hint: .*items.csv, was not found' "$err"
 for option in "--where 'floor == \"f1\"'" "--keep shelf"; do
-    expect_error 64 'no column|not in the data' "$option" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input plain.csv $option -o x.csv"
+    expect_error 64 'no column|not in the data' "$option" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --data plain.csv $option -o x.csv"
     check "too" grep -q '^hint: .*items.csv, was not found' "$err"
 done
 expect_exit 0 "(an export without the side tables)" "$MTPS" export --ckpt runs/sides -o b/no-sides --without-joins
@@ -198,7 +198,7 @@ cp kinds.csv alone
 for change in "65 s/,/:/g" "64 1s/kind/sort/"; do
     sed "${change#* }" items.csv >alone/items.csv
     expect_error "${change%% *}" 'items.csv: .*has no column' "a side table is named after ${change#* }" \
-        bash -c "cd alone && '$MTPS' predict --bundle ../b/no-sides --input plain.csv -o x.csv"
+        bash -c "cd alone && '$MTPS' predict --bundle ../b/no-sides --data plain.csv -o x.csv"
 done
 rm alone/items.csv alone/kinds.csv
 rm -r runs/sides
@@ -312,7 +312,7 @@ expect_error 73 'would overwrite the input' "the bundle itself as output" \
     "$MTPS" predict --bundle "bundles/$step/model.mtps" -o "bundles/$step/model.mtps"
 cut -d, -f2 eval.csv >lacks.csv
 expect_error 64 "^error: lacks.csv: has no column 'item', which the model reads" "a column that the model reads is absent" \
-    "$MTPS" predict --bundle bundles --input lacks.csv -o x.csv
+    "$MTPS" predict --bundle bundles --data lacks.csv -o x.csv
 check "and the hint says what to do" grep -q '^hint: .*empty' "$err"
 cp "bundles/$step/model.mtps" damaged.mtps
 head -c 5000 /dev/zero | tr '\0' X | # more than there is between two sections

@@ -160,14 +160,14 @@ if "$python" -c 'from google.protobuf import message_factory; message_factory.Ge
 else
     skip_cases "protobuf is too old to parse Triton's configuration"
 fi
-"$MTPS" predict --ckpt runs/small --input train.csv -o want.csv >/dev/null 2>&1
+"$MTPS" predict --ckpt runs/small --data train.csv -o want.csv >/dev/null 2>&1
 expect_exit 0 "ONNX Runtime gives the scores within 1e-5" "$python" scores.py onnx/1/model.onnx want.csv train.csv
-"$MTPS" predict --ckpt runs/named --input train.csv -o want.csv >/dev/null 2>&1
+"$MTPS" predict --ckpt runs/named --data train.csv -o want.csv >/dev/null 2>&1
 expect_exit 0 "whatever features and tasks are called" "$python" scores.py named/1/model.onnx want.csv train.csv
 for type in lr dnn share_bottom omoe cgc ple; do
     "$MTPS" train -c small.yaml --set "model.type=$type" --set "model.towers={layers: [8, 4], activation: gelu, norm: layer}" \
         --set model.experts.activation=silu --set model.bottom.activation=tanh --run-dir "runs/$type" >/dev/null 2>&1
-    "$MTPS" predict --ckpt "runs/$type" --input train.csv -o want.csv >/dev/null 2>&1
+    "$MTPS" predict --ckpt "runs/$type" --data train.csv -o want.csv >/dev/null 2>&1
     "$MTPS" export --ckpt "runs/$type" -o "t/$type" --to onnx --version 1 >/dev/null 2>&1
     expect_exit 0 "of $type, too" "$python" scores.py "t/$type/1/model.onnx" want.csv train.csv
 done
@@ -180,7 +180,7 @@ part() { # NAME, options...
     local name=$1
     shift
     "$MTPS" train -c parts.yaml --run-dir "runs/$name" "$@" >/dev/null 2>&1
-    "$MTPS" predict --ckpt "runs/$name" --input train.csv -o want.csv >/dev/null 2>&1
+    "$MTPS" predict --ckpt "runs/$name" --data train.csv -o want.csv >/dev/null 2>&1
     expect_exit 0 "$name is exported" "$MTPS" export --ckpt "runs/$name" -o "t/$name" --to onnx --version 1
     expect_exit 0 "with its scores" "$python" scores.py "t/$name/1/model.onnx" want.csv train.csv
 }
@@ -218,7 +218,7 @@ model: {type: mmoe, experts: {count: 3, layers: [16, 8], norm: layer}, gates: {l
 train: {batch_size: 128}
 YAML
 "$MTPS" train -c more.yaml >/dev/null 2>&1
-"$MTPS" predict --ckpt runs/more --input train.csv -o want.csv >/dev/null 2>&1
+"$MTPS" predict --ckpt runs/more --data train.csv -o want.csv >/dev/null 2>&1
 "$MTPS" export --ckpt runs/more -o t/more --to onnx --version 1 >/dev/null 2>&1
 expect_exit 0 "crosses, buckets, levels, times" "$python" scores.py t/more/1/model.onnx want.csv train.csv
 
@@ -273,7 +273,7 @@ export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTEC
 for run in more small; do
     "$MTPS" export --ckpt "runs/$run" -o "made/$run" --version 1 >/dev/null 2>&1
     "$MTPS" export --ckpt "runs/$run" -o "made/onnx-$run" --to onnx --version 1 >/dev/null 2>&1
-    "$MTPS" predict --ckpt "runs/$run" --input train.csv -o want.csv >/dev/null 2>&1
+    "$MTPS" predict --ckpt "runs/$run" --data train.csv -o want.csv >/dev/null 2>&1
     expect_exit 0 "the module's keys of $run are those that the graph needs" \
         "$python" made.py "made/$run" "made/onnx-$run/1/model.onnx" want.csv train.csv
 done

@@ -72,7 +72,7 @@ def insert(config, before, *entries):
 
 def scores(run):
     """Gives each task's logits less their first, since a run measures the factors on its odds anew."""
-    mtps("predict", "--ckpt", run, "--input", "old.csv", "-o", f"{run}.csv", "-q")
+    mtps("predict", "--ckpt", run, "--data", "old.csv", "-o", f"{run}.csv", "-q")
     with open(f"{run}.csv") as file:
         logits = [[-math.log(1 / float(row[task]) - 1) for task in ("click", "like")] for row in csv.DictReader(file)]
     return [z - first for row in logits for z, first in zip(row, logits[0], strict=True)]

@@ -28,7 +28,7 @@ old_model() { # TYPE: makes runs/TYPE, which lacks the task like
 scores() {
     local run=$1 file=runs/$1/scores.csv
     shift
-    [ -f "$file" ] || "$MTPS" predict --ckpt "runs/$run" --input eval.csv -o "$file" -q >/dev/null 2>&1 || return 1
+    [ -f "$file" ] || "$MTPS" predict --ckpt "runs/$run" --data eval.csv -o "$file" -q >/dev/null 2>&1 || return 1
     awk -F, -v names="$*" 'NR == 1 { n = split(names, want, " "); for (i = 1; i <= NF; i++) at[$i] = i }
         { for (i = 1; i <= n; i++) printf "%s%s", $at[want[i]], i < n ? "," : "\n" }' "$file"
 }

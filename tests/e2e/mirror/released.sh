@@ -12,7 +12,7 @@ export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_STORE_TYPE=alias RCLONE_CONFIG_STOR
 models=rclone://store/b/models mirror=rclone://store/b/mirror
 rm -r runs/stream
 
-scores "the published version gives the scores that it gave" scores/bundle-stream.csv --bundle $models --input test.csv
+scores "the published version gives the scores that it gave" scores/bundle-stream.csv --bundle $models --data test.csv
 cp -r later/. .
 expect_exit 0 "the job goes on from its mirror" "$MTPS" train -c stream.yaml --follow --publish $models \
     --set checkpoint.mirror=$mirror --set follow.stop_when_idle=0 --run-dir runs/stream

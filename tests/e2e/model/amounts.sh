@@ -32,7 +32,7 @@ deliver() { # FILE
         --set follow.stop_when_idle=0 --set follow.complete=rename --set follow.min_rows=1
 }
 has_mean() { # RUN MEAN, within a fifth
-    "$MTPS" predict --ckpt "$loss-$1" --input log/1.csv -o "$loss-$1.csv" &&
+    "$MTPS" predict --ckpt "$loss-$1" --data log/1.csv -o "$loss-$1.csv" &&
         awk -F, -v mean="$2" 'NR > 1 { x += $1 / 2000 / mean } END { exit !(x > 0.8 && x < 1.2) }' "$loss-$1.csv"
 }
 

@@ -13,7 +13,7 @@ train() { # NAME BALANCE option...
         --set "model.balance=$balance" "$@"
 }
 scores() { # RUN: hash of its predictions
-    "$MTPS" predict --ckpt "$1" --input eval.csv -o scores.csv -q >/dev/null 2>&1 && sha256sum <scores.csv
+    "$MTPS" predict --ckpt "$1" --data eval.csv -o scores.csv -q >/dev/null 2>&1 && sha256sum <scores.csv
 }
 
 start=()

@@ -5,7 +5,7 @@
 small_data
 
 scores() { # RUN: a digest of its predictions
-    "$MTPS" predict --ckpt "$1" --input eval.csv -o - -q 2>/dev/null | checksum
+    "$MTPS" predict --ckpt "$1" --data eval.csv -o - -q 2>/dev/null | checksum
 }
 train() { # NAME option...
     local name=$1

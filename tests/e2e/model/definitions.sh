@@ -113,7 +113,7 @@ expect_exit 0 "it resumes with a default spelt out" \
 expect_error 78 'model.blocks.hidden.mlp.layers: \[12\] \(checkpoint\) != \[6\]' "  but not with another block" \
     "$MTPS" train -q -c graph.yaml --run-dir runs/graph --set vars.width=6
 expect_exit 0 "it is exported" "$MTPS" export --ckpt runs/graph -o bundle
-expect_exit 0 "  which scores" "$MTPS" predict --bundle bundle --input eval.csv -o bundle.csv
+expect_exit 0 "  which scores" "$MTPS" predict --bundle bundle --data eval.csv -o bundle.csv
 expect_exit 0 "a type ignores the blocks" "$MTPS" train -q -c graph.yaml --run-dir runs/typed --set model.type=mmoe
 expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/typed -o typed
 expect_exit 0 "a comparison varies an option, with equal parameters" "$MTPS" compare -c graph.yaml --seeds 1 --equal-params \
@@ -140,7 +140,7 @@ unread=(-c graph.yaml --set 'model.blocks.x.of=[user, price]')
 expect_exit 0 "a model need not read every feature" "$MTPS" train "${unread[@]}" --run-dir runs/unread
 check "  but says so" grep -q 'features.item: no block reads this feature, nor 3 more' "$err"
 expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/unread -o unread
-expect_exit 0 "  and scores" "$MTPS" predict --bundle unread --input eval.csv -o unread.csv
+expect_exit 0 "  and scores" "$MTPS" predict --bundle unread --data eval.csv -o unread.csv
 expect_exit 0 "  and is exported to ONNX" "$MTPS" export --ckpt runs/unread -o unread-onnx --to onnx
 expect_exit 0 "  and starts another" "$MTPS" train "${unread[@]}" --run-dir runs/next --set hot_start.from=runs/unread
 expect_error 64 "calibration.by: no block reads the id feature 'item'" "  but is not calibrated by an id that it lacks" \

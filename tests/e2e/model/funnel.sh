@@ -12,7 +12,7 @@ long=$(awk -F, 'NR > 1 && $9 > 0' eval.csv | wc -l)
 # ---- before the first step
 expect_exit 0 "an esmm that has learned nothing" "$MTPS" train -c funnel.yaml --run-dir runs/fresh --set model.type=esmm \
     --set train.max_steps=0 --set data.eval=null
-expect_exit 0 "(its scores)" "$MTPS" predict --ckpt runs/fresh --input train.csv -o fresh.csv
+expect_exit 0 "(its scores)" "$MTPS" predict --ckpt runs/fresh --data train.csv -o fresh.csv
 check "predicts the rates of the training rows, up to its random weights" bash -c "paste -d, train.csv fresh.csv |
     awk -F, 'NR > 1 { c += \$6; l += \$7; pc += \$10; pl += \$11 } END { exit !(pc / c > 0.8 && pc / c < 1.25 && pl / l > 0.8 && pl / l < 1.25) }'"
 
@@ -50,7 +50,7 @@ check "has the later step in every slice" grep -q '"11":{"click":.*"like|click":
 expect_exit 0 "importance" "$MTPS" importance --ckpt runs/esmm --json
 check "has a figure for it" grep -q '"like|click"' "$out"
 { head -n 1 eval.csv; sed -n 501p eval.csv; } | cut -d, -f1-5 >alone.csv
-expect_exit 0 "a row alone, without labels" "$MTPS" predict --ckpt runs/aitm --input alone.csv --keep user -o alone.out
+expect_exit 0 "a row alone, without labels" "$MTPS" predict --ckpt runs/aitm --data alone.csv --keep user -o alone.out
 same "has the bits it has among a thousand" "$(sed -n 501p aitm.csv)" "$(sed -n 2p alone.out)"
 
 # ---- options of aitm do something, also where steps are about equally likely
@@ -102,7 +102,7 @@ quality() {
              END { print m / s, kl / (NR - 1) }' "$1"
 }
 for run in synth-funnel alone; do
-    expect_exit 0 "predict all rows" "$MTPS" predict --ckpt "runs/$run" --input f/eval.csv --keep true_cvr -o "$run.csv"
+    expect_exit 0 "predict all rows" "$MTPS" predict --ckpt "runs/$run" --data f/eval.csv --keep true_cvr -o "$run.csv"
 done
 read -r esmm_ratio esmm_kl < <(quality synth-funnel.csv)
 read -r alone_ratio alone_kl < <(quality alone.csv)

@@ -10,7 +10,7 @@ train() { # NAME KEY=VALUE...
     local sets=("${@:2}")
     expect_exit 0 "$1 trains" "$MTPS" train "${file:-small.yaml}" -q --run-dir "$1" "${sets[@]/#/--set=}"
 }
-scores() { "$MTPS" predict "$1" --input eval.csv -o - -q; }
+scores() { "$MTPS" predict "$1" --data eval.csv -o - -q; }
 largest_change() { # RUN RUN: in millionths
     paste -d, <(scores "$1") <(scores "$2") | awk -F, '
         NR > 1 { for (i = 1; i <= NF / 2; i++) if ((d = ($i - $(i + NF / 2)) ^ 2) > most) most = d }

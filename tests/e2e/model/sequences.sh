@@ -46,7 +46,7 @@ learns() { # NAME TEST option...
     local name=$1 test=$2
     shift 2
     expect_exit 0 "$name trains" "${train[@]}" --run-dir "runs/$name" "$@"
-    expect_exit 0 "$name scores" "$MTPS" predict --ckpt "runs/$name" --input eval.csv -o "$name.csv" -q
+    expect_exit 0 "$name scores" "$MTPS" predict --ckpt "runs/$name" --data eval.csv -o "$name.csv" -q
     local share
     share=$(right_share "$name.csv")
     check "$name is right in a share of $share, which is $test" awk "BEGIN { exit !($share $test) }"
@@ -68,7 +68,7 @@ done
 
 # ---- export
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/plain -o plain.mtps -q
-expect_exit 0 "scores the rows" "$MTPS" predict --bundle plain.mtps --input eval.csv -o bundle.csv -q
+expect_exit 0 "scores the rows" "$MTPS" predict --bundle plain.mtps --data eval.csv -o bundle.csv -q
 same "as the checkpoint does" "$(checksum <plain.csv)" "$(checksum <bundle.csv)"
 expect_exit 0 "a graph for ONNX" "$MTPS" export --ckpt runs/plain --to onnx -o plain.onnx -q
 learns newest '> 0.97' --set model.blocks=null --set 'model.blocks=[{name: newest, pool: {by: last}, of: seen}]'

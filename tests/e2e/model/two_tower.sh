@@ -37,7 +37,7 @@ expect_error 64 'pattern.yaml:[0-9]+:5: features.user: the feature is in neither
     "$MTPS" train -c pattern.yaml -q --run-dir runs/pattern --set 'model.user.features=[day]'
 
 # ---- training: every key does something
-scores() { "$MTPS" predict --ckpt "$1" --input eval.csv -o - -q 2>/dev/null | checksum; }
+scores() { "$MTPS" predict --ckpt "$1" --data eval.csv -o - -q 2>/dev/null | checksum; }
 short=(--set train.max_steps=12 --set data.eval=null)
 # Two towers ignore members, however they are written, and so does their pretraining.
 { sed '/^model:/,/^[a-z]/{/^model:/d; /^ /d}' towers.yaml; "$MTPS" config definition -c towers.yaml; } >as-blocks.yaml
@@ -97,10 +97,10 @@ expect_exit 0 "as jsonl" vectors item --keep item -o item.jsonl --format jsonl
 same "a list per task" "$(sed -n 2p item.csv)" "$(head -n 1 item.jsonl | sed 's/"[a-z]*"://g; s/[]["{}]//g')"
 expect_error 64 'not one of user, item' "a side that is none" vectors both -o x.csv
 sed '1s/$/,click_7/; 2,$s/$/,x/' eval.csv >clash.csv
-expect_exit 0 "a kept column of a vector's name" vectors item --input clash.csv --keep click_7 -o x.csv
+expect_exit 0 "a kept column of a vector's name" vectors item --data clash.csv --keep click_7 -o x.csv
 same "gets a suffix" click_7_input,click_0 "$(head -n 1 x.csv | cut -d, -f1,2)"
 expect_exit 0 "a model of another type" "$MTPS" train -c small.yaml -q --run-dir runs/mmoe "${short[@]}"
-expect_error 64 'this model has no user or item vectors' "has no vectors" "$MTPS" predict --ckpt runs/mmoe --input eval.csv --vectors item -o x.csv
+expect_error 64 'this model has no user or item vectors' "has no vectors" "$MTPS" predict --ckpt runs/mmoe --data eval.csv --vectors item -o x.csv
 
 # ---- beside a bundle
 expect_exit 0 "export with items' vectors" "$MTPS" export --ckpt runs/whole -o b --version 1 --item-vectors eval.csv --item-key item

@@ -33,10 +33,10 @@ check "their mean is the mean time, within a fifth" \
     awk -F, 'NR > 1 && $2 > 0 { t += $1; o += $3; } END { exit !(o > 0.8 * t && o < 1.2 * t) }' p.csv
 
 cut -d, -f1-7,9 eval.csv >nolabels.csv
-expect_exit 0 "rows without the time" "$MTPS" predict --ckpt runs/watch --input nolabels.csv --keep length -o q.csv
+expect_exit 0 "rows without the time" "$MTPS" predict --ckpt runs/watch --data nolabels.csv --keep length -o q.csv
 same "have the same predictions" "$(cut -d, -f3- p.csv | checksum)" "$(cut -d, -f2- q.csv | checksum)"
 cut -d, -f1-8 eval.csv >nolength.csv
-expect_error 64 'length' "rows without the length have none" "$MTPS" predict --ckpt runs/watch --input nolength.csv -o r.csv
+expect_error 64 'length' "rows without the length have none" "$MTPS" predict --ckpt runs/watch --data nolength.csv -o r.csv
 
 expect_exit 0 "early stopping by xauc" "$MTPS" train -c watch.yaml --run-dir runs/stop \
     --set 'data.valid={fraction: 0.2}' --set train.epochs=3 --set 'train.early_stop={task: share, metric: xauc, patience: 1}'

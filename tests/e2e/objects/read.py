@@ -85,7 +85,7 @@ def every_source(store):
                lambda root: ({"train": f"{root}/log/*/*.gz", "command": ["gzip", "-dc", "{file}"]}, {}))
     same_model(store, "the log of a Delta Lake table says which files count", "delta",
                lambda root: ({"train": f"{root}/delta"}, {}))
-    for words in (("predict", "--ckpt", "all-N", "--input", "ROOT/eval.csv", "ROOT/valid.csv"),
+    for words in (("predict", "--ckpt", "all-N", "--data", "ROOT/eval.csv", "ROOT/valid.csv"),
                   ("eval", "pre-N", "ROOT/eval.csv", "--json"), ("data", "head", "-c", "all-N.json"),
                   ("init", "--data", "ROOT/log", "--label", "click", "--join", "ROOT/users.csv:user")):
         results = [mtps(store, *(w.replace("-N", f"-{i}").replace("ROOT", root) for w in words))

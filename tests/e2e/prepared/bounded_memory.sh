@@ -20,6 +20,6 @@ expect_exit 0 "with a low limit" "$MTPS" train "${common[@]}" "${low[@]}" --run-
 same "the model is the same" "$(digest runs/whole)" "$(digest runs/low)"
 same "and so are the figures of the data" "$("$MTPS" data stats "${common[@]}" --set data.cache=whole 2>/dev/null)" \
     "$("$MTPS" data stats "${common[@]}" "${low[@]}" --set data.cache=low 2>/dev/null)"
-expect_exit 0 "predictions that keep the text" "$MTPS" predict --ckpt runs/low --input days --keep request -o scores.csv
+expect_exit 0 "predictions that keep the text" "$MTPS" predict --ckpt runs/low --data days --keep request -o scores.csv
 same_bytes "have that of each row, good or bad" <(tail -qn +2 days/*.csv | cut -d , -f 10) <(tail -n +2 scores.csv | cut -d , -f 1)
 finish

@@ -29,7 +29,7 @@ check "none of them creates a cache" test ! -e .cache
 
 expect_exit 0 "eval on the training rows" "$MTPS" eval run --on train --json
 same "  has all of them" 20000 "$(json rows <"$out")"
-expect_exit 0 "predict on the training files" "$MTPS" predict run --input logs --keep row -o scores.csv
+expect_exit 0 "predict on the training files" "$MTPS" predict run --data logs --keep row -o scores.csv
 same_bytes "  scores each row in order" <(tail -n +2 scores.csv | cut -d, -f1) <(seq 20000)
 
 expect_exit 0 "compare" "$MTPS" compare -c pass.yaml --vary data.one_pass=true,false --set data.eval=later.csv --seeds 1 -o compared

@@ -39,8 +39,8 @@ same "  to the same cache" "$want" "$(cached alone)"
 same "  which one of them names" 1 "$(wc -l <"$out")"
 truncate -s -9 packed/2.csv.gz
 expect_error 65 'packed/2.csv.gz: the compressed file is truncated' "damage in a share ends them all" "${alone[@]}" --set data.train=packed
-expect_exit 0 "one process scores the rows" "$MTPS" predict --ckpt runs/large.csv-1 --input large.csv --keep pad -o 1.csv
-expect_exit 0 "and two workers" ranks 3 "$MTPS" predict --ckpt runs/large.csv-3 --input large.csv --keep pad -o 3.csv --servers 1
+expect_exit 0 "one process scores the rows" "$MTPS" predict --ckpt runs/large.csv-1 --data large.csv --keep pad -o 1.csv
+expect_exit 0 "and two workers" ranks 3 "$MTPS" predict --ckpt runs/large.csv-3 --data large.csv --keep pad -o 3.csv --servers 1
 check "  alike" cmp 1.csv 3.csv
 
 use blind large.csv

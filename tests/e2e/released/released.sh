@@ -47,9 +47,9 @@
 
 checkpoint() { # NAME RUN ROWS SCORES DIGEST-FILE
     same "$1: the digest is the same to the bit" "$(digest "$2")" "$(cat "$5")"
-    scores "$1: the checkpoint gives the scores that it gave" "$4" --ckpt "$2" --input "$3"
+    scores "$1: the checkpoint gives the scores that it gave" "$4" --ckpt "$2" --data "$3"
     expect_exit 0 "$1: a bundle is exported from it" "$MTPS" export --ckpt "$2" -o "$2.again" --without-counters
-    scores "$1: and gives the same scores" "$4" --bundle "$2.again" --input "$3"
+    scores "$1: and gives the same scores" "$4" --bundle "$2.again" --data "$3"
 }
 
 # A hot start without steps loads everything, also when version 2 reads some values differently.
@@ -57,7 +57,7 @@ hot_start() { # NAME CONFIG RUN ROWS SCORES
     local hot=(train -c "$2" --set "hot_start={from: $3, mode: all}" --set train.max_steps=0 --set data.eval=null
         --set data.eval_counters=separate) # as the stored scores were counted
     expect_exit 0 "$1: a hot start from it" "$MTPS" "${hot[@]}" --run-dir hot
-    scores "$1: gives the same scores" "$5" --ckpt hot --input "$4"
+    scores "$1: gives the same scores" "$5" --ckpt hot --data "$4"
     expect_exit 0 "$1: a hot start with other rules for values" "$MTPS" "${hot[@]}" --run-dir hot2 \
         --set data.values=normalized --set data.hex_ids=true
     check "$1: keeps the model, and warns" grep -q 'hot start: data is kept' "$err"
@@ -66,7 +66,7 @@ hot_start() { # NAME CONFIG RUN ROWS SCORES
 
 unpack 1
 checkpoint 0.1.0 run rows.csv scores.csv digest
-scores "0.1.0: the bundle gives the scores that it gave" scores.csv --bundle bundle --input rows.csv
+scores "0.1.0: the bundle gives the scores that it gave" scores.csv --bundle bundle --data rows.csv
 hot_start 0.1.0 run/config.yaml run rows.csv scores.csv
 
 unpack 2
@@ -77,7 +77,7 @@ done <variants.txt
 for bundle in bundles/*; do
     name=${bundle##*/}
     scores "0.2.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-        --bundle "$bundle" --input test.csv
+        --bundle "$bundle" --data test.csv
 done
 
 # Two runs were paused by --until; an epoch has 38 steps.
@@ -95,7 +95,7 @@ while read -r name _; do
 done <variants.txt
 for name in attention ranked stream two_tower; do
     scores "0.3.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-        --bundle "bundles/$name" --input counted.csv
+        --bundle "bundles/$name" --data counted.csv
 done
 # The experts of a released type get a gate in front, and a tower gets another input.
 { echo "include: config.yaml" && "$MTPS" config definition config.yaml; } |
@@ -105,7 +105,7 @@ expect_exit 0 "0.3.0: a type's edited definition starts hot" "$MTPS" train -c ed
     --set 'hot_start={from: runs/mmoe, mode: all}' --set train.max_steps=0 --set data.eval=null
 check "  with its new block and input" test "$(grep -cE '"name": "(gated/layer0/b|tower/buy/layer0/w/price)"' edited/hot_start.json)" = 2
 check "  and all of its old state" test "$(grep -cE '"(skipped|fresh)"' edited/hot_start.json)" = 0
-scores "  and gives the same scores" scores/mmoe.csv --ckpt edited --input test.csv
+scores "  and gives the same scores" scores/mmoe.csv --ckpt edited --data test.csv
 expect_exit 0 "0.3.0: a paused pass resumes" "$MTPS" train -c config.yaml --set data.one_pass=true --run-dir runs/one_pass
 check "  from its checkpoint" grep -qE 'resum.*step-0*20\b' "$err"
 
@@ -122,7 +122,7 @@ unpack 4
 checkpoint "0.4.0, graph" runs/graph test.csv scores/graph.csv scores/graph.digest
 expect_exit 0 "0.4.0, graph: a hot start from it" "$MTPS" train -c graph.yaml --run-dir hot \
     --set 'hot_start={from: runs/graph, mode: all}' --set train.max_steps=0 --set data.eval=null
-scores "  gives the same scores" scores/graph.csv --ckpt hot --input test.csv
+scores "  gives the same scores" scores/graph.csv --ckpt hot --data test.csv
 for name in counted pairs stream; do
     same "0.4.0, $name: the digest is the same to the bit" "$(digest "runs/$name")" "$(cat "scores/$name.digest")"
 done
@@ -135,7 +135,7 @@ for name in counted pairs; do
 done
 for name in counted graph; do
     scores "0.4.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-        --bundle "bundles/$name" --input test.csv
+        --bundle "bundles/$name" --data test.csv
 done
 for name in counted graph pairs; do
     expect_exit 0 "0.4.0, $name: the run resumes for a second epoch" "$MTPS" train -c "$name.yaml" --run-dir "runs/$name" \
@@ -150,10 +150,10 @@ same "  with its verdicts, to pass 12" "7 learnt 1 set aside 4 learnt" "$(outcom
 unpack 5
 checkpoint "0.5.0, chain" runs/chain test.csv scores/chain.csv scores/chain.digest
 checkpoint "0.5.0, wide" runs/wide wide-test.csv scores/wide.csv scores/wide.digest
-scores "0.5.0: the large table gives the scores that it gave" scores/bundle-wide.csv --bundle bundles/wide --input wide-test.csv
+scores "0.5.0: the large table gives the scores that it gave" scores/bundle-wide.csv --bundle bundles/wide --data wide-test.csv
 expect_exit 0 "0.5.0, chain: a hot start from it" "$MTPS" train -c chain.yaml --run-dir hot \
     --set 'hot_start={from: runs/chain, mode: all}' --set train.max_steps=0 --set data.eval=null
-scores "  gives the same scores" scores/chain.csv --ckpt hot --input test.csv
+scores "  gives the same scores" scores/chain.csv --ckpt hot --data test.csv
 expect_exit 0 "0.5.0, chain: the paused run resumes" "$MTPS" train -c chain.yaml --run-dir runs/chain
 check "  from its last increment" grep -qE 'resum.*step-0*30\b' "$err"
 expect_exit 0 "  and its checkpoints are sound" "$MTPS" ckpt verify runs/chain
@@ -181,7 +181,7 @@ for name in half grown; do
 done
 expect_exit 0 "0.6.0, half: a hot start from it" "$MTPS" train -c half.yaml --run-dir hot \
     --set 'hot_start={from: runs/half, mode: all}' --set train.max_steps=0 --set data.eval=null
-scores "  gives the same scores" scores/half.csv --ckpt hot --input test.csv
+scores "  gives the same scores" scores/half.csv --ckpt hot --data test.csv
 for name in grown half; do
     expect_exit 0 "0.6.0, $name: the run resumes" "$MTPS" train -c "$name.yaml" --set train.epochs=2 --json
     check "  from its checkpoint" grep -qE 'resum.*step-0*[1-9]' "$err"
@@ -189,10 +189,10 @@ for name in grown half; do
 done
 run "$MTPS" eval runs/lists lists.csv --json
 check "0.6.0, lists: the checkpoint knows the rows that it has learnt" grep -q '"learnt":{"eval"' "$out"
-scores "  and gives the scores that it gave" scores/lists.csv --ckpt runs/lists --input lists-test.csv
-scores "  as does its bundle" scores/bundle-lists.csv --bundle bundles/lists --input lists-test.csv
+scores "  and gives the scores that it gave" scores/lists.csv --ckpt runs/lists --data lists-test.csv
+scores "  as does its bundle" scores/bundle-lists.csv --bundle bundles/lists --data lists-test.csv
 expect_exit 0 "  and a bundle that is exported now" "$MTPS" export runs/lists -o lists.again --with-counters
-scores "  gives the same scores" scores/bundle-lists.csv --bundle lists.again --input lists-test.csv
+scores "  gives the same scores" scores/bundle-lists.csv --bundle lists.again --data lists-test.csv
 expect_exit 0 "  the finished run is started again" "$MTPS" train -c lists.yaml
 same "  and has its digest" "$(cat scores/lists.digest)" "$(digest runs/lists)"
 lists "0.6.0, feed: the bundle gives the new items that it gave" scores/lists-new.csv bundles/feed --drop-seen
@@ -204,12 +204,12 @@ for name in auto shaped grown short; do
 done
 for name in grown short; do
     scores "0.7.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-        --bundle "bundles/$name" --input test.csv
+        --bundle "bundles/$name" --data test.csv
     expect_exit 0 "0.7.0, $name: a hot start from it" "$MTPS" train "$name.yaml" --run-dir "hot-$name" \
         --set "hot_start={from: runs/$name, mode: all}" --set train.max_steps=0 --set data.eval=null
-    scores "  gives the same scores" "scores/$name.csv" --ckpt "hot-$name" --input test.csv
+    scores "  gives the same scores" "scores/$name.csv" --ckpt "hot-$name" --data test.csv
 done
-scores "0.7.0: the bundle 'lists' gives the scores that it gave" scores/bundle-lists.csv --bundle bundles/lists --input lists-test.csv
+scores "0.7.0: the bundle 'lists' gives the scores that it gave" scores/bundle-lists.csv --bundle bundles/lists --data lists-test.csv
 run "$MTPS" eval runs/lists lists.csv --json
 check "0.7.0, lists: the checkpoint knows the rows that it has learnt" grep -q '"learnt":{"eval"' "$out"
 for name in grown short lists; do
@@ -234,13 +234,13 @@ ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
 for name in feed rank retrain stream; do
     same "0.8.0, $name: the digest is the same to the bit" "$(digest "runs/${name/retrain/retrain/run-2}")" "$(cat "scores/$name.digest")"
 done
-scores "0.8.0, rank: the checkpoint gives the scores that it gave" scores/rank.csv --ckpt runs/rank --input test.csv
-scores "0.8.0, retrain: so does that of the second night" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
+scores "0.8.0, rank: the checkpoint gives the scores that it gave" scores/rank.csv --ckpt runs/rank --data test.csv
+scores "0.8.0, retrain: so does that of the second night" scores/retrain.csv --ckpt runs/retrain/run-2 --data test.csv
 for name in night rank; do
     scores "0.8.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-        --bundle "bundles/$name" --input test.csv
+        --bundle "bundles/$name" --data test.csv
 done
-scores "0.8.0: packed counters give the scores that they gave" scores/bundle-packed.csv --bundle bundles/packed --input packed-test.csv
+scores "0.8.0: packed counters give the scores that they gave" scores/bundle-packed.csv --bundle bundles/packed --data packed-test.csv
 lists "0.8.0, feed: the bundle gives the lists that it gave" scores/lists-feed.csv bundles/feed --top-k 65
 lists "0.8.0, stream: so do its layers" scores/lists-stream.csv bundles/stream --top-k 65 --filter "author_id == 'a7'"
 expect_exit 0 "0.8.0, feed: a bundle is exported from the checkpoint" "$MTPS" export runs/feed -o feed.again
@@ -274,11 +274,11 @@ for name in swept untimed; do
     checkpoint "0.9.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
 done
 same "0.9.0, retrain: the digest is the same to the bit" "$(digest runs/retrain/run-2)" "$(cat scores/retrain.digest)"
-scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
-scores "  as does its version" scores/bundle-night.csv --bundle bundles/night --input test.csv
+scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --data test.csv
+scores "  as does its version" scores/bundle-night.csv --bundle bundles/night --data test.csv
 expect_exit 0 "0.9.0, swept: the paused run resumes" "$MTPS" train swept.yaml
 check "  from its checkpoint" grep -qE 'resum.*step-0*20\b' "$err"
-scores "  and ends with the scores that the release reached" scores/swept-finished.csv --ckpt runs/swept --input test.csv
+scores "  and ends with the scores that the release reached" scores/swept-finished.csv --ckpt runs/swept --data test.csv
 mv later/export.csv .
 expect_exit 0 "0.9.0, untimed: a hot start on the next export" "$MTPS" train plain.yaml --run-dir next \
     --set 'hot_start={from: runs/untimed, mode: all}'
@@ -294,35 +294,35 @@ for name in rare added; do
     checkpoint "0.10.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
 done
 same "0.10.0, retrain: the digest is the same to the bit" "$(digest runs/retrain/run-2)" "$(cat scores/retrain.digest)"
-scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
+scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --data test.csv
 for name in night added; do
     scores "0.10.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-        --bundle "bundles/$name" --input test.csv
+        --bundle "bundles/$name" --data test.csv
 done
 expect_exit 0 "0.10.0, rare: the finished run is started again" "$MTPS" train rare.yaml --set train.epochs=2
 same "  and has its digest" "$(cat scores/rare.digest)" "$(digest runs/rare)"
 expect_exit 0 "0.10.0, added: the paused run resumes" "$MTPS" train added.yaml
 check "  from its checkpoint" grep -qE 'resum.*step-0*5\b' "$err"
-scores "  and ends with the scores that the release reached" scores/added-finished.csv --ckpt runs/added --input test.csv
+scores "  and ends with the scores that the release reached" scores/added-finished.csv --ckpt runs/added --data test.csv
 expect_exit 0 "0.10.0: a hot start from the estimator's checkpoint" "$MTPS" train -q start/config.yaml --run-dir from-estimator
 mv later/day-[34].csv log
 expect_exit 0 "0.10.0: a third night" "${night[@]}" --count-test --test later/day-5.csv
 same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
-scores_but_factors "  with the scores that the release reached" scores/bundle-third-night.csv runs/retrain/run-3 --bundle bundles/night --input test.csv
+scores_but_factors "  with the scores that the release reached" scores/bundle-third-night.csv runs/retrain/run-3 --bundle bundles/night --data test.csv
 
 resumes() { # RELEASE NAME STEPS [FOLDER]
     expect_exit 0 "$1, $2: the paused run resumes" "$MTPS" train "${4:-$2.yaml}"
     check "  from its checkpoint" grep -qE "resum.*step-0*($3)\b" "$err"
-    scores "  and ends with the scores that the release reached" "scores/$2-finished.csv" --ckpt "runs/$2" --input test.csv
+    scores "  and ends with the scores that the release reached" "scores/$2-finished.csv" --ckpt "runs/$2" --data test.csv
 }
 
 two_nights() { # RELEASE OTHER-BUNDLE...
     ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
     same "$1, retrain: the digest is the same to the bit" "$(digest runs/retrain/run-2)" "$(cat scores/retrain.digest)"
-    scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
+    scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --data test.csv
     for name in night "${@:2}"; do
         scores "$1: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
-            --bundle "bundles/$name" --input test.csv
+            --bundle "bundles/$name" --data test.csv
     done
     mv later/day-4.csv log
     expect_exit 0 "$1: a third night" "${night[@]}" --test later/day-5.csv
@@ -341,7 +341,7 @@ for name in added moved; do
     resumes 0.11.0 "$name" '5|20'
 done
 for model in bundles/wrapped runs/wrapped; do
-    scores "0.11.0: $model gives the scores that it gave" scores/bundle-wrapped.csv "$model" --input wrapped.jsonl
+    scores "0.11.0: $model gives the scores that it gave" scores/bundle-wrapped.csv "$model" --data wrapped.jsonl
 done
 two_nights 0.11.0 added
 
@@ -376,7 +376,7 @@ done
 for model in padded:padded-test.csv lines:test.jsonl; do
     name=${model%:*} rows=${model#*:}
     checkpoint "0.14.0, $name" "runs/$name" "$rows" "scores/$name.csv" "scores/$name.digest"
-    scores "  and so does its bundle" "scores/bundle-$name.csv" --bundle "bundles/$name" --input "$rows"
+    scores "  and so does its bundle" "scores/bundle-$name.csv" --bundle "bundles/$name" --data "$rows"
 done
 resumes 0.14.0 added 5 runs/added
 two_nights 0.14.0 base
@@ -385,7 +385,7 @@ unpack 15
 for name in base added imported; do
     checkpoint "0.15.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
 done
-scores "0.15.0: the bundle 'comma' gives the scores that it gave" scores/bundle-comma.csv --bundle bundles/comma --input comma-test.csv
+scores "0.15.0: the bundle 'comma' gives the scores that it gave" scores/bundle-comma.csv --bundle bundles/comma --data comma-test.csv
 resumes 0.15.0 added 5 runs/added
 expect_error 78 'knows ids of user_id that were erased' "0.15.0: its file ERASED keeps out a model that knows the erased user" \
     "$MTPS" export runs/base -o bundles/night

@@ -24,7 +24,7 @@ for step in 20 30; do
     check "ids are deleted until step $step" grep -qE 'user .* removed [1-9]' "$out"
     expect_exit 0 "  a delta" "$MTPS" export --ckpt "$(of_step $step)" -o versions --delta-from versions/$((step - 10))
     until_true serves $step
-    run "$MTPS" predict --ckpt "$(of_step $step)" --input asked.csv -o want.jsonl --format jsonl
+    run "$MTPS" predict --ckpt "$(of_step $step)" --data asked.csv -o want.jsonl --format jsonl
     same "  is served with the checkpoint's scores" "{\"predictions\":[$(paste -sd , want.jsonl)]}" \
         "$(curl -s -m 60 -H 'Content-Type: application/json' --data-binary @asked.json "$url/v1/models/small:predict")"
 done

@@ -28,7 +28,7 @@ follow=("${stream[@]}" --follow --set follow.stop_when_idle=0 --run-dir resumed 
 
 expect_exit 0 "a model" "$MTPS" train -c job.yaml --publish published
 expect_exit 0 "its bundle" "$MTPS" export runs/job -o bundle --with-joins --version 1
-expect_exit 0 "its scores" "$MTPS" predict bundle --input eval.csv -o scores.csv
+expect_exit 0 "its scores" "$MTPS" predict bundle --data eval.csv -o scores.csv
 expect_exit 0 "the model on three ranks" ranks 3 "$MTPS" train -c job.yaml --run-dir spread --publish published_spread
 same "has the same profile, bit for bit" "$(skew profile published)" "$(skew profile published_spread)"
 same "and so has an export" "$(skew profile published)" "$(skew profile bundle)"

@@ -44,7 +44,7 @@ same "no rows" 0 "$(count rows none)"
 
 # ---- who has no row is scored as somebody never seen
 awk -F, -v OFS=, 'NR > 1 { $2 = "never" NR } 1' eval.csv >strangers.csv
-scores() { "$MTPS" predict --ckpt "runs/$1" --input "$2" -o "$1.csv" -q >/dev/null 2>&1 && cksum <"$1.csv"; }
+scores() { "$MTPS" predict --ckpt "runs/$1" --data "$2" -o "$1.csv" -q >/dev/null 2>&1 && cksum <"$1.csv"; }
 sed -i 's/^  default: .*/&\n  user: {dim: 8, init: zero}/' small.yaml
 expect_exit 0 "rows begin with zeros, and nobody has one" train zero "${data[@]}" --set tables.user.admit.min_count=100000
 same "who waits is scored as a stranger" "$(scores zero eval.csv)" "$(scores zero strangers.csv)"
@@ -65,7 +65,7 @@ expect_exit 0 "resumed on 3 servers" ranks 4 "$MTPS" train -c small.yaml --set d
 same "counts go on" "$(digest runs/one)" "$(digest runs/parts)"
 expect_error 78 'admit' "another threshold is another training" train parts "${data[@]}" --set tables.user.admit.min_count=31
 expect_exit 0 "a checkpoint is scored whatever is admitted now" "$MTPS" predict --ckpt runs/one -c small.yaml \
-    --input eval.csv -o any.csv -q
+    --data eval.csv -o any.csv -q
 
 # ---- over days: five of 800 rows, with users of their own and some who stay
 for day in 1 2 3 4 5; do

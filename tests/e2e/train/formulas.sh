@@ -37,7 +37,7 @@ agree() { # SENTENCE RUN "var=value ...": the run's scores are those of the form
     for one in $3; do
         if [[ $one == data=* ]]; then data=${one#data=}; else vars+=(-v "$one"); fi
     done
-    run "$MTPS" predict --ckpt "runs/$2" --input "$data" -o scores.csv -q
+    run "$MTPS" predict --ckpt "runs/$2" --data "$data" -o scores.csv -q
     if [[ $3 == *loss=* ]]; then cp scores.csv got.csv; else without_factors "runs/$2" y <scores.csv >got.csv; fi
     awk -f "$TOP/tests/e2e/train/linear.awk" "${vars[@]}" "$data" >want.txt 2>n_cut.txt
     # Floats have 24 bits, and a few dozen roundings are on the way.

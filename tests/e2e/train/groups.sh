@@ -46,7 +46,7 @@ follow=(train -c job.yaml --set data.train=logs --set data.eval= --set 'data.gro
     --set cluster.wire=f32 --follow --set follow.stop_when_idle=0 --run-dir followed)
 cp train.csv logs/1.csv
 expect_exit 0 "a followed job" "$MTPS" "${follow[@]}"
-expect_exit 0 "scores the next file" "$MTPS" predict followed --input eval.csv -o scores.csv
+expect_exit 0 "scores the next file" "$MTPS" predict followed --data eval.csv -o scores.csv
 cp eval.csv logs/2.csv
 expect_exit 0 "and learns it on three ranks" ranks 3 "$MTPS" "${follow[@]}"
 grep '"kind": \?"pass"' followed/metrics.jsonl >passes.json

@@ -25,7 +25,7 @@ for day in 11 12 13; do check "has day $day" grep -q "\"$day\"" "$out"; done
 # Every figure is that of its definition, for all rows and for those of a value alone.
 expect_exit 0 "eval by what splits the groups" "$MTPS" eval --ckpt runs/small --by 'play > 15' --json
 cp "$out" by.json
-expect_exit 0 "(scores beside their labels)" "$MTPS" predict --ckpt runs/small --input eval.csv -o scores.csv
+expect_exit 0 "(scores beside their labels)" "$MTPS" predict --ckpt runs/small --data eval.csv -o scores.csv
 by_definition() { # TASK [play > 15]: columns are those of eval.csv, then of scores.csv
     local label='$6' score=10
     if [ "$1" = finish ]; then label='($9 > 0 ? $8 >= $9 : "")' score=12; fi
@@ -61,7 +61,7 @@ expect_error 64 '^error: .*--by: column "nope" is not in the data' "a column tha
 expect_error 64 '--by:1:' "a broken expression" "$MTPS" eval --ckpt runs/small --by 'price > '
 
 # ---- predict
-expect_exit 0 "predict without --input scores data.eval" \
+expect_exit 0 "predict without --data scores data.eval" \
     "$MTPS" predict --ckpt runs/small --keep user,item -o all.csv --json
 same "it says how many" 1000 "$(json rows <"$out")"
 same "a header line: kept columns, then tasks" "user,item,click,like,finish" "$(head -n 1 all.csv)"
@@ -69,9 +69,9 @@ same "the rows are in input order" "$(cut -d, -f2,3 eval.csv | checksum)" "$(cut
 check "probabilities" awk -F, 'NR > 1 && !($3 > 0 && $3 < 1) { bad = 1 } END { exit bad }' all.csv
 
 { head -n 1 eval.csv; sed -n 501p eval.csv; } >alone.csv
-expect_exit 0 "one row alone" "$MTPS" predict --ckpt runs/small --input alone.csv --keep user,item -o alone.out
+expect_exit 0 "one row alone" "$MTPS" predict --ckpt runs/small --data alone.csv --keep user,item -o alone.out
 same "has the bits it has among a thousand" "$(sed -n 501p all.csv)" "$(sed -n 2p alone.out)"
-expect_exit 0 "the row in a file of 201" "$MTPS" predict --ckpt runs/small --input some.csv --keep user,item -o some.out
+expect_exit 0 "the row in a file of 201" "$MTPS" predict --ckpt runs/small --data some.csv --keep user,item -o some.out
 same "has them too" "$(sed -n '400,600p' all.csv | checksum)" "$(tail -n +2 some.out | checksum)"
 for n in 7 256; do
     expect_exit 0 "in batches of $n" "$MTPS" predict --ckpt runs/small --keep user,item -o "b$n.csv" --set train.batch_size=$((n * 4))
@@ -81,15 +81,15 @@ for n in 2 4; do
     expect_exit 0 "on $n ranks" ranks "$n" "$MTPS" predict --ckpt runs/small --keep user,item -o "r$n.csv"
     same "the same file" "$(checksum <all.csv)" "$(checksum <"r$n.csv")"
 done
-expect_exit 0 "with a filter" "$MTPS" predict --ckpt runs/small --input eval.csv --where 'price > 5' --keep user,item -o where.csv
+expect_exit 0 "with a filter" "$MTPS" predict --ckpt runs/small --data eval.csv --where 'price > 5' --keep user,item -o where.csv
 same_count "only its rows" "$(awk -F, 'NR > 1 && $5 != "" && $5 > 5' eval.csv | wc -l)" "$(tail -n +2 where.csv | wc -l)"
 cut -d, -f1-5 eval.csv >nolabels.csv
 head -n 4 eval.csv >z.csv
 { head -n 1 eval.csv && sed -n 5,6p eval.csv; } >a.csv
-expect_exit 0 "several files, one of them twice" "$MTPS" predict --ckpt runs/small --input z.csv a.csv z.csv --keep user,item -o listed.csv
+expect_exit 0 "several files, one of them twice" "$MTPS" predict --ckpt runs/small --data z.csv a.csv z.csv --keep user,item -o listed.csv
 same "rows are in the order of the files given, repeats too" \
     "$({ sed 1d z.csv; sed 1d a.csv; sed 1d z.csv; } | cut -d, -f2,3 | xargs)" "$(sed 1d listed.csv | cut -d, -f1,2 | xargs)"
-expect_exit 0 "without label columns" "$MTPS" predict --ckpt runs/small --input nolabels.csv --keep user,item -o nolabels.out
+expect_exit 0 "without label columns" "$MTPS" predict --ckpt runs/small --data nolabels.csv --keep user,item -o nolabels.out
 same "the same scores" "$(checksum <all.csv)" "$(checksum <nolabels.out)"
 expect_exit 0 "as tsv" "$MTPS" predict --ckpt runs/small --keep user,item -o all.tsv --format tsv
 same "the same values" "$(checksum <all.csv)" "$(tr '\t' , <all.tsv | checksum)"
@@ -104,7 +104,7 @@ check "and nothing is written then" test ! -e x.csv
 
 # ---- text that needs care
 { head -n 1 eval.csv; printf '11,"u\t1","i""2",t1,3,1,0,4,5\n'; } >odd.csv
-expect_exit 0 "a tab and a quote as tsv" "$MTPS" predict --ckpt runs/small --input odd.csv --keep user,item -o odd.tsv --format tsv
+expect_exit 0 "a tab and a quote as tsv" "$MTPS" predict --ckpt runs/small --data odd.csv --keep user,item -o odd.tsv --format tsv
 same "are quoted" "$(printf '"u\t1"\t"i""2"')" "$(sed -n 2p odd.tsv | cut -f1-3)"
 { head -n 1 eval.csv | sed 's/$/,click_input/'; echo '11,=u1,i2,t1,3,1,0,4,5,-2'; } >formula.csv
 expect_exit 0 "a bundle" "$MTPS" export runs/small -o bundle
@@ -117,10 +117,10 @@ expect_error 64 'user.*twice' "a kept column twice" "$MTPS" predict --ckpt runs/
 
 # ---- where the scores go
 cp eval.csv copy.csv
-expect_error 73 'overwrite the input copy\.csv' "an output that is an input" "$MTPS" predict --ckpt runs/small --input copy.csv -o copy.csv
+expect_error 73 'overwrite the input copy\.csv' "an output that is an input" "$MTPS" predict --ckpt runs/small --data copy.csv -o copy.csv
 ln -s copy.csv link.csv
-expect_error 73 'overwrite the input copy\.csv' "also by another name" "$MTPS" predict --ckpt runs/small --input copy.csv -o ./link.csv
-expect_error 73 'input' "or under mpirun" ranks 2 "$MTPS" predict --ckpt runs/small --input copy.csv -o link.csv
+expect_error 73 'overwrite the input copy\.csv' "also by another name" "$MTPS" predict --ckpt runs/small --data copy.csv -o ./link.csv
+expect_error 73 'input' "or under mpirun" ranks 2 "$MTPS" predict --ckpt runs/small --data copy.csv -o link.csv
 check "and the input is as it was" cmp eval.csv copy.csv
 expect_error 73 'overwrite the input eval\.csv' "data.eval is an input too" "$MTPS" predict --ckpt runs/small -o eval.csv
 expect_error 73 'checkpoints' "a file of the checkpoint" "$MTPS" predict --ckpt runs/small --format jsonl -o runs/small/checkpoints/"$(ls runs/small/checkpoints | sed -n 1p)"/manifest.json

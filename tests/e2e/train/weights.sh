@@ -28,7 +28,7 @@ YAML
 expect_exit 0 "a training with named scores" "$MTPS" train -c my.yaml --json
 cp "$out" train.json
 for split in valid eval; do
-    expect_exit 0 "its predictions for $split.csv" "$MTPS" predict --ckpt runs/my --input $split.csv -o $split.scores.csv
+    expect_exit 0 "its predictions for $split.csv" "$MTPS" predict --ckpt runs/my --data $split.csv -o $split.scores.csv
 done
 expect_exit 0 "it reports the metrics of their definitions" reference check_metrics train.json eval
 same "also in metrics.jsonl" "valid eval" "$(grep feed.ndcg@3 runs/my/metrics.jsonl | while read -r line; do json kind <<<"$line"; done | uniq | xargs)"

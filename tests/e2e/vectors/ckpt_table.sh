@@ -28,8 +28,8 @@ check "bit for bit" cmp -s user.csv "$out"
 expect_exit 0 "the whole of the old one with the same rows" "$MTPS" ckpt import --table user --csv user.csv runs/old -o runs/both
 same "has as many rows" "$(rows_of runs/old)" "$(rows_of runs/both)"
 expect_exit 0 "verifies" "$MTPS" ckpt verify runs/both
-expect_exit 0 "and goes by its configuration" "$MTPS" predict --ckpt runs/both --input eval.csv -o both.csv
-expect_exit 0 "(the old one)" "$MTPS" predict --ckpt runs/old --input eval.csv -o old.csv
+expect_exit 0 "and goes by its configuration" "$MTPS" predict --ckpt runs/both --data eval.csv -o both.csv
+expect_exit 0 "(the old one)" "$MTPS" predict --ckpt runs/old --data eval.csv -o old.csv
 check "scores are the same" cmp -s old.csv both.csv
 
 # ---- pretrained vectors by id

@@ -33,7 +33,6 @@ static const struct cli_option options[] = {
     {"folder", 'o', "DIR", AS_TEXT(word), .help = "where the output goes"},
     {"word", 'w', "W", AS_TEXT(word), .help = "a word"},
     {"number", 'n', "N", AS_WHOLE(number, 1, 20), .help = "a number"},
-    {"count", AS_ALIAS},
     SERVERS_OPTION(number),
     {"rate", 0, "R", AS_POSITIVE(rate, 5), .help = "a rate"},
     {"size", 0, "small|large", AS_CHOICE(size), .codes = sizes, .help = "a size"},
@@ -93,7 +92,7 @@ static void rows_store_their_values(void **state)
     (void)state;
     struct args a;
     struct error err;
-    assert_int_equal(parsed(&a, &err, LINE("--count", "3", "--rate=0.5", "--size", "large", "--deep",
+    assert_int_equal(parsed(&a, &err, LINE("--number", "3", "--rate=0.5", "--size", "large", "--deep",
                                            "--files", "f", "--names", "a,\"b,c\"")),
                      ST_OK);
     assert_true(a.number == 3 && a.rate == 0.5 && a.size == 20 && a.deep && a.n_names == 2);
