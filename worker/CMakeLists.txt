@@ -73,6 +73,6 @@ mtps_library(worker
     step/id_dropout.c step/label_shares.c step/lent_trainer.c step/stale_gather.c step/trainer.c step/useful_threads.c
     client/client_dense.c client/client_transfer.c
     client/client_mean.c client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
-    upgrade/counters.c upgrade/guard.c upgrade/session.c
+    upgrade/counters.c upgrade/guard.c upgrade/learnt.c upgrade/session.c
   PUBLIC mtps::base mtps::config mtps::cuda mtps::net mtps::store mtps::prepared mtps::writer mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math mtps::publish)

@@ -15,6 +15,7 @@
 #include "cli/job/new_data.h"
 #include "cli/job/own_files.h"
 #include "cli/job/vectors/vector_start.h"
+#include "cli/upgrade/older_files.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
 #include "common/config/decisions.h"
@@ -22,7 +23,6 @@
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
 #include "common/kinds/loss.h"
-#include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/record.h"
@@ -112,20 +112,6 @@ static enum status open_listed(struct job *j, void *run_start, struct error *err
     return open_session(j, run_start, 0, err);
 }
 
-static bool is_at_remote(const struct source_cfg *source)
-{
-    for (size_t i = 0; i < source->files.n; i++)
-        if (!strncmp(source->files.v[i], "rclone:", strlen("rclone:"))) return true;
-    return false;
-}
-
-static bool reads_remote(const struct data_cfg *data)
-{
-    for (size_t i = 0; i < data->n_joins; i++)
-        if (is_at_remote(&data->joins[i].source)) return true;
-    return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
-}
-
 /* Whether the run has finished and has also written its result; a run that was killed just after its last step has
  * not. Once there is a result, a resume refuses newly arrived data files instead of skipping them, because that
  * result would seem to cover them. */
@@ -151,9 +137,7 @@ static enum status open_checkpoint(const struct settings *s, struct run_start *s
     return st;
 }
 
-/* Opens the data files that the checkpoint was trained on. Checkpoints of older releases may identify remote files
- * by other checksums, which are costly to compute. So those are tried only after the usual ones have given a
- * mismatch. */
+/* Opens the data files that the checkpoint was trained on. */
 static enum status open_own_files(struct job *j, struct run_start *start, struct ckpt *ckpt, struct error *err)
 {
     /* A run is also over if its checkpoint is at step 0. Only a hot start that found no new rows to train on writes
@@ -165,10 +149,8 @@ static enum status open_own_files(struct job *j, struct run_start *start, struct
                                         .refuses_new = start->needs_all_files || has_result(j->settings, start),
                                         .open_data = open_listed,
                                         .arg = start};
-    enum status st = own_files_open(j, &spec, err);
-    if (st != ST_MISMATCH || !reads_remote(&j->settings->data)) return st;
-    remote_use_all_checksums();
-    return own_files_open(j, &spec, err);
+    const enum status st = own_files_open(j, &spec, err);
+    return st == ST_MISMATCH ? older_files_open(j, &spec, err) : st;
 }
 
 static enum status plan_counted_files(const struct settings *s, struct run_start *start, struct error *err)

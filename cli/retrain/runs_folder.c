@@ -6,6 +6,7 @@
 
 #include "cli/retrain/runs_impl.h"
 #include "cli/retrain/run_note.h"
+#include "cli/upgrade/older_run.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
@@ -14,7 +15,7 @@
 
 #define RUN_PREFIX "run-"
 
-enum { LONGEST_NAME = 1000, SHORTEST_CHECKSUM = 4 };
+enum { LONGEST_NAME = 1000 };
 
 const char *runs_path(char out[PATH_MAX], const char *dir, const char *name)
 {
@@ -29,17 +30,11 @@ const char *runs_path_of(char out[PATH_MAX], const struct run_series *r, uint64_
 }
 
 /* Whether `mtps retrain` has created this run directory. It has if the directory has the file `train_bytes`
- * (runs.h), or if a failed lookup leaves that open. Runs of older releases lack that file, and are recognised by a
- * file `settings` that begins with a checksum. */
+ * (runs.h), or if a failed lookup leaves that open. */
 static bool is_own_run(const char *run)
 {
     char path[PATH_MAX];
-    if (presence_may_exist(runs_path(path, run, "train_bytes"))) return true;
-    char *note = run_note_read(run, "settings");
-    const size_t n = note ? strspn(note, "0123456789abcdef") : 0;
-    const bool is_own = n >= SHORTEST_CHECKSUM && note[n] == ' ';
-    mem_free(note);
-    return is_own;
+    return presence_may_exist(runs_path(path, run, "train_bytes")) || older_run_is_of_retrain(run);
 }
 
 enum status runs_remove(const struct run_series *r, const char *run, struct error *err)

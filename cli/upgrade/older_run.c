@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "build_id.h"
+#include "cli/retrain/run_note.h"
 #include "cli/retrain/runs.h"
+#include "common/base/mem.h"
 #include "common/base/os/same_place.h"
 #include "common/config/auto_weight.h"
 #include "common/config/config.h"
@@ -115,6 +117,16 @@ bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c
         ckpt && count_differences(run_dir, ckpt_meta(ckpt), c, &d, &why) == ST_OK && !d.in_outcome && d.in_path_text;
     ckpt_close(ckpt);
     return does;
+}
+
+bool older_run_is_of_retrain(const char *run_dir)
+{
+    enum { SHORTEST_CHECKSUM = 4 };
+    char *note = run_note_read(run_dir, "settings");
+    const size_t n = note ? strspn(note, "0123456789abcdef") : 0;
+    const bool is_own = n >= SHORTEST_CHECKSUM && note[n] == ' ';
+    mem_free(note);
+    return is_own;
 }
 
 const char *older_run_end_of_hash(const char *note, size_t hash_length)

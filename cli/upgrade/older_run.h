@@ -15,6 +15,10 @@ bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c
 /* The settings of the run's newest checkpoint, for settings_destroy(); or NULL. */
 struct settings *older_run_settings(const char *run_dir);
 
+/* Whether the `mtps retrain` of an earlier release has created this run directory. Such a run lacks the file
+ * `train_bytes`, and is recognised by a file `settings` that begins with a checksum. */
+bool older_run_is_of_retrain(const char *run_dir);
+
 /* A note that `mtps retrain` leaves in a run begins with a hash and a space. Returns a pointer to that space, or
  * NULL. In release 0.7.0 the hash was the output of cksum, two numbers with a space of their own between them. */
 const char *older_run_end_of_hash(const char *note, size_t hash_length);

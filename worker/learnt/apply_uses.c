@@ -4,8 +4,8 @@
 #include "common/config/decisions.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/learnt/match.h"
-#include "data/prepared/learnt/overlap.h"
 #include "worker/learnt/start_facts.h"
+#include "worker/upgrade/learnt.h"
 
 /* The bitmaps of rows that have been made, so that tasks with the same rows share one. */
 struct bitmaps {
@@ -90,10 +90,7 @@ enum status apply_uses(struct row_comparison *c, struct error *err)
         s->valid = NULL;
         TRY(learnt_drop_split(s->train, err));
     }
-    if (c->plan->skips && !c->before.tasks.n) { /* the run was begun by an earlier release */
-        const struct learnt earlier = learnt_earlier(s->learnt);
-        return overlap_skip_without_sums(&earlier, s->train, c->plan->new_tasks, err);
-    }
+    if (upgrade_skips_without_sums(c)) return upgrade_skip_learnt_rows(c, err);
     const uint64_t n_rows = dataset_rows(s->train);
     TRY(leave_out(c, err));
     if (!s->train->uses) return ST_OK;

@@ -10,15 +10,15 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "data/raw/listing/listing.h"
+#include "data/upgrade/follow_files.h"
 
 enum {
     GONE_KEPT = 256, /* deleted files remembered; one may be on its way to another name */
     SUBFOLDER_KEPT_S = 90 * 24 * 3600
 };
 
-/* The kinds of keys by which a known file is found. Entries of older journals lack the hash of the first bytes, and
- * can be found only by name and time. */
-enum found_by { BY_PATH, BY_ID, BY_HEAD, BY_FOLDER, BY_LINES, BY_OLD_PATH, BY_OLD_TIME };
+/* The kinds of keys by which a known file is found. */
+enum found_by { BY_PATH, BY_ID, BY_HEAD, BY_FOLDER, BY_LINES, BY_STAND_IN };
 
 static uint64_t path_hash(const char *path)
 {
@@ -87,10 +87,10 @@ enum status known_files_add(struct known_files *k, const struct log_file *f, str
     /* Only the first file that was read in a folder can be found by that folder. */
     if (!known_files_first_beside(k, f->path)) ok = ok && link_last(k, BY_FOLDER, folder_hash(f->path));
     if (f->lines) ok = ok && link_last(k, BY_LINES, f->lines);
-    if (f->head)
-        ok = ok && link_last(k, BY_HEAD, f->head);
-    else
-        ok = ok && link_last(k, BY_OLD_PATH, path) && link_last(k, BY_OLD_TIME, (uint64_t)f->modified_ns);
+    if (f->head) ok = ok && link_last(k, BY_HEAD, f->head);
+    uint64_t stand_ins[UPGRADE_FILE_KEYS];
+    for (size_t i = 0, n = upgrade_file_keys(f, stand_ins); i < n; i++)
+        ok = ok && link_last(k, BY_STAND_IN, stand_ins[i]);
     return ok ? ST_OK : mem_error(err, "followed files", k->n * sizeof e);
 }
 
@@ -148,12 +148,8 @@ enum status known_files_match(const struct known_files *k, struct log_file *f, s
      * shorter when the job read it. */
     f->head = heads[n - 1];
     while (n--) TRY(try_key(k, BY_HEAD, heads[n], f, out, err));
-    /* Files that an older release has recorded have no hash of their first bytes, so they are looked up in two other
-     * ways. One is by the prefixes of f's path, because log rotation turns a.log into a.log.1. The other is by the
-     * modification time, which compressing a file keeps. */
-    for (n = 1; f->path[n - 1]; n++)
-        if (strchr(".-_", f->path[n])) TRY(try_key(k, BY_OLD_PATH, hash_id(f->path, n), f, out, err));
-    TRY(try_key(k, BY_OLD_TIME, (uint64_t)f->modified_ns, f, out, err));
+    uint64_t key;
+    for (size_t at = 0; upgrade_next_file_key(f, &at, &key);) TRY(try_key(k, BY_STAND_IN, key, f, out, err));
     if (!out->path) return ST_OK;
     /* `f` begins with the text that the known file had at some time. If the known file was later read with more
      * text, which `f` lacks, they are two different files, so `f` does not get its id. */
