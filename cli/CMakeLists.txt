@@ -21,7 +21,7 @@ add_dependencies(mtps_cli mtps_build_id)
 mtps_library(job
   SOURCES job/decide.c job/decide_record.c job/give_way.c job/held_rows.c job/holdout.c job/kept_erasures.c job/inherit.c job/job.c job/job_shape.c job/layout.c
     job/binding.c job/job_device.c job/lend.c job/moved_objects.c job/new_data.c job/own_files.c job/sampled_files.c job/stale_inputs.c
-    job/import_traces.c job/input_format.c job/vectors/table_file.c job/vectors/table_folder.c job/vectors/vector_start.c
+    job/input_format.c job/vectors/table_file.c job/vectors/table_folder.c job/vectors/vector_start.c
     upgrade/older_files.c
   PUBLIC mtps::base mtps::config mtps::worker mtps::ps
   PRIVATE mtps::cli mtps::from_rows mtps::launch mtps::math mtps::raw)

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "cli/job/import_traces.h"
+#include "common/store/ckpt/ckpt_imported.h"
 #include "data/counters/snapshots.h"
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/learnt/label_counts.h"
@@ -175,11 +175,21 @@ static enum status survey_rows(const struct session *s, const struct held_rows_s
     return survey_labels(s, rows.n_inserted > 2 * n_missing, spec, out, err);
 }
 
+static bool may_have_imports(struct ckpt *source)
+{
+    for (size_t i = 0; source && i < ckpt_n_tables(source); i++)
+        if (ckpt_table_got_vectors(source, ckpt_table(source, i)->name)) return true;
+    return false;
+}
+
 enum status held_rows_survey(const struct session *s, const struct held_rows_spec *spec, bool *out, struct error *err)
 {
-    bool has_imported = false;
     TRY(survey_rows(s, spec, out, err));
-    if (*out) TRY(import_traces_find(s, &has_imported, err));
-    *out &= !has_imported;
+    if (!*out || !may_have_imports(s->hot)) return ST_OK;
+    *out = false;
+    log_line(spec->level, "hot",
+             "the source has imported vectors, or descends from a model that is too old to rule them out, "
+             "so the run stays a hot start; %s to train from scratch without them",
+             spec->remedy);
     return ST_OK;
 }

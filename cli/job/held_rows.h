@@ -28,11 +28,11 @@ struct held_rows_spec {
     bool keeps_old_files; /* the old files are known to have their rows, so only their labels are checked */
     bool accepts_deleted; /* a few rows may have been deleted, and not only corrected */
     bool checks_counters; /* the files must also reach back to the first row that the counters hold */
-    enum log_level level; /* of the line on lost labels */
+    enum log_level level; /* of the lines on lost labels and imported vectors */
     const char *remedy;   /* how the user trains from scratch anyway */
 };
-/* Tells whether a training from scratch would lose nothing: the files have the learnt rows and labels, the source has
- * no imported vectors, and no part of the model is frozen. */
+/* Tells whether a training from scratch would lose nothing: the files have the learnt rows and labels, the source
+ * cannot have imported vectors, and no part of the model is frozen. */
 enum status held_rows_survey(const struct session *s, const struct held_rows_spec *spec, bool *out,
                              struct error *err) MUST_USE;
 

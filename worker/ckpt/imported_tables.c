@@ -39,6 +39,8 @@ enum status store_imported(const struct run_parts *state, struct state_arrays *o
         const struct named_array mark = state_bytes(name, s->imported[t] ? "\1" : "", 1);
         if (name) state_arrays_lend(out, &mark, 1);
     }
+    const struct named_array all_marked = state_bytes(CKPT_MARKED, "\1", 1);
+    state_arrays_lend(out, &all_marked, 1);
     for (size_t t = 0; s->scales && t < s->tables->n; t++) {
         if (s->scales[t] == 1) continue;
         const char *name = arena_printf(&out->arena, CKPT_SCALE "%s", s->tables->name[t]);

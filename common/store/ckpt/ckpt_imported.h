@@ -13,9 +13,11 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_IMPORTED "imported/" /* the prefix of a table's one-byte mark: 1 if imported, 0 with counts */
+#define CKPT_IMPORTED "imported/" /* the prefix of a table's one-byte mark: 1 if imported, 0 if perhaps with counts */
 #define CKPT_SCALE "scale/"       /* the prefix of the array with the scale of a table */
 #define CKPT_IMPORT_UUID "import" /* the run_uuid of a checkpoint that has vectors and no model */
+/* The array which says that the tables without a mark have never got vectors. */
+#define CKPT_MARKED "imports_marked"
 
 /* Whether `mtps ckpt import` gave a table vectors without counts of occurrences. The checkpoint's training state
  * must have been read. Older imports have no flag for that, and are known by their run_uuid. */
@@ -28,13 +30,13 @@ static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
     return !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID);
 }
 
-/* Whether the table has ever got imported vectors, also with counts. The checkpoint's training state must have been
- * read. */
+/* Whether the table may have got imported vectors, also with counts. Those need not leave any trace in the rows, so
+ * only the checkpoint's marks can rule them out. Its training state must have been read. */
 static inline bool ckpt_table_got_vectors(struct ckpt *c, const char *table)
 {
     char name[512];
     snprintf(name, sizeof name, CKPT_IMPORTED "%s", table);
-    return ckpt_find_state(c, name) || ckpt_table_is_imported(c, table);
+    return ckpt_find_state(c, name) || !ckpt_find_state(c, CKPT_MARKED);
 }
 
 /* Returns a table's scale, which is 1 if it has none. The checkpoint's training state must have been read. */

@@ -26,7 +26,7 @@ static const struct {
     [STATE_OF_ITEMS] = {.others = {"catalogue", "histories"}},
     [STATE_OF_RATES] = {.others = {"rates/*"}},
     [STATE_OF_RATE_CHANGES] = {.others = {"rate_changes"}},
-    [STATE_OF_IMPORTS] = {.others = {"imported/*", "scale/*"}},
+    [STATE_OF_IMPORTS] = {.others = {"imported/*", "imports_marked", "scale/*"}},
     [STATE_OF_FIRST_TASK] = {.served = {"first_task"}},
     [STATE_OF_PROGRESS] = {.others = {"counts", "reals", "past", "day*", "evicted", "one_pass"}},
     [STATE_OF_BALANCE] = {.others = {"balance_dwa"}},

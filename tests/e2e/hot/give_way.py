@@ -129,12 +129,12 @@ def imported_vectors_are_never_lost():
         stays_hot(heir, CHANGED, GROWN)
 
 
-def import_without_marks(vectors, base, out):
-    """As releases up to 0.16.0 imported vectors with counts."""
-    mtps("ckpt", "import", vectors, base, "-o", out)
-    (state,) = Path(out).glob("checkpoints/step-*/train_state.h5")
+def without_marks(run):
+    """Makes the newest checkpoint like one of releases up to 0.16.0, which did not mark vectors with counts."""
+    state = max(Path(run).glob("checkpoints/step-*/train_state.h5"))
     with h5py.File(state, "r+") as file:
-        del file["state/imported"]
+        for name in {"imported", "imports_marked"} & set(file["state"]):
+            del file["state"][name]
     path = state.with_name("MANIFEST.json")
     manifest = json.loads(path.read_text())
     (entry,) = (f for f in manifest["files"] if f["role"] == "state")
@@ -142,26 +142,29 @@ def import_without_marks(vectors, base, out):
     seal, tail = manifest.pop("sha256"), path.read_text().rpartition(",")[2]
     body = json.dumps(manifest)[:-1]
     path.write_text(body + "," + tail.replace(seal, hashlib.sha256(body.encode()).hexdigest()))
-    return out
+    return run
 
 
-def unmarked_imports_are_known_by_their_traces():
-    mtps("ckpt", "dump", train("data.train=3.csv")[0], "--with-ids", "-o", "few/")
-    untrained = import_without_marks("few/", old, "untrained")
-    stays_hot(untrained, CHANGED)
-    stays_hot(train(f"--from={untrained}", "hot_start.relearn=true")[0], CHANGED)
-    # The heir trains all 50 users again, so only their counts tell.
-    users = "features=[user]"
-    mtps("ckpt", "dump", train(users, "train.epochs=10")[0], "--with-ids", "-o", "many/")
-    counted = import_without_marks("many/", train(users)[0], "counted")
-    stays_hot(train(f"--from={counted}", users, GROWN)[0], users, GROWN, CHANGED)
+def unmarked_imports_are_never_lost():
+    """The vectors have the base's own counts, and are all trained again, so their rows show no trace of the import."""
+    for n, key in enumerate(("features=[user]", "tables.default.optimizer={sgd: {lr: 0.1}}")):
+        base, _ = train(key)
+        mtps("ckpt", "dump", base, "--with-ids", "-o", f"counted{n}/")
+        mtps("ckpt", "import", f"counted{n}/", base, "-o", f"unmarked{n}")
+        source = without_marks(f"unmarked{n}")
+        stays_hot(source, key, CHANGED)
+        stays_hot(train(f"--from={source}", key, GROWN)[0], key, GROWN, CHANGED)
+        train(key, "train.epochs=2", run=source)
+        stays_hot(source, key, "train.epochs=2", CHANGED)
 
 
-def sources_without_imports_leave_no_traces():
-    heir, _ = train(f"--from={train('train.batch_size=512')[0]}", GROWN)
+def a_training_from_scratch_ends_the_doubt():
+    source = without_marks(train()[0])
+    assert "too old to rule them out" in train(f"--from={source}", CHANGED)[1]
+    fresh, _ = train(f"--from={source}", "--load=none", "--until=3", code=STOPPED)
+    train(f"--from={source}", "--load=none", run=fresh)
+    heir, _ = train(f"--from={fresh}", GROWN)
     assert SAID in train(f"--from={heir}", GROWN, CHANGED)[1]
-    masked = "tasks.click.present=like == 1"
-    assert SAID in train(f"--from={train(masked)[0]}", masked, CHANGED)[1]
 
 
 def erasures_stay():
@@ -193,7 +196,7 @@ resumes_ranks_and_previews_agree()
 the_first_training_of_a_holdout_loads_nothing_either()
 other_starts_stay_hot()
 imported_vectors_are_never_lost()
-unmarked_imports_are_known_by_their_traces()
-sources_without_imports_leave_no_traces()
+unmarked_imports_are_never_lost()
+a_training_from_scratch_ends_the_doubt()
 erasures_stay()
 changed_labels_are_named()
