@@ -10,19 +10,22 @@
 
 enum { ACL_MOST_ENTRIES = 8191 }; /* an attribute has at most 64 KiB */
 
+struct acl_entry {
+    uint16_t tag, rights;
+    uint32_t id;
+};
+
 struct acl {
     size_t n;
     struct {
         uint32_t version;
-        struct {
-            uint16_t tag, rights;
-            uint32_t id;
-        } entries[ACL_MOST_ENTRIES];
+        struct acl_entry entries[ACL_MOST_ENTRIES];
     } stored;
 };
 
 /* Reads the ACL of a file or folder. False if it has none. */
 bool acl_read(const char *path, struct acl *out);
+bool acl_read_open(int fd, struct acl *out);
 /* Sets an open file's ACL, and with it its permission bits. False sets errno. */
 bool acl_write(int fd, const struct acl *acl);
 void acl_remove(int fd);
@@ -37,5 +40,12 @@ mode_t acl_named_rights(const struct acl *acl);
 mode_t acl_denied_rights(const struct acl *acl);
 /* Takes all but these rights from the owning group. */
 void acl_limit_group(struct acl *acl, mode_t rights);
+
+/* Drops the entries that cannot be written, because their user or group has no number in the process's user namespace.
+ * The result gives nobody any rights, until the file's mode is set. */
+void acl_keep_writable(struct acl *acl);
+/* Whether `whole` has all entries of `part`, apart from the rights that a file's mode sets. If so, *safe_rights gets
+ * the rights that all its further entries give. Their users fall back on other entries, which must give no more. */
+bool acl_is_part_of(const struct acl *part, const struct acl *whole, mode_t *safe_rights);
 
 #endif

@@ -214,6 +214,21 @@ enum status privacy_write_file(const char *path, const void *data, size_t bytes,
     return atomic_file_close(&f, file_write_all(f.fd, path, data, bytes, err), sync, err);
 }
 
+/* Gives a new file as much as possible of an ACL that it cannot be given whole. A user namespace cannot write entries
+ * of users and groups outside it, so the file keeps those that it has got from its folder, if the old file had them
+ * too. */
+static bool inherit_part(int fd, const struct acl *old, mode_t old_mode)
+{
+    struct acl acl;
+    mode_t rights = 0;
+    if (!acl_read_open(fd, &acl) || !acl_is_part_of(&acl, old, &rights)) {
+        acl = *old;
+        acl_keep_writable(&acl);
+        if (!acl_write(fd, &acl) || !acl_is_part_of(&acl, old, &rights)) rights = 0;
+    }
+    return fchmod(fd, old_mode & (S_IRWXU | rights << 3 | rights)) == 0;
+}
+
 bool privacy_inherit(int fd, const char *path, const struct stat *old)
 {
     struct acl acl;
@@ -222,7 +237,7 @@ bool privacy_inherit(int fd, const char *path, const struct stat *old)
     const mode_t group_rights = has_group ? S_IRWXO : old->st_mode & S_IRWXO;
     if (acl_read(path, &acl)) {
         acl_limit_group(&acl, group_rights);
-        return acl_write(fd, &acl);
+        return acl_write(fd, &acl) || inherit_part(fd, &acl, old->st_mode);
     }
     acl_remove(fd);
     return fchmod(fd, old->st_mode & (S_IRWXU | group_rights << 3 | S_IRWXO)) == 0;

@@ -50,7 +50,8 @@ enum status privacy_write_file(const char *path, const void *data, size_t bytes,
                                struct error *err) MUST_USE;
 
 /* Gives a new file the permissions, group and ACL of the file at `path`, whose status is `old`. If it cannot have that
- * group, its own group gets no more than other users. False sets errno. */
+ * group, its own group gets no more than other users. If it cannot have all of that ACL, it gets fewer readers.
+ * False sets errno. */
 bool privacy_inherit(int fd, const char *path, const struct stat *old) MUST_USE;
 
 #endif
