@@ -7,6 +7,7 @@
 #include "cli/ckpt/ckpt_table.h"
 #include "cli/ckpt/table_ids.h"
 #include "cli/ckpt/table_origin.h"
+#include "cli/job/place.h"
 #include "cli/job/vectors/table_folder.h"
 #include "common/base/log.h"
 #include "common/base/text/nearest.h"
@@ -140,6 +141,7 @@ static enum status import_into(void *arg, struct ckpt *base, struct error *err)
     struct importing *g = arg;
     char *path = NULL;
     if (!g->folder.rows) TRY(read_rows(g, base, err)); /* a retry with another base checkpoint reuses the vectors */
+    TRY(place_create(g->args->output, err));
     TRY(write_checkpoint(g, base, &path, err));
     const struct table_file origin = g->args->table ? g->folder.files[0] : (struct table_file){.path = g->vectors};
     enum status st = table_origin_note(g->args->output, origin, base, err);

@@ -57,10 +57,16 @@ static bool is_unused(const char *run_dir)
     return is;
 }
 
+enum status place_create(const char *run_dir, struct error *err)
+{
+    TRY(file_mkdirs(run_dir, err));
+    if (is_unused(run_dir)) privacy_limit_folder(run_dir);
+    return ST_OK;
+}
+
 enum status place_lock(const struct settings *s, struct place *p, struct error *err)
 {
-    TRY(file_mkdirs(s->run_dir, err));
-    if (is_unused(s->run_dir)) privacy_limit_folder(s->run_dir);
+    TRY(place_create(s->run_dir, err));
     enum status locked = lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err);
     /* Checks that the file system can hold checkpoints, even if locking has failed. An unsuitable one, such as a
      * mounted bucket, may be why the lock file could not be made. */

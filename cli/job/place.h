@@ -27,6 +27,9 @@ struct place {
     struct settings *stage_settings; /* a followed job's current settings, or NULL; the caller destroys them */
 };
 
+/* Creates a run directory. One that is new or empty is closed to whoever cannot read the process's inputs. */
+enum status place_create(const char *run_dir, struct error *err) MUST_USE;
+
 /* The leader calls these in this order. place_lock() locks the run directory, and leaves the run as it is.
  * place_open() opens the log, the mirror and the folder of versions. */
 enum status place_lock(const struct settings *s, struct place *p, struct error *err) MUST_USE;

@@ -11,6 +11,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
 #include "data/feature/values/datum.h"
+#include "data/raw/listing/private_logs.h"
 #include "data/raw/raw_reader.h"
 #include "model/assemble/tables.h"
 
@@ -53,6 +54,7 @@ static enum status read_names(struct reading *r)
                                     .skip_empty_rows = true,
                                     .values = &r->values};
     TRY(raw_expand(&r->source, &r->files, &n_files, r->err));
+    private_logs_note_source(&r->source);
     r->source.files.v = r->files;
     input_format_adapt(&r->source);
     r->source.files.v = &r->file.path;

@@ -5,16 +5,14 @@
  *   vector, or w0, w1, ...    the weights; without these names, all other columns are the weights
  *   count, last_step          optional
  *
- * worker/ckpt/table_dump.h writes such files. The path may also be a folder of parts, as Spark writes it. */
+ * worker/ckpt/table_dump.h writes such files. The path may also be a folder of parts, as Spark writes it.
+ * Its permissions limit those of the command's outputs (private_logs.h). */
 #ifndef MTPS_CLI_JOB_VECTORS_TABLE_FILE_H
 #define MTPS_CLI_JOB_VECTORS_TABLE_FILE_H
 
+#include "data/raw/listing/vector_files.h"
 #include "worker/ckpt/keyed_ids.h"
 #include "worker/ckpt/keyed_rows.h"
-
-struct table_file {
-    const char *table, *path;
-};
 
 /* Reads the file into embedding rows, sorted by key. Their dim is 0 if the file has a list column and no rows.
  * ST_DATA names the row of a number that is not finite, of a vector of another length, or of a repeated id. If

@@ -1,57 +1,15 @@
 #include "cli/job/vectors/table_folder.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
-#include <strings.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/os/file.h"
 #include "common/store/ckpt/ckpt.h"
-#include "common/store/run_dir.h"
 #include "data/raw/io/source_hash.h"
 #include "model/assemble/tables.h"
-
-/* ---- names ---- */
-
-static const char *const compressions[] = {".gz", ".gzip", ".zst", ".zstd", ".xz", ".bz2", ".lz4", ".snappy", NULL};
-static const char *const readable[] = {".parquet", ".parq", ".pq", ".csv", ".tsv", ".jsonl", ".ndjson", ".frame", NULL};
-static const char *const foreign[] = {".npy",         ".npz",   ".pkl",     ".pickle", ".pt",  ".pth",
-                                      ".safetensors", ".arrow", ".feather", ".xlsx",   ".orc", NULL};
-
-/* The length of the name's first n bytes without one of these endings. */
-static size_t without(const char *name, size_t n, const char *const *endings)
-{
-    for (; *endings; endings++) {
-        const size_t k = strlen(*endings);
-        if (n > k && !strncasecmp(name + n - k, *endings, k)) return n - k;
-    }
-    return n;
-}
-
-/* The length of the table's name in a file's name, or 0 if the file has another ending. */
-static size_t stem_of(const char *name, const char *const *endings)
-{
-    const size_t n = without(name, strlen(name), compressions);
-    const size_t stem = without(name, n, endings);
-    return stem < n ? without(name, stem, compressions) : 0;
-}
-
-static const char *table_of(struct arena *a, const char *prefix, const char *name, size_t n)
-{
-    char *table = arena_printf(a, "%s%.*s", prefix, (int)n, name);
-    char *to = table;
-    for (const char *c = table; c && *c; c++) {
-        const bool is_escape = !strncmp(c, "%25", 3) || !strncmp(c, "%2F", 3) || !strncmp(c, "%2E", 3);
-        if (!is_escape) {
-            *to++ = *c;
-            continue;
-        }
-        *to++ = (char)strtol((const char[]){c[1], c[2], '\0'}, NULL, 16);
-        c += 2;
-    }
-    if (to) *to = '\0';
-    return table;
-}
 
 void table_folder_put_stem(const char *folder, const char *table, struct buffer *out)
 {
@@ -65,24 +23,6 @@ void table_folder_put_stem(const char *folder, const char *table, struct buffer 
 }
 
 /* ---- listing ---- */
-
-static bool is_run(const char *path)
-{
-    char part[PATH_MAX];
-    return ckpt_is(path) || file_exists(run_dir_path(part, path, RUN_CHECKPOINTS)) ||
-           file_exists(run_dir_path(part, path, RUN_STATUS));
-}
-
-static bool has_parts(const char *folder)
-{
-    const char **names = NULL;
-    size_t n = 0;
-    bool has = false;
-    if (is_run(folder) || file_list(folder, &names, &n, NULL) != ST_OK) return false;
-    for (size_t i = 0; i < n; i++) has |= !strncmp(names[i], "part", strlen("part")) && stem_of(names[i], readable);
-    mem_free((void *)names);
-    return has;
-}
 
 const struct table_file *table_folder_find(const struct table_folder *f, const char *table)
 {
@@ -104,56 +44,23 @@ enum status table_folder_add(struct table_folder *f, struct table_file file, str
     return ST_OK;
 }
 
-static enum status list_folder(struct table_folder *f, const char *folder, const char *prefix, struct error *err);
-
-/* Adds the tables of one entry of a folder. `prefix` is the beginning of their names, such as "wide/". */
-static enum status list_entry(struct table_folder *f, const char *path, const char *prefix, const char *name,
-                              struct error *err)
+static enum status take_file(void *folder, struct table_file file, bool is_readable, struct error *err)
 {
-    size_t stem = stem_of(name, readable);
-    if (!stem && file_is_dir(path)) {
-        const bool has_tables =
-            *prefix ? !strcmp(prefix, MODEL_OWN_PREFIX) : !strcmp(name, "wide") || !strcmp(name, "own_dim");
-        if (has_parts(path))
-            stem = strlen(name);
-        else if (has_tables)
-            return list_folder(f, path, arena_printf(&f->arena, "%s%s/", prefix, name), err);
-    }
-    if (stem) return table_folder_add(f, (struct table_file){table_of(&f->arena, prefix, name, stem), path}, err);
-    stem = stem_of(name, foreign);
-    if (stem && !f->foreign.path) f->foreign = (struct table_file){table_of(&f->arena, prefix, name, stem), path};
+    struct table_folder *f = folder;
+    if (is_readable) return table_folder_add(f, file, err);
+    if (!f->foreign.path) f->foreign = file;
     return ST_OK;
-}
-
-static enum status list_folder(struct table_folder *f, const char *folder, const char *prefix, struct error *err)
-{
-    const char **names = NULL;
-    size_t n = 0;
-    if (!prefix) return arena_status(&f->arena, "names of tables", err);
-    TRY(file_list(folder, &names, &n, err));
-    enum status st = ST_OK;
-    const char *slash = folder[strlen(folder) - 1] == '/' ? "" : "/";
-    for (size_t i = 0; st == ST_OK && i < n; i++) {
-        const char *path = arena_printf(&f->arena, "%s%s%s", folder, slash, names[i]);
-        if (path && *names[i] != '.') st = list_entry(f, path, prefix, names[i], err);
-    }
-    mem_free((void *)names);
-    return st == ST_OK ? arena_status(&f->arena, "names of tables", err) : st;
 }
 
 static enum status list(struct table_folder *f, const char *path, struct error *err)
 {
-    const char *slash = strrchr(path, '/');
-    if (file_is_dir(path)) return list_folder(f, path, "", err);
-    if (!file_exists(path)) return error_set(err, ST_NOINPUT, "%s does not exist", path);
-    return list_entry(f, path, "", slash ? slash + 1 : path, err);
+    return ckpt_is(path) ? ST_OK : vector_files_visit(path, &f->arena, take_file, f, err);
 }
 
 bool table_folder_is(const char *path)
 {
     struct table_folder f = {0};
     struct error ignored;
-    if (!file_exists(path) || is_run(path)) return false;
     (void)list(&f, path, &ignored); /* whoever reads the folder reports a failure */
     const bool has_tables = f.n || f.foreign.path;
     table_folder_close(&f);
@@ -174,7 +81,7 @@ enum status table_folder_list(const char *path, struct table_folder *out, struct
         error_set(err, ST_DATA, "%s: a dump into this folder has not finished, so it may mix two models", path);
         return error_hint(err, ST_DATA, "repeat `mtps ckpt dump` with all tables");
     }
-    if (!is_run(path)) TRY(list(out, path, err));
+    TRY(list(out, path, err));
     if (out->n) return ST_OK;
     if (out->foreign.path) return table_folder_refuse_format(out->foreign.path, err);
     error_set(err, ST_NOINPUT, "%s has no vectors", path);
@@ -211,7 +118,7 @@ static void add_samples_of_parts(struct source_hash *hash, const char *folder)
     char path[PATH_MAX];
     if (file_list(folder, &names, &n, NULL) != ST_OK) return;
     for (size_t i = 0; i < n; i++)
-        if (stem_of(names[i], readable) && snprintf(path, sizeof path, "%s/%s", folder, names[i]) < PATH_MAX)
+        if (vector_files_can_read(names[i]) && snprintf(path, sizeof path, "%s/%s", folder, names[i]) < PATH_MAX)
             add_sample(hash, path);
     mem_free((void *)names);
 }

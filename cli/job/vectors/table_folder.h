@@ -1,9 +1,4 @@
-/* A folder of vectors has a file for each embedding table (table_file.h), whose name is that of the table:
- *
- *   user_id.parquet   item.csv.gz   wide/item.parquet   own_dim/like/item.parquet   author/part-00000.parquet
- *
- * A name's '%', and any '/' or leading '.' that is its own, are written as %25, %2F and %2E. Files with other
- * endings are no tables. One file may stand for a folder that has only this file. */
+/* Lists, checks and reads a folder of vectors (data/raw/listing/vector_files.h). */
 #ifndef MTPS_CLI_JOB_VECTORS_TABLE_FOLDER_H
 #define MTPS_CLI_JOB_VECTORS_TABLE_FOLDER_H
 

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/config/sources.h"
+#include "data/raw/listing/vector_files.h"
 #include "data/raw/raw.h"
 
 static void note_pattern(const struct source_cfg *source, const char **pattern, struct readers *into)
@@ -42,10 +43,26 @@ const struct readers *private_logs_of_rows(const struct settings *s, const struc
     return room;
 }
 
+static enum status note_vectors(UNUSED void *arg, struct table_file file, bool is_readable, UNUSED struct error *err)
+{
+    if (is_readable) private_logs_note_source(&(struct source_cfg){.files = {.v = &file.path, .n = 1}});
+    return ST_OK;
+}
+
+/* Notes the run or the vectors that a hot start reads. The start itself reports what cannot be listed. */
+static void note_start(const char *from)
+{
+    struct arena arena = {0};
+    struct error ignored;
+    privacy_note_model(from);
+    UNUSED const enum status st = vector_files_visit(from, &arena, note_vectors, NULL, &ignored);
+    arena_close(&arena);
+}
+
 void private_logs_note(const struct settings *s)
 {
     const struct source_cfg *source;
-    if (s->hot_start.from) privacy_note_model(s->hot_start.from);
+    if (s->hot_start.from) note_start(s->hot_start.from);
     for (size_t i = 0; (source = settings_source(s, i)); i++) private_logs_note_source(source);
 }
 

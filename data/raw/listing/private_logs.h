@@ -1,5 +1,5 @@
-/* Tells common/base/os/privacy.h which logs and side tables a command reads, so that their permissions limit those
- * of its outputs. Objects, the output of a command and stored data frames set no limit. */
+/* Tells common/base/os/privacy.h which logs, side tables and vectors a command reads, so that their permissions limit
+ * those of its outputs. Objects, the output of a command and stored data frames set no limit. */
 #ifndef MTPS_DATA_RAW_LISTING_PRIVATE_LOGS_H
 #define MTPS_DATA_RAW_LISTING_PRIVATE_LOGS_H
 
@@ -14,7 +14,7 @@ void private_logs_note_source(const struct source_cfg *source);
  * from other inputs into the rows. */
 const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source,
                                            struct readers *room);
-/* Tells common/base/os/privacy.h that all sources are inputs, and so is the run that a hot start reads. */
+/* Tells common/base/os/privacy.h that all sources are inputs, and so are the run or the vectors of a hot start. */
 void private_logs_note(const struct settings *s);
 /* Registers all inputs as private_logs_note() does. If this process then creates the run directory or the folder of
  * published versions, it is closed to users who cannot read those inputs. Colleagues may share the cache, so its

@@ -42,6 +42,29 @@ chmod 700 log
 expect_exit 0 "a log in a closed folder is learnt" train closed
 same "  in private" "$(modes closed)" 700
 
+begin vectors
+expect_exit 0 "a model gives its vectors" eval 'train base && "$MTPS" ckpt dump base --with-ids -o vectors/'
+install -m 600 /dev/null vectors/notes.md
+expect_exit 0 "a run starts from public vectors" train public --from vectors
+expect_exit 0 "  and they are imported" "$MTPS" ckpt import vectors -o imported
+same "  and a private file beside them closes nothing" "$(modes public imported)" "755 755"
+chmod 600 vectors/user.*
+expect_exit 0 "a run starts from private vectors" train private --from vectors --publish published
+expect_exit 0 "  and a night" "$MTPS" retrain job.yaml --set hot_start.from=vectors --test test.csv --publish nightly --runs nights
+expect_exit 0 "  and a comparison" "$MTPS" compare -c job.yaml --set hot_start.from=vectors --vary train.epochs=1,2 --seeds 1 \
+    --set data.eval=test.csv -o compared
+expect_exit 0 "  and they are imported" "$MTPS" ckpt import vectors -o alone
+mkdir prepared
+expect_exit 0 "  also into a public model" "$MTPS" ckpt import vectors base -o prepared
+same "  all in private" "$(modes private published nights nightly compared alone prepared)" "700 700 700 700 700 700 700"
+expect_exit 0 "only their public table is imported" "$MTPS" ckpt import vectors base --table item -o items
+expect_exit 0 "  also into the private model" "$MTPS" ckpt import vectors private --table item -o mixed
+same "  which alone closes the result" "$(modes items mixed)" "755 700"
+mkdir -p parts/user && printf 'id,w0,w1\nu1,1,2\n' >parts/user/part-0.csv && printf 'id,w0,w1\nu2,3,4\n' >parts/user/part-1.csv
+chmod 600 parts/user/part-1.csv
+expect_exit 0 "one part of a table is private" train parted --from parts
+same "  and so is the run" "$(modes parted)" 700
+
 begin project
 chmod 700 . && mkdir ../scratch
 expect_exit 0 "a job starts in a closed folder" train inside
@@ -117,9 +140,29 @@ readers() { # FILE; of a member of the team, and one of Ann's own group
         setpriv --reuid 61003 --regid $group --clear-groups cat "$1" >/dev/null 2>&1 && echo $group
     done | xargs
 }
+contained() { # FILE; Ann scores in a user namespace in which her team has no number
+    echo old >"$1"
+    HOME=$PWD setpriv --reuid 61001 --regid 61001 --groups 61000 unshare --user --map-current-user \
+        "$work/mtps" predict published test.csv -o "$1" &>/dev/null && ! grep -q old "$1" && echo "replaced for [$(readers "$1")]"
+}
+replaced_in_container() {
+    if ! setpriv --reuid 61001 --regid 61001 --clear-groups unshare --user --map-current-user true 2>/dev/null; then
+        skip_cases "there are no user namespaces"
+        return
+    fi
+    mkdir -m 777 mounted && acl mounted default 0 7
+    touch mounted/{usual,withdrawn}.csv {shared,barred}.csv && chown 61001:61001 mounted/*.csv {shared,barred}.csv
+    acl mounted/withdrawn.csv access 0 0
+    acl shared.csv access 4 4 && acl barred.csv access 4 0 4
+    same "a container's file keeps the team of its folder" "$(contained mounted/usual.csv)" "replaced for [61000]"
+    same "  but not one that was shut out" "$(contained mounted/withdrawn.csv)" "replaced for []"
+    same "  in another folder it loses the team" "$(contained shared.csv)" "replaced for [61001]"
+    same "  and stays closed to a team that it has denied" "$(contained barred.csv)" "replaced for []"
+}
 if acl scores.csv access 0 4 2>/dev/null; then
     rescore >/dev/null
     same "  and it keeps its ACL" "$(readers scores.csv)" 61000
+    replaced_in_container
     chown 61001:61001 test.csv && acl test.csv access 0 4
     mkdir -m 777 team && acl team default 0 7
     expect_exit 0 "an ACL gives a file to the team" ann predict published test.csv -o masked.csv
