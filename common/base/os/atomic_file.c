@@ -135,7 +135,7 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes, 
 /* What the name of a temporary file tells. */
 struct temp_name {
     size_t target_length; /* the length of the final name; 0 if this is no temporary file */
-    const char *holder;   /* the writing process, as holder_name() names it; NULL in files of earlier releases */
+    const char *holder;   /* the writing process, as holder_name() names it */
 };
 
 /* Returns the length of what precedes ".xxxxxxxx.tmp", or 0 if the name ends otherwise. */
@@ -155,7 +155,7 @@ static struct temp_name read_name(const char *name)
     const char *dot = memrchr(name, '.', stem);
     int n = dot ? holder_name_length(dot + 1) : 0;
     if (n && dot + 1 + n == name + stem) return (struct temp_name){(size_t)(dot - name), dot + 1};
-    return (struct temp_name){stem, NULL};
+    return (struct temp_name){0};
 }
 
 /* Returns the seconds since a file was last written, or 0 if unknown. A file server's clock may differ from this
@@ -174,9 +174,7 @@ static double age_of(int fd, const char *dir)
 
 static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
-    enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
-    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* no writer is named or holds the lock */
-    enum holder_state state = holder_state(name->holder ? name->holder : "", lock);
+    enum holder_state state = holder_state(name->holder, file_lock(fd, FILE_LOCK_EXCLUSIVE));
     if (state == HOLDER_OUT_OF_SIGHT) return age_of(fd, dir) > ABANDONED_S;
     return state == HOLDER_GONE;
 }

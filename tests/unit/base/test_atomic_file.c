@@ -126,8 +126,10 @@ static void sweeps_by_name_and_age(void **state)
         const char *name;
         bool old;
         int removed_by;
-    } files[] = {{"a.csv.0123abcd.tmp", false, BESIDE},
-                 {"a.csv2.0123abcd.tmp", false, WHOLE_FOLDER},
+    } files[] = {{"a.csv.1-2-3-4.0123abcd.tmp", true, BESIDE},
+                 {"a.csv2.1-2-3-4.0123abcd.tmp", true, WHOLE_FOLDER},
+                 {"a.csv.1-2-3-5.0123abcd.tmp", false, NEVER},
+                 {"a.csv.0123abcd.tmp", true, NEVER},
                  {"a.csv.tmp-copy", true, NEVER},
                  {"a.csv", true, NEVER}};
     enum { N = sizeof files / sizeof *files };
