@@ -163,6 +163,13 @@ static enum status settle_loss(const struct settling *x, const struct task_cfg *
     return st;
 }
 
+static enum status settle_task(const struct settling *x, const struct task_cfg *t, struct error *err)
+{
+    const struct guess_column *c = guess_find(x->guess, t->label.text);
+    if (open_keys_has_loss(x->s, t)) TRY(settle_loss(x, t, err));
+    return c && c->stripped ? open_keys_note_label(x->s, t->name, c->stripped, err) : ST_OK;
+}
+
 /* ---- a share of the rows ---- */
 
 /* Whether an automatic train/test split keeps all rows with one value of data.group on the same side. It does if a
@@ -244,7 +251,7 @@ static enum status want_columns(struct settling *x, struct error *err)
     for (size_t i = 0; i < x->schema->n_features; i++)
         if (open_keys_has_feature(s, x->schema->features[i].cfg)) TRY(want_column(x, x->schema->features[i].name, err));
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
-        if (open_keys_has_loss(s, t)) TRY(want_column(x, t->label.text, err));
+        if (open_keys_has_label(s, t)) TRY(want_column(x, t->label.text, err));
     return ST_OK;
 }
 
@@ -317,7 +324,7 @@ static enum status note_findings(struct settling *x, struct error *err)
             TRY(settle_feature(x, x->schema->features[i].name, err));
     if (x->tells) tell_features(x);
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
-        if (open_keys_has_loss(s, t)) TRY(settle_loss(x, t, err));
+        if (open_keys_has_label(s, t)) TRY(settle_task(x, t, err));
     return open_keys_share(s) ? settle_share(x, err) : ST_OK;
 }
 

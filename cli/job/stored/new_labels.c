@@ -249,15 +249,15 @@ static enum status ask_rows(struct settling *x, bool tells, struct settings **ou
     return ST_OK;
 }
 
-/* Writes an added task into the configuration with its inferred loss spelt out, so that a resume need not sample
- * rows to infer it again. */
+/* Writes an added task into the configuration with its inferred label and loss spelt out, so that a resume need not
+ * sample rows to infer them again. */
 static void put_task(struct settling *x, struct added_task *t, const struct settings *s)
 {
     const struct node *chosen = node_get(config_node(s, "tasks"), t->name);
     const char *loss = node_get(chosen, "loss")->text, *scale = node_get(chosen, "standardize")->text;
     const char *quote = strcmp(scale, "auto") ? "" : "\"";
     struct key_changes label = {.arena = x->arena};
-    key_changes_put_text(&label, "", t->label);
+    key_changes_put_text(&label, "", node_get(chosen, "label")->text);
     key_changes_put(&x->keys, t->key,
                     label.failed ? NULL
                                  : arena_printf(x->arena, "{\"label\": %s, \"loss\": \"%s\", \"standardize\": %s%s%s}",

@@ -64,16 +64,22 @@ static bool is_computed(const struct node *feature)
     return node_get(feature, "expr") || node_get(feature, "cross") || node_get(feature, "column");
 }
 
-/* Whether the feature `name` reads its own column, if only through strip_currency(), as a plain column does. */
-static bool is_plain(const struct node *feature, const char *name)
+/* Whether the expression is a call of strip_currency() on the column `name`. Both may be NULL. */
+static bool strips_column(const char *at, const char *name)
 {
     static const char CALL[] = "strip_currency(";
-    const char *at = text_of(node_get(feature, "expr"));
-    if (!at || strncmp(at, CALL, strlen(CALL)) != 0) return !is_computed(feature);
+    if (!at || !name || strncmp(at, CALL, strlen(CALL)) != 0) return false;
     at += strlen(CALL);
     const bool is_quoted = *at == '`';
     for (at += is_quoted; *name && *at == *name; name++) at += *name == '`' && at[1] ? 2 : 1;
-    return !*name && *at == (is_quoted ? '`' : ',');
+    const char *end = strchr(at, ')');
+    return !*name && *at == (is_quoted ? '`' : ',') && end && !end[1];
+}
+
+/* Whether the feature `name` reads its own column, if only through strip_currency(), as a plain column does. */
+static bool is_plain(const struct node *feature, const char *name)
+{
+    return !is_computed(feature) || strips_column(text_of(node_get(feature, "expr")), name);
 }
 
 /* Whether a feature's kind must still be inferred from the data. A later file or --set may have given the kind of a
@@ -84,9 +90,14 @@ static bool is_open_feature(const struct node *entry)
            !node_get(entry, "split") && !node_get(entry, "table");
 }
 
+static bool has_plain_label(const struct node *task)
+{
+    return task && task->is_open && !node_get(task, "retrieve");
+}
+
 static bool is_open_task(const struct node *task)
 {
-    return task && task->is_open && !node_get(task, "loss") && !node_get(task, "retrieve");
+    return has_plain_label(task) && !node_get(task, "loss");
 }
 
 bool open_keys_exist(const struct settings *s)
@@ -100,6 +111,11 @@ bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f
     const struct node *features = child(s->tree->written, "features");
     size_t i = (size_t)(f - s->features);
     return features && i < features->n && is_open_feature(features->items[i]);
+}
+
+bool open_keys_has_label(const struct settings *s, const struct task_cfg *t)
+{
+    return has_plain_label(child(child(s->tree->written, "tasks"), t->name));
 }
 
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t)
@@ -276,6 +292,13 @@ enum status open_keys_note_task(struct settings *s, const char *name, const char
     TRY(parse_finding(s, keys, &task, err));
     TRY(derived_put_text(s->arena, task, "reason", reason, task->at, err));
     return node_put(s->arena, tasks, name, task->at, task) ? ST_OK : config_no_memory(err);
+}
+
+enum status open_keys_note_label(struct settings *s, const char *task, const char *expr, struct error *err)
+{
+    if (!child(child(s->tree->found, "tasks"), task)) TRY(open_keys_note_task(s, task, "{}", "its loss is given", err));
+    struct node *found = child(child(s->tree->found, "tasks"), task);
+    return derived_put_text(s->arena, found, "label", expr, found->at, err);
 }
 
 enum status open_keys_note_message(struct settings *s, const char *task, const char *text, bool is_warning,
@@ -498,20 +521,32 @@ static bool differ_in_kind(const struct node *a, const struct node *b)
     return a && b && !strcmp(loss_of(a), "bce") != !strcmp(loss_of(b), "bce");
 }
 
-static enum status fill_losses(const struct filling *f, struct node *tasks)
+/* Lets a task read its column through strip_currency(), if the task `from` does. `from` may be NULL. */
+static enum status fill_label(const struct filling *f, const struct node *from, struct node *task)
+{
+    const struct node *column = node_get(task, "label");
+    const char *expr = text_of(child(from, "label"));
+    return strips_column(expr, text_of(column)) ? derived_put_text(f->arena, task, "label", expr, column->at, f->err)
+                                                : ST_OK;
+}
+
+static enum status fill_tasks(const struct filling *f, struct node *tasks)
 {
     static const char *const keys[] = {"loss", "standardize", NULL};
     for (size_t k = 0; tasks && k < tasks->n; k++) {
         struct node *task = tasks->items[k];
-        if (!is_open_task(task)) continue;
+        if (!has_plain_label(task)) continue;
         const char *name = tasks->keys[k]->text, *old = earlier_task_name(f->s->tree->written, f->earlier, name);
         const struct node *from = child(child(f->earlier, "tasks"), old),
                           *found = child(child(f->found, "tasks"), name);
+        TRY(fill_label(f, from, task));
+        const bool has_same_label = node_equal(node_get(task, "label"), child(from, "label"));
+        if (!has_same_label) TRY(fill_label(f, found, task));
+        if (!is_open_task(task)) continue;
         /* A task inherits the loss of its counterpart in the checkpoint if both have the same label. If
          * hot_start.rename makes them counterparts, the labels may differ, provided that both are binary or neither
          * is. */
-        const bool is_same_task = (from && !node_get(tasks, old) && !differ_in_kind(from, found)) ||
-                                  node_equal(node_get(task, "label"), child(from, "label"));
+        const bool is_same_task = (from && !node_get(tasks, old) && !differ_in_kind(from, found)) || has_same_label;
         if (!is_same_task || child(from, "retrieve")) from = found;
         TRY(copy_missing(f, from, keys, task));
         const struct decision loss = {"tasks.*.loss", .of = name, .key = "tasks.*.loss"};
@@ -598,7 +633,7 @@ enum status open_keys_fill(const struct settings *s, struct node *root, const st
 {
     const struct filling f = {s, s->arena, earlier, s->tree->found, err};
     TRY(fill_features(&f, root));
-    TRY(fill_losses(&f, node_get(root, "tasks")));
+    TRY(fill_tasks(&f, node_get(root, "tasks")));
     TRY(fill_repeats(&f, root));
     TRY(fill_decimal(&f, node_get(root, "data")));
     return fill_share(&f, root);

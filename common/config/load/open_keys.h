@@ -1,7 +1,7 @@
 /* The keys that a short file leaves open, because only its rows can settle them:
  *
  *   features: [price]     whether the column has ids, numbers or lists
- *   tasks: [watch_time]   the loss
+ *   tasks: [watch_time]   the loss, and whether the column has a currency sign
  *   holdout: 0.2          the condition that chooses the rows; the same for `eval: 0.2`
  *   retrieve: {item: x}   keep_seen
  *   no data.decimal       the sign, where the rows need one, in any file
@@ -23,6 +23,8 @@ bool open_keys_exist(const struct settings *s);
  * answers are valid only until those keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
+/* Whether the task is in a short form, with or without a loss, so that its column may have a currency sign. */
+bool open_keys_has_label(const struct settings *s, const struct task_cfg *t);
 /* Whether retrieve.keep_seen, which lets users be shown items that they have seen, is to be inferred from the data.
  * It is for a retrieval model with data.user that sets neither that key nor retrieve.seen. */
 bool open_keys_has_repeats(const struct settings *s);
@@ -61,6 +63,8 @@ size_t open_keys_found_ids(const struct settings *s);
 enum status open_keys_note_repeats(struct settings *s, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,
                                 struct error *err) MUST_USE;
+/* Lets the task read its column through `expr`, a call of strip_currency(). Note its loss before. */
+enum status open_keys_note_label(struct settings *s, const char *task, const char *expr, struct error *err) MUST_USE;
 /* Stores a message about the loss that was inferred for this task. open_keys_tell_losses() logs it later, because a
  * checkpoint may still bring another loss. */
 enum status open_keys_note_message(struct settings *s, const char *task, const char *text, bool is_warning,

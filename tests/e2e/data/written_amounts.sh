@@ -62,6 +62,25 @@ log 600 '"$" grouped(n + 500, ",")' >log.csv
 expect_error 65 'data.decimal' "whole amounts are no lists" "$MTPS" train -q job.yaml --run-dir whole
 learns_like "  but numbers" whole_point --set data.decimal=point
 
+# ---- a currency sign in a label
+log 600 'i % 3 ? 0 : n ".25"' >clean.csv && log 600 'i % 3 ? 0 : "$" grouped(n, ",") ".25"' >log.csv
+for tasks in '[buy, price]' '{buy: buy, spent: price}' '{buy: buy, price: {loss: mse, standardize: true}}'; do
+    sed "s/^tasks: .*/tasks: $tasks/; s/^features: .*/features: [item, z]/; s/^model: .*/model: mmoe/" job.yaml >amount.yaml
+    rm -rf amount && config=amount.yaml train_clean
+    config=amount.yaml train amount --until 1
+    config=amount.yaml learns_like "a resumed run with the tasks $tasks" amount
+done
+config=amount.yaml train amount_next --set hot_start.from=amount --set data.train.files=clean.csv
+check "a hot start keeps the label's sign" grep -q strip_currency amount_next/config.yaml
+sed 's/^tasks: .*/tasks: [buy]/' amount.yaml >base.yaml && config=base.yaml train base
+for file in clean log; do
+    expect_exit 0 "the label of $file.csv can be added" \
+        "$MTPS" train -q --from base --add-task price --load embeddings --data $file.csv --run-dir added_$file
+done
+same_bytes "  with the same scores" <(scores added_clean clean.csv) <(scores added_log log.csv)
+log 600 '(i % 2 ? "$" : "€") n ".25"' >log.csv && config=amount.yaml train two_labels
+same "a label with two currencies is refused" 65 "$code"
+
 # ---- thousands separators: one late row has one, after more bad rows than are shown
 sed -i 's/^features: .*/features: [item, {name: price, kind: dense}, {name: z, kind: dense}]/' job.yaml
 dirty() { log 400 "i == 390 ? \"$1\" : i < 12 ? \"x\" : n % 1000" "$2"; }
