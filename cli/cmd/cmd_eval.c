@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
+#include "data/prepared/identity/eval_copies.h"
 #include "data/raw/raw.h"
 
 enum { MAX_COLUMNS = 64, MAX_FILES = 4096, EXIT_WORSE = 1 };
@@ -24,10 +25,9 @@ struct rows {
     enum session_use use;
     unsigned open; /* the training rows' header line names the columns of both */
 };
-static const struct rows all_rows[] = {
-    {"eval", "data.eval", SESSION_EVAL, SESSION_EVAL},
-    {"valid", "data.valid", SESSION_VALID, SESSION_VALID | SESSION_TRAIN},
-    {"train", "data.train", SESSION_TRAIN, SESSION_TRAIN}};
+static const struct rows all_rows[] = {{"eval", "data.eval", SESSION_EVAL, SESSION_EVAL},
+                                       {"valid", "data.valid", SESSION_VALID, SESSION_VALID | SESSION_TRAIN},
+                                       {"train", "data.train", SESSION_TRAIN, SESSION_TRAIN}};
 
 struct args {
     struct scoring_args scoring;
@@ -46,19 +46,14 @@ struct args {
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
-    if (cli_given(p, "on") && a->n_files)
-        return cli_refuse(p, "--on cannot be combined with data files");
-    if (cli_given(p, "ckpt") && cli_given(p, "bundle"))
-        return cli_refuse(p, "give only one of --ckpt and --bundle");
-    if (a->against && !a->n_files)
-        return cli_refuse(p, "--against needs test files after the bundle");
+    if (cli_given(p, "on") && a->n_files) return cli_refuse(p, "--on cannot be combined with data files");
+    if (cli_given(p, "ckpt") && cli_given(p, "bundle")) return cli_refuse(p, "give only one of --ckpt and --bundle");
+    if (a->against && !a->n_files) return cli_refuse(p, "--against needs test files after the bundle");
     for (size_t i = 0; a->against && i < a->n_files; i++)
         if (!strcmp(a->files[i], "-"))
-            return cli_refuse(
-                p, "--against reads the rows several times, so it needs files");
+            return cli_refuse(p, "--against reads the rows several times, so it needs files");
     a->is_bundle = cli_given(p, "bundle");
-    a->given = (struct rows){"eval", a->n_files == 1 ? a->files[0] : "--data",
-                             SESSION_EVAL, SESSION_EVAL};
+    a->given = (struct rows){"eval", a->n_files == 1 ? a->files[0] : "--data", SESSION_EVAL, SESSION_EVAL};
     a->on = a->n_files ? &a->given : &all_rows[a->split];
     return ST_OK;
 }
@@ -66,23 +61,17 @@ static enum status check_options(struct cli_parser *p)
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
     {"bundle", 'u', "DIR", AS_TEXT(scoring.ckpt), .address = true,
-     .help =
-         "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
+     .help = "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
     {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"), .address = true,
-     .help =
-         "files to evaluate on, or - for standard input; file arguments work without '--data'"},
+     .help = "files to evaluate on, or - for standard input; file arguments work without '--data'"},
     {"against", 0, "DIR", AS_TEXT(against), .address = true,
-     .help =
-         "compare the bundle with the newest version in DIR on the given files, and exit with 1 if it is clearly "
-         "worse in any task"},
-    {"by", 'b', "EXPR", AS_TEXT(by),
-     .help = "also print the metrics for each value of this column or expression"},
+     .help = "compare the bundle with the newest version in DIR on the given files, and exit with 1 if it is clearly "
+             "worse in any task"},
+    {"by", 'b', "EXPR", AS_TEXT(by), .help = "also print the metrics for each value of this column or expression"},
     {"on", 0, "eval|valid|train", AS_CHOICE(split),
-     .help =
-         "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
-         "is the training rows without the validation rows"},
-    {"uncalibrated", AS_FLAG(uncalibrated),
-     .help = "measure the scores without the checkpoint's calibration"},
+     .help = "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
+             "is the training rows without the validation rows"},
+    {"uncalibrated", AS_FLAG(uncalibrated), .help = "measure the scores without the checkpoint's calibration"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -91,13 +80,12 @@ static const struct cli_syntax command_line = {
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "PATH [FILE...]",
-    .about =
-        "Print the metrics of a checkpoint or a bundle on data.eval or on all rows of the given files. "
-        "The configuration is read from the model; -c and --set override it. --on, --by and "
-        "--uncalibrated need a checkpoint.\v"
-        "Examples:\n"
-        "  mtps eval runs/my\n"
-        "  mtps eval runs/my new.csv --json"};
+    .about = "Print the metrics of a checkpoint or a bundle on data.eval or on all rows of the given files. "
+             "The configuration is read from the model; -c and --set override it. --on, --by and "
+             "--uncalibrated need a checkpoint.\v"
+             "Examples:\n"
+             "  mtps eval runs/my\n"
+             "  mtps eval runs/my new.csv --json"};
 
 static struct dataset *data_of(const struct args *a, const struct session *s)
 {
@@ -105,8 +93,8 @@ static struct dataset *data_of(const struct args *a, const struct session *s)
     return a->on->use == SESSION_TRAIN ? s->train : s->eval;
 }
 
-static enum status measure(const struct args *a, struct job *j, const char *path,
-                           const struct text_cfg *by, struct error *err)
+static enum status measure(const struct args *a, struct job *j, const char *path, const struct text_cfg *by,
+                           struct error *err)
 {
     json_t *result = NULL;
     const struct measure_spec spec = {.data = data_of(a, j->session),
@@ -128,21 +116,17 @@ static bool lacks_column(const struct data_cfg *data, const char *name)
 {
     struct raw_columns columns;
     struct error unused;
-    if (!data->eval.files.n ||
-        raw_columns_read(data, &data->eval, &columns, &unused) != ST_OK)
-        return false;
+    if (!data->eval.files.n || raw_columns_read(data, &data->eval, &columns, &unused) != ST_OK) return false;
     bool lacks = true;
     for (size_t i = 0; i < columns.n; i++) lacks &= strcmp(columns.names[i], name) != 0;
     raw_columns_close(&columns);
     return lacks;
 }
 
-static enum status check_rows(const struct args *a, const char *path,
-                              const struct settings *s, struct error *err)
+static enum status check_rows(const struct args *a, const char *path, const struct settings *s, struct error *err)
 {
     if (a->by && a->on->use != SESSION_EVAL)
-        return error_set(err, ST_USAGE, "--by works on data.eval only, not with --on %s",
-                         a->on->name);
+        return error_set(err, ST_USAGE, "--by works on data.eval only, not with --on %s", a->on->name);
     if (a->on->use != SESSION_VALID || s->data.valid.given) return ST_OK;
     const struct model_command command = {a->typed, &a->scoring.common, a->scoring.ckpt};
     error_set(err, ST_USAGE, "--on valid: data.valid is not given in the configuration");
@@ -153,16 +137,14 @@ static enum status check_rows(const struct args *a, const char *path,
 /* Whether the run is a calibrated copy without the first training of data.holdout. */
 static bool lacks_first_training(const struct args *a, const struct settings *s)
 {
-    return a->on->use == SESSION_EVAL && s->holdout && !s->data.eval.files.n &&
-           s->calibration.given;
+    return a->on->use == SESSION_EVAL && s->holdout && !s->data.eval.files.n && s->calibration.given;
 }
 
-static enum status hint_at_first_training(const struct args *a, const char *path,
-                                          const struct settings *s, struct error *err)
+static enum status hint_at_first_training(const struct args *a, const char *path, const struct settings *s,
+                                          struct error *err)
 {
     const struct model_command command = {a->typed, &a->scoring.common, a->scoring.ckpt};
-    error_hint(err, ST_USAGE,
-               "name files of new rows, or repeat `mtps calibrate` on the original run");
+    error_hint(err, ST_USAGE, "name files of new rows, or repeat `mtps calibrate` on the original run");
     return valid_rows_hint_training(&command, path, s, err);
 }
 
@@ -172,18 +154,13 @@ static struct dataset *only_scored(const struct args *a, const struct job *j)
     return j->is_server || j->settings->retrieve ? NULL : data_of(a, j->session);
 }
 
-static enum status run(const struct args *a, struct job *j, const char *path,
-                       struct error *err)
+static enum status run(const struct args *a, struct job *j, const char *path, struct error *err)
 {
     struct expr *by = NULL; /* parsed here for its columns alone */
     const char *keep[MAX_COLUMNS];
-    struct session_spec data = {.settings = j->settings,
-                                .net = j->net,
-                                .uses = a->on->open,
-                                .keep = keep,
-                                .keep_option = "--by"};
-    struct text_cfg text = {
-        .text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
+    struct session_spec data = {
+        .settings = j->settings, .net = j->net, .uses = a->on->open, .keep = keep, .keep_option = "--by"};
+    struct text_cfg text = {.text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
     enum status st = check_rows(a, path, j->settings, err);
     struct error syntax;
     /* Text that is no expression may still be a column's name, such as "is new". */
@@ -203,9 +180,7 @@ static enum status run(const struct args *a, struct job *j, const char *path,
     }
     if (st == ST_OK) st = scoring_check_rows(j, path, a->on->what, err);
     if (st == ST_OK) st = scoring_load(j, path, a->scoring.ckpt, only_scored(a, j), err);
-    if (st == ST_USAGE && as_column && j->leader &&
-        lacks_column(&j->settings->data, a->by))
-        *err = syntax;
+    if (st == ST_USAGE && as_column && j->leader && lacks_column(&j->settings->data, a->by)) *err = syntax;
     if (st == ST_OK && !j->is_server) st = measure(a, j, path, a->by ? &text : NULL, err);
     expr_destroy(by);
     return st;
@@ -220,19 +195,15 @@ static enum status check_bundle_options(const struct args *a, struct error *err)
     if (a->on->use != SESSION_EVAL) option = "--on";
     if (a->by) option = "--by";
     if (!option) return ST_OK;
-    error_set(err, ST_USAGE, "%s needs a checkpoint, but %s is a bundle", option,
-              a->scoring.ckpt);
-    return error_hint(err, ST_USAGE,
-                      "name the run directory that the bundle was exported from");
+    error_set(err, ST_USAGE, "%s needs a checkpoint, but %s is a bundle", option, a->scoring.ckpt);
+    return error_hint(err, ST_USAGE, "name the run directory that the bundle was exported from");
 }
 
-static enum status compare(const struct args *a, const struct from_bundle_spec *candidate,
-                           bool *is_worse, struct error *err)
+static enum status compare(const struct args *a, const struct from_bundle_spec *candidate, bool *is_worse,
+                           struct error *err)
 {
     json_t *result;
-    TRY(against_compare(
-        &(struct against_spec){.candidate = *candidate, .served = a->against}, &result,
-        err));
+    TRY(against_compare(&(struct against_spec){.candidate = *candidate, .served = a->against}, &result, err));
     *is_worse = findings_are_worse(result);
     if (a->scoring.common.json)
         cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
@@ -244,8 +215,7 @@ static enum status compare(const struct args *a, const struct from_bundle_spec *
 
 static enum status choose_rows(struct args *a, struct settings *s, struct error *err)
 {
-    TRY(idle_keys_warn_in_scoring(s, &a->scoring.common, all_rows[a->split].what,
-                                  a->files, a->n_files, err));
+    TRY(idle_keys_warn_in_scoring(s, &a->scoring.common, all_rows[a->split].what, a->files, a->n_files, err));
     if (a->n_files) s->data.eval = scoring_files(s, a->files, a->n_files, "FILE");
     return ST_OK;
 }
@@ -258,19 +228,18 @@ static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
     TRY(from_bundle_open(a->scoring.ckpt, 0, &a->scoring.common, &model, &settings, err));
     enum status st = choose_rows(a, settings, err);
     from_bundle_use_test_rows(model, settings);
-    const struct from_bundle_spec spec = {model, settings, &settings->data.eval,
-                                          .what = a->on->what};
+    const struct from_bundle_spec spec = {model, settings, &settings->data.eval, .what = a->on->what};
     struct metric_result *metrics = NULL;
     uint64_t rows;
     if (!spec.source->files.n)
-        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"),
-                        "name the files after the bundle");
+        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files after the bundle");
+    if (st == ST_OK)
+        st = eval_copies_leave_out(&(struct eval_copies_spec){settings, spec.source, .warns = true}, NULL, err);
     if (st == ST_OK && a->against) {
         st = compare(a, &spec, is_worse, err);
     } else if (st == ST_OK) {
         st = from_bundle_score(&spec, &rows, &metrics, err);
-        if (st == ST_OK)
-            scoring_print_result(&a->scoring.common, settings, rows, metrics);
+        if (st == ST_OK) scoring_print_result(&a->scoring.common, settings, rows, metrics);
     }
     mem_free(metrics);
     settings_destroy(settings);
@@ -288,27 +257,22 @@ int cmd_eval(int argc, char **argv)
     a.typed = (struct typed_command){argc, argv, NULL};
     const struct copies_of_command copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
-    if (st == ST_OK && !a.is_bundle)
-        st = scoring_settings(&a.scoring, &path, &settings, &err);
-    if (st == ST_NOINPUT && a.scoring.ckpt && !path &&
-        from_bundle_exists(a.scoring.ckpt)) {
+    if (st == ST_OK && !a.is_bundle) st = scoring_settings(&a.scoring, &path, &settings, &err);
+    if (st == ST_NOINPUT && a.scoring.ckpt && !path && from_bundle_exists(a.scoring.ckpt)) {
         a.is_bundle = true;
         err = (struct error){0};
         st = ST_OK;
     }
     if (st == ST_OK && a.is_bundle) {
         bool is_worse = false;
-        if (one_rank_works(copies, a.files, a.n_files, "-"))
-            st = run_bundle(&a, &is_worse, &err);
+        if (one_rank_works(copies, a.files, a.n_files, "-")) st = run_bundle(&a, &is_worse, &err);
         free(a.scoring.common.sets);
         int code = cli_finish(st, &err);
         return code == 0 && is_worse ? EXIT_WORSE : code;
     }
     if (st == ST_OK && a.against) {
-        error_set(&err, ST_USAGE, "--against needs a bundle, but %s is a checkpoint",
-                  a.scoring.ckpt);
-        st = error_hint(&err, ST_USAGE,
-                        "export it to a folder that is not served, and name that folder");
+        error_set(&err, ST_USAGE, "--against needs a bundle, but %s is a checkpoint", a.scoring.ckpt);
+        st = error_hint(&err, ST_USAGE, "export it to a folder that is not served, and name that folder");
     }
     if (st == ST_OK && !a.n_files && a.on == all_rows)
         st = scoring_use_first_training(&a.scoring, &path, &settings, &err);

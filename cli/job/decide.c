@@ -171,6 +171,7 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK && j->leader && start->lists_counted_files) st = plan_counted_files(j->settings, start, err);
     st = job_agree(j, st, "opening the checkpoint", err);
     if (st == ST_OK && start->lists_counted_files) st = own_files_share(j, err);
+    if (st == ST_OK) st = new_data_skip_eval_copies(j, start, &j->settings->data.eval, err);
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
     if (st == ST_OK && has_begun) st = new_data_keep_rows(j, start, open_session, err);

@@ -1,6 +1,5 @@
 #include "cli/job/new_data.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "cli/job/inherit.h"
@@ -11,6 +10,7 @@
 #include "data/feature/column_kinds.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/copied_files.h"
+#include "data/prepared/identity/eval_copies.h"
 #include "data/prepared/learnt/file_classes.h"
 #include "data/prepared/rows/report.h"
 #include "data/raw/ambiguous_rows.h"
@@ -146,12 +146,13 @@ static enum status keep_source_rows(struct job *j, struct run_start *start, new_
 
 /* ---- copies ---- */
 
-static void warn_of_copies(const struct settings *s, const struct copied_files *copies)
+enum status new_data_skip_eval_copies(struct job *j, const struct run_start *start, const struct source_cfg *source,
+                                      struct error *err)
 {
-    char count[64] = "";
-    if (copies->n > 1) snprintf(count, sizeof count, " (the first of %zu such copies)", copies->n);
-    log_line(LOG_WARN, "data", "%s: %s is a copy of %s, so it is left out%s", settings_train_key(s), copies->v->path,
-             copies->v->original, count);
+    const struct eval_copies_spec spec = {j->settings, source, .warns = true};
+    if (start->skips_test_files || !eval_copies_has_own_files(j->settings, source)) return ST_OK;
+    TRY(job_agree(j, j->leader ? eval_copies_leave_out(&spec, NULL, err) : ST_OK, "listing the files", err));
+    return own_files_share(j, err);
 }
 
 static enum status leave_out_copies(const struct job *j, bool *has_any, struct error *err)
@@ -159,7 +160,7 @@ static enum status leave_out_copies(const struct job *j, bool *has_any, struct e
     struct copied_files copies;
     enum status st = copied_files_of(j->session->train, &copies, err);
     if (st == ST_OK) st = copied_files_leave_out(j->settings, &copies, err);
-    if (st == ST_OK && copies.n) warn_of_copies(j->settings, &copies);
+    if (st == ST_OK) copied_files_warn(settings_train_key(j->settings), &copies);
     *has_any = copies.n > 0;
     mem_free(copies.v);
     return st;
@@ -171,6 +172,7 @@ static enum status open_without_copies(struct job *j, struct run_start *start, n
     const struct settings *s = j->settings;
     const bool is_new_model = !s->hot_start.from || s->pretrain.settings;
     bool has_copies = false;
+    TRY(new_data_skip_eval_copies(j, start, &s->data.valid.source, err));
     TRY(is_new_model ? open_unambiguous(j, start, open, err) : open(j, start, 0, err));
     TRY(job_agree(j, j->leader ? leave_out_copies(j, &has_copies, err) : ST_OK, "listing the files", err));
     TRY(job_tell_flag(j, &has_copies, err));

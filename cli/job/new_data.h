@@ -12,6 +12,10 @@
 /* Collective. Gives the job a session with the files that are listed now. `more_uses` is added to its uses. */
 typedef enum status new_data_open_fn(struct job *j, struct run_start *start, unsigned more_uses, struct error *err);
 
+/* Leaves out the copies among the files that data.valid or data.eval lists itself, with a warning. Collective. */
+enum status new_data_skip_eval_copies(struct job *j, const struct run_start *start, const struct source_cfg *source,
+                                      struct error *err) MUST_USE;
+
 /* Opens the data of a run that has no checkpoint yet. Collective. */
 enum status new_data_open(struct job *j, struct run_start *start, new_data_open_fn *open, struct error *err) MUST_USE;
 

@@ -26,8 +26,8 @@
 #include "common/upgrade/config.h"
 #include "data/prepared/fit/trained_model.h"
 #include "data/prepared/learnt/stand_in.h"
+#include "data/prepared/identity/eval_copies.h"
 #include "data/prepared/learnt/unread_copies.h"
-#include "data/raw/listing/former_paths.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/listing/private_logs.h"
 #include "data/raw/raw.h"
@@ -43,8 +43,8 @@
 #include "worker/calibrate/applied/session_calibration.h"
 #include "worker/vectors/fill.h"
 
-static enum status check_model(const struct settings *then, const struct settings *now,
-                               const char *path, struct error *err)
+static enum status check_model(const struct settings *then, const struct settings *now, const char *path,
+                               struct error *err)
 {
     char *diff = NULL;
     size_t n = 0;
@@ -73,8 +73,9 @@ static enum status check_calibration_kept(const struct common_args *c, const str
         size_t n = strcspn(c->sets[i], ".=");
         if (n != strlen("calibration") || strncmp(c->sets[i], "calibration", n) != 0) continue;
         error_set(err, ST_USAGE, "--set %.100s: this command cannot change the calibration of %s", c->sets[i], what);
-        return error_hint(err, ST_USAGE, "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval --uncalibrated` "
-                                         "measures the scores without it");
+        return error_hint(err, ST_USAGE,
+                          "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval --uncalibrated` "
+                          "measures the scores without it");
     }
     if (c->config && then->calibration.given)
         log_line(LOG_WARN, "ckpt", "%s keeps its own calibration, which differs from that in %s", what, c->config);
@@ -83,8 +84,7 @@ static enum status check_calibration_kept(const struct common_args *c, const str
 
 /* `ckpt` is the checkpoint that has this text, or NULL. */
 static enum status settings_from(const struct scoring_args *a, const char *text, const char *what,
-                                 struct lists_source lists, struct ckpt *ckpt, struct settings **out,
-                                 struct error *err)
+                                 struct lists_source lists, struct ckpt *ckpt, struct settings **out, struct error *err)
 {
     const struct common_args *c = &a->common;
     struct settings *then = NULL, *now = NULL;
@@ -124,22 +124,16 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
     return settings_from(&(struct scoring_args){.common = *c}, text, what, lists, NULL, out, err);
 }
 
-enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
-                             struct error *err)
+enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out, struct error *err)
 {
     struct ckpt *ckpt;
     if (address_is(a->ckpt) && launcher_size() > 1) {
-        error_set(err, ST_USAGE,
-                  "%s: several ranks need the checkpoint in a folder that they share",
-                  a->ckpt);
-        return error_hint(err, ST_USAGE,
-                          "fetch it first with `mtps ckpt merge ADDRESS -o FOLDER`");
+        error_set(err, ST_USAGE, "%s: several ranks need the checkpoint in a folder that they share", a->ckpt);
+        return error_hint(err, ST_USAGE, "fetch it first with `mtps ckpt merge ADDRESS -o FOLDER`");
     }
-    TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL,
-                                                              path, err));
+    TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL, path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
-    enum status st =
-        settings_from(a, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), ckpt, out, err);
+    enum status st = settings_from(a, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), ckpt, out, err);
     if (st == ST_OK && !a->common.config) st = run_home_anchor(*out, *path, err);
     if (st == ST_OK) st = trained_model_attach_features(*out, ckpt, err);
     if (st == ST_OK && counters_read_earlier_rows(&(*out)->data)) st = unread_copies_leave_out(*out, ckpt, NULL, err);
@@ -165,8 +159,9 @@ enum status scoring_use_first_training(struct scoring_args *a, char **path, stru
     if (launcher_rank() == 0 && first)
         log_line(LOG_INFO, "ckpt", "the run has learnt the rows of data.holdout, so its first training scores them");
     else if (launcher_rank() == 0)
-        log_line(LOG_WARN, "ckpt", "no files are named, so the rows of data.holdout are scored; "
-                                   "this checkpoint may have learnt them, so its metrics on them may be too good");
+        log_line(LOG_WARN, "ckpt",
+                 "no files are named, so the rows of data.holdout are scored; "
+                 "this checkpoint may have learnt them, so its metrics on them may be too good");
     settings_destroy(*settings);
     *settings = NULL;
     if (first) {
@@ -201,14 +196,12 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
 
 static enum status would_destroy(const char *output, const char *file, struct error *err)
 {
-    error_set(err, ST_CANTCREATE, "%s: writing it would overwrite the input %s", output,
-              file);
+    error_set(err, ST_CANTCREATE, "%s: writing it would overwrite the input %s", output, file);
     return error_hint(err, ST_CANTCREATE, "name another file with -o");
 }
 
 /* Files that are not there are reported where they are read. */
-static enum status check_source(const char *output, const struct source_cfg *source,
-                                struct error *err)
+static enum status check_source(const char *output, const struct source_cfg *source, struct error *err)
 {
     const char **files = NULL;
     size_t n = 0;
@@ -220,27 +213,22 @@ static enum status check_source(const char *output, const struct source_cfg *sou
     return st;
 }
 
-enum status scoring_check_output(const char *output, const struct common_args *c,
-                                 const struct settings *s, const struct source_cfg *input,
-                                 const char *model, struct error *err)
+enum status scoring_check_output(const char *output, const struct common_args *c, const struct settings *s,
+                                 const struct source_cfg *input, const char *model, struct error *err)
 {
     const struct data_cfg *d = &s->data;
     const char *config = c->config;
     TRY(output_check(output, err));
-    if (config && output_is_file(output, config))
-        return would_destroy(output, config, err);
-    if (output_is_below(output, model) || output_is_file(output, model))
-        return would_destroy(output, model, err);
+    if (config && output_is_file(output, config)) return would_destroy(output, config, err);
+    if (output_is_below(output, model) || output_is_file(output, model)) return would_destroy(output, model, err);
     const struct source_cfg *sources[] = {input, &d->train, &d->eval, &d->valid.source};
-    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
-        TRY(check_source(output, sources[i], err));
-    for (size_t i = 0; i < d->n_joins; i++)
-        TRY(check_source(output, &d->joins[i].source, err));
+    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++) TRY(check_source(output, sources[i], err));
+    for (size_t i = 0; i < d->n_joins; i++) TRY(check_source(output, &d->joins[i].source, err));
     return ST_OK;
 }
 
-static enum status load(struct job *j, struct ckpt *ckpt, const char *given,
-                        const struct wire_keys *keys, struct error *err)
+static enum status load(struct job *j, struct ckpt *ckpt, const char *given, const struct wire_keys *keys,
+                        struct error *err)
 {
     struct ckpt *valid;
     enum status st = saver_load_keys(j->session, j->client, ckpt, keys, err);
@@ -273,8 +261,8 @@ static void expect_model(const struct job *j, const struct ckpt *ckpt, const str
                       "the checkpoint", ckpt_path(ckpt));
 }
 
-static enum status load_needed(struct job *j, struct ckpt *ckpt, const char *given,
-                               struct dataset *only, struct error *err)
+static enum status load_needed(struct job *j, struct ckpt *ckpt, const char *given, struct dataset *only,
+                               struct error *err)
 {
     struct arena arena = {0};
     const struct wire_keys *keys = NULL;
@@ -286,16 +274,23 @@ static enum status load_needed(struct job *j, struct ckpt *ckpt, const char *giv
     return st;
 }
 
-/* Leaves out the copies that the run has not read, if the rows to score are split off its training files. */
-static enum status leave_out_copies(const struct settings *s, unsigned uses, const char *path, struct error *err)
+/* Leaves out the copies among the test files, and those training and validation files that the run has left out. */
+static enum status leave_out_copies(const struct job *j, const struct session_spec *spec, const char *path,
+                                    struct error *err)
 {
+    const struct settings *s = spec->settings;
     const struct data_cfg *data = &s->data;
-    const bool splits_valid = uses & SESSION_VALID && data->valid.given && !data->valid.source.files.n;
-    const bool splits_eval = uses & SESSION_EVAL && former_patterns_are_same(&data->eval.files, &data->train.files);
+    const bool has_valid = spec->uses & SESSION_VALID && data->valid.given;
+    const bool has_eval = spec->uses & SESSION_EVAL && data->eval.files.n;
+    const bool has_own_eval = has_eval && eval_copies_has_own_files(s, &data->eval);
+    const bool splits =
+        (has_eval && !has_own_eval) || (has_valid && !eval_copies_has_own_files(s, &data->valid.source));
     struct ckpt *ckpt;
-    if (!splits_valid && !splits_eval) return ST_OK;
+    if (has_own_eval)
+        TRY(eval_copies_leave_out(&(struct eval_copies_spec){s, &data->eval, .warns = j->leader}, NULL, err));
+    if (!splits && !has_valid) return ST_OK;
     TRY(ckpt_open(path, false, &ckpt, err));
-    const enum status st = unread_copies_leave_out(s, ckpt, NULL, err);
+    const enum status st = (splits ? unread_copies_leave_out : unread_copies_leave_out_valid)(s, ckpt, NULL, err);
     ckpt_close(ckpt);
     return st;
 }
@@ -319,7 +314,7 @@ enum status scoring_all_data(struct job *j, const struct session_spec *data, con
 
 enum status scoring_data(struct job *j, const struct session_spec *data, const char *path, struct error *err)
 {
-    const enum status st = j->is_server ? ST_OK : leave_out_copies(data->settings, data->uses, path, err);
+    const enum status st = j->is_server ? ST_OK : leave_out_copies(j, data, path, err);
     TRY(job_agree(j, st, "listing the files", err));
     return scoring_all_data(j, data, path, err);
 }
@@ -337,8 +332,7 @@ enum status scoring_check_rows(struct job *j, const char *path, const char *eval
     return st == ST_PEER ? st : job_agree(j, st, "looking for learnt rows", err);
 }
 
-enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only,
-                         struct error *err)
+enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only, struct error *err)
 {
     struct ckpt *ckpt = NULL;
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
@@ -347,8 +341,7 @@ enum status scoring_load(struct job *j, const char *path, const char *given, str
     if (st == ST_OK) st = job_model(j, ckpt, err);
     if (st == ST_OK && j->leader) st = load_needed(j, ckpt, given, only, err);
     uint8_t ready = 1;
-    if (st == ST_OK && !j->is_server)
-        st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);
+    if (st == ST_OK && !j->is_server) st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);
     /* The leader may have loaded an older checkpoint. */
     if (st == ST_OK && !j->is_server) st = session_share_calibration(j->session, err);
     if (st == ST_OK && !j->is_server) st = session_share_factors(j->session, err);

@@ -19,6 +19,7 @@ mtps_library(prepared
     fit/carried_team.c fit/extremes.c fit/overview.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
     follow/file_rows.c follow/intake.c follow/known_files.c identity/copied_files.c identity/log_file.c
+    identity/eval_copies.c
     follow/pass_file.c follow/pass_maker.c follow/watch.c
     follow/watch_order.c
     follow/joins/join_state.c follow/joins/patience.c follow/joins/waiting.c

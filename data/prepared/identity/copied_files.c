@@ -2,10 +2,12 @@
  * it. Each step refines a file's key, and a file whose key is unique drops out. */
 #include "data/prepared/identity/copied_files.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/log.h"
 #include "common/base/parallel.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/log_file.h"
@@ -13,7 +15,7 @@
 #include "data/raw/listing/left_out.h"
 #include "data/raw/raw_path.h"
 
-#define WHAT "the comparison of the training files"
+#define WHAT "the comparison of the files"
 
 struct candidate {
     const char *path;
@@ -135,19 +137,35 @@ enum status copied_files_of(const struct dataset *d, struct copied_files *out, s
     return st;
 }
 
+enum status copied_files_leave_out_of(const struct source_cfg *source, const struct copied_files *copies,
+                                      struct error *err)
+{
+    struct buffer list = {0};
+    if (!copies->n) return ST_OK;
+    buffer_puts(&list, left_out_list());
+    for (size_t i = 0; i < copies->n; i++) left_out_append(&list, source, copies->v[i].path);
+    const enum status st = list.failed ? mem_error(err, WHAT, list.n) : left_out_set(list.text, err);
+    buffer_close(&list);
+    return st;
+}
+
 enum status copied_files_leave_out(const struct settings *s, const struct copied_files *copies, struct error *err)
 {
     const struct data_cfg *data = &s->data;
     enum { N_SOURCES = 3 };
     const struct source_cfg *sources[N_SOURCES] = {&data->train, &data->valid.source,
                                                    s->holdout ? &s->holdout->data.eval : &data->eval};
-    struct buffer list = {0};
-    if (!copies->n) return ST_OK;
-    buffer_puts(&list, left_out_list());
     for (size_t k = 0; k < N_SOURCES; k++)
-        for (size_t i = 0; i < copies->n && former_patterns_are_same(&sources[k]->files, &data->train.files); i++)
-            left_out_append(&list, sources[k], copies->v[i].path);
-    const enum status st = list.failed ? mem_error(err, WHAT, list.n) : left_out_set(list.text, err);
-    buffer_close(&list);
-    return st;
+        if (former_patterns_are_same(&sources[k]->files, &data->train.files))
+            TRY(copied_files_leave_out_of(sources[k], copies, err));
+    return ST_OK;
+}
+
+void copied_files_warn(const char *key, const struct copied_files *copies)
+{
+    char count[64] = "";
+    if (!copies->n) return;
+    if (copies->n > 1) snprintf(count, sizeof count, " (the first of %zu such copies)", copies->n);
+    log_line(LOG_WARN, "data", "%s: %s is a copy of %s, so it is left out%s", key, copies->v->path, copies->v->original,
+             count);
 }

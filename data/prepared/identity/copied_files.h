@@ -23,9 +23,15 @@ enum status copied_files_among(const char *const *paths, const bool *is_kept, si
 /* Compares the files of a data set. It reads only those that have as many rows as another. */
 enum status copied_files_of(const struct dataset *d, struct copied_files *out, struct error *err) MUST_USE;
 
-/* Adds copies of training files to this process's list of the files to leave out (data/raw/listing/left_out.h). That
- * also applies to data.valid and data.eval, if they have the patterns of data.train. */
+/* Adds copies of the source's files to this process's list of the files to leave out (data/raw/listing/left_out.h). */
+enum status copied_files_leave_out_of(const struct source_cfg *source, const struct copied_files *copies,
+                                      struct error *err) MUST_USE;
+
+/* Does so for copies of training files, also in data.valid and data.eval if they have the patterns of data.train. */
 enum status copied_files_leave_out(const struct settings *s, const struct copied_files *copies,
                                    struct error *err) MUST_USE;
+
+/* Warns that these copies, if there are any, are left out of the source with this key. */
+void copied_files_warn(const char *key, const struct copied_files *copies);
 
 #endif

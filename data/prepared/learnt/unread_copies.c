@@ -2,7 +2,10 @@
 
 #include <string.h>
 
+#include "common/store/ckpt/ckpt.h"
+#include "data/prepared/cache/digest.h"
 #include "data/prepared/identity/copied_files.h"
+#include "data/prepared/identity/eval_copies.h"
 #include "data/prepared/learnt/file_classes.h"
 #include "data/raw/raw.h"
 
@@ -43,6 +46,17 @@ static enum status find_copies(const struct settings *s, struct file_index own, 
     return copied_files_among(paths, is_read, n, s->cluster.threads, out, err);
 }
 
+enum status unread_copies_leave_out_valid(const struct settings *s, struct ckpt *ckpt, bool *has_any, struct error *err)
+{
+    if (s->follow.enabled || !eval_copies_has_own_files(s, &s->data.valid.source)) return ST_OK;
+    TRY(ckpt_read_state(ckpt, err));
+    const struct named_array *stored = ckpt_find_state(ckpt, DIGEST_PATHS_ARRAY);
+    if (!stored || stored->type != DTYPE_U8 || !stored->rows) return ST_OK;
+    const struct text read = {stored->data, stored->rows};
+    if (read.s[read.n - 1]) return ST_OK;
+    return eval_copies_leave_out(&(struct eval_copies_spec){s, &s->data.valid.source, .read = read}, has_any, err);
+}
+
 enum status unread_copies_leave_out(const struct settings *s, struct ckpt *ckpt, bool *has_any, struct error *err)
 {
     struct copied_files copies = {0};
@@ -59,6 +73,7 @@ enum status unread_copies_leave_out(const struct settings *s, struct ckpt *ckpt,
     }
     if (st == ST_OK) st = copied_files_leave_out(s, &copies, err);
     if (has_any) *has_any = copies.n > 0;
+    if (st == ST_OK) st = unread_copies_leave_out_valid(s, ckpt, has_any, err);
     mem_free(copies.v);
     mem_free(paths);
     arena_close(&arena);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A training file with the whole text of another is left out, and a begun run keeps its files.
+# A training, validation or test file with the whole text of another is left out, and a begun run keeps its files.
 . "${TOP:?}/tests/e2e/lib.sh"
 : "${out:?}" "${err:?}"
 
@@ -57,4 +57,25 @@ for model in counted counted.bundle; do
 done
 same "named copies are scored" 9001 "$("$MTPS" predict -q counted log -o - | wc -l)"
 expect_exit 0 "  and evaluated" "$MTPS" eval -q counted log/2.csv
+
+rm log/* && mkdir valid test && day 1 >log/1.csv && day 2 >valid/1.csv && day 3 >valid/2.csv && day 4 >test/1.csv && day 5 >test/2.csv
+tested=(--set data.valid=valid --set data.eval=test)
+metrics() { grep -o 'auc.*' "$out"; }
+evaluates() { run "$MTPS" eval -q "$@" && metrics; }
+train single "${tested[@]}"
+on_test=$(metrics) on_valid=$(evaluates single --on valid)
+gzip -k valid/1.csv && cp test/2.csv test/2b.csv
+train double "${tested[@]}"
+same "data.valid and data.eval leave out their copies" "0 3000 2 $on_test" "$(outcome) $(metrics)"
+"$MTPS" export -q double -o double.bundle 2>"$err"
+same "  also in eval" "$on_test $on_test $on_valid" "$(evaluates double) $(evaluates double.bundle) $(evaluates double --on valid)"
+same "  but not in predict" "9001 9001" "$("$MTPS" predict -q double -o - | wc -l) $("$MTPS" predict -q double.bundle -o - | wc -l)"
+run ranks 3 "$MTPS" train -q job.yaml --run-dir double-shared "${tested[@]}"
+same "  on two workers too" "$on_test" "$(metrics)"
+train double-once "${tested[@]}" --set data.one_pass=true
+same "  and in one pass" "0 3000 2" "$(outcome)"
+train double-paused "${tested[@]}" --until 2 && train double-paused "${tested[@]}"
+same "  and in a resumed run" "0 0 $on_test" "$code $(grep -c 'added after' "$err") $(metrics)"
+rm valid/1.csv && train keeps "${tested[@]}" --until 2 && gzip -dk valid/1.csv.gz && train keeps "${tested[@]}"
+same "a run keeps its validation file if a shorter name arrives" "0 0" "$code $(grep -c 'added after' "$err")"
 finish
